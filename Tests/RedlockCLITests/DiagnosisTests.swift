@@ -198,6 +198,8 @@ struct DiagnosisTests {
         let line = "`ACL SETUSER locks +evalsha +script|load ~redlock.fence:locks:*`"
         #expect(found.map(\.check) == [.quorum, .rights] && found[1].level == .error && found[1].nodes == Self.names(0..<5))
         #expect(found[1].remedy?.contains(line) == true)
+        let limited = troubles { $0[2].missing = Self.lacks(.locks, "db=2") }
+        #expect(only(limited, .rights, .error, [2])?.remedy?.contains("`ACL SETUSER locks db=2` (db= replaces the user's list") == true)
         // Nobody's lock depends on these.
         let onlookers = troubles { $0[2].missing = Self.lacks(.waiting, "+zadd", "~redlock.line:locks:*") + Self.lacks(.tools, "+scan") }
         let finding = only(onlookers, .rights, .warning, [2])

@@ -166,6 +166,14 @@ struct HandshakeTests {
             url: "redis://h/9", step: 0, error: "ERR DB index is out of range", kind: .denied,
             detail: "has no database 9 (ERR DB index is out of range)"),
         Failure(
+            url: "redis://h/9", step: 0, error: "NOPERM No permissions to access database", kind: .denied,
+            detail: "does not let this user access database 9 (NOPERM No permissions to access database); add 9 to the user's list db=…"),
+        Failure(
+            url: "redis://h/9", step: 0, error: "NOPERM User u has no permissions to run the 'select' command", kind: .denied,
+            detail:
+                "does not let this user select database 9 (NOPERM User u has no permissions to run the 'select' command); "
+                + "grant the user +select"),
+        Failure(
             url: "redis://h/9", step: 0, error: "NOAUTH Authentication required.", kind: .denied,
             detail: "requires a password (NOAUTH Authentication required.); add it to the URL: redis://:PASSWORD@host"),
         Failure(

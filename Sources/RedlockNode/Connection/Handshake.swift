@@ -93,6 +93,9 @@ struct Handshake {
         let lacksRight = text.hasPrefix("NOPERM")
         return switch step {
         case .authenticate: NodeFault(.denied, "does not accept this user and password (\(shown))")
+        // Valkey 9.1 can limit a user to some databases.
+        case .select(let database) where lacksRight && text.contains("to access database"):
+            NodeFault(.denied, "does not let this user access database \(database) (\(shown)); add \(database) to the user's list db=…")
         case .select(let database) where lacksRight:
             NodeFault(.denied, "does not let this user select database \(database) (\(shown)); grant the user +select")
         case .select(let database): NodeFault(.denied, "has no database \(database) (\(shown))")

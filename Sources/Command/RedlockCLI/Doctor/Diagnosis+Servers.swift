@@ -117,10 +117,12 @@ extension Diagnosis {
             let channels =
                 hidesChannels
                 ? ", then `ACL SETUSER \(user) \(RightsProbe.channels)` (an error here means that all channels are allowed)" : ""
+            let databases =
+                grants.contains { $0.hasPrefix("db=") } ? " (db= replaces the user's list, so add its other databases with commas)" : ""
             return Finding(
                 .rights, node.mayLock ? .warning : .error, "user \(user) lacks \(grants.joined(separator: " "))",
-                "`ACL SETUSER \(user) \(grants.joined(separator: " "))`\(channels); add the same rights to `user \(user)` in redis.conf or the ACL file, because "
-                    + "a restart undoes the command",
+                "`ACL SETUSER \(user) \(grants.joined(separator: " "))`\(databases)\(channels); add the same rights to `user \(user)` in "
+                    + "redis.conf or the ACL file, because a restart undoes the command",
                 why: node.mayLock ? "The node still votes. " + lost.map(\.rawValue).joined(separator: " ") : nil)
         }
         return ok(.rights, "the users have all rights that locks need", unless: unknown + missing)
