@@ -23,6 +23,7 @@ final class OpenNodes: Sendable {
         options.stallTimeout = deployment.lookTimeout
         options.clientName = "redlock-cli"
         (options.quarantine, options.drift) = (deployment.quarantine, deployment.drift)
+        options.longestLock = deployment.longestLock
         options.greeting = greeting ?? deployment.greeting
         clients = deployment.endpoints.enumerated().map { index, endpoint in
             Result { () throws(NodeFault) in

@@ -18,6 +18,7 @@ struct Deployment: Sendable {
     var maxTTL: Nanoseconds { Nanoseconds(configuration.maxTTL) }
     var attemptTimeout: Nanoseconds { Nanoseconds(configuration.attemptTimeout) }
     var drift: DriftBound { configuration.drift }
+    var longestLock: Nanoseconds { configuration.longestLock }
     var quarantine: Nanoseconds? { configuration.quarantine }
     var fences: FenceTerms { configuration.fences }
     var greeting: NodeClientOptions.Greeting { configuration.greeting }
