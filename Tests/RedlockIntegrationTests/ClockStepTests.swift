@@ -61,6 +61,22 @@ import Testing
         }
     }
 
+    @Test func `a client that saw most clocks jump takes no lock, also without a quarantine, and says why`() async throws {
+        let clock = try await NodeClocks(nodes: 1)
+        try await withRedisFleet([.init(), .init(variables: clock.variables(0)), .init(variables: clock.variables(0))]) { fleet in
+            try await withRedlock(fleet.urls) { redlock in
+                let lease = try await redlock.acquire("r", ttl: .seconds(60))
+                try await spread(lease, in: fleet)
+                try clock.set([0], milliseconds: 61_000)
+                await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(1)) }
+                #expect(await lease.waitForLoss() == .refused)
+                try await eventually("it knows why") { redlock.outage?.message.contains("quarantined for") == true }
+                let message = try #require(redlock.outage?.message)
+                #expect(message.contains("the clocks of 2 of 3 nodes were set forward") && message.hasSuffix("; wait"), "\(message)")
+            }
+        }
+    }
+
     private func readings(of server: RedisServer) async throws -> Int {
         let statistics = try await server.cli("INFO", "commandstats")
         return statistics.firstMatch(of: /cmdstat_time:calls=(\d+)/).flatMap { Int($0.1) } ?? 0

@@ -30,7 +30,7 @@ public struct RedlockConfiguration: Sendable {
     ///
     /// A restarted node may have forgotten a lock that is still held. If its vote counted, two clients could hold that lock.
     /// Turn this off only if all nodes save every write (`appendfsync always`). New nodes don't need it: run `redlock admit`, and their
-    /// votes count at once.
+    /// votes count at once. A node whose clock jumps forward is ignored in any case.
     public var quarantinesRestartedNodes: Bool = true
 
     /// How long `acquire` and `withLock` wait for a lock if the call does not say. 10 s by default.

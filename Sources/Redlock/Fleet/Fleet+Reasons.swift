@@ -59,6 +59,11 @@ extension Fleet {
         }
         guard missing > 0, missing <= ends.count else { return usual }
         let left = (ends[missing - 1] - now).count / 1_000_000_000 + 1
+        if case let hasty = fit.count(where: { $0.quarantineEnd(at: now) != nil && !$0.mayHaveForgotten(at: now) }), hasty > 0 {
+            return
+                "quarantined for \(left) s more: the clocks of \(hasty) of \(nodes.count) nodes were set forward and may have ended locks "
+                + "that are still held, so too few can vote to lock \(name); wait"
+        }
         let advice = nodes.contains(where: \.hasRestarted) ? "wait" : "only if all servers are new, run `redlock admit`"
         return "quarantined for \(left) s more: \(ends.count) of \(nodes.count) nodes started recently and may have forgotten locks, "
             + "so they cannot vote to lock \(name); \(advice)"

@@ -9,6 +9,9 @@ extension NodeClient {
     /// Whether this client has known another server process at this address.
     package var hasRestarted: Bool { trust.hasRestarted }
 
+    /// Whether the server may have forgotten locks in a restart. If not, only its clock can keep its votes from counting.
+    package func mayHaveForgotten(at now: Instant) -> Bool { now < trust.remembersFrom }
+
     /// How much too early the server may have ended the lock before a new one.
     package func haste(at now: Instant) -> Nanoseconds { trust.haste.span(at: now) }
 
