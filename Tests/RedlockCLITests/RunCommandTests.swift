@@ -19,6 +19,15 @@ extension EndToEnd {
             }
         }
 
+        @Test("runs its command where there is no /proc", .enabled(if: Machine.canHideProc, "needs unshare(1), and the right to use it"))
+        func withoutProc() async throws {
+            try await withRedisServer { server in
+                let job = "sh -c 'ls /proc; echo $REDLOCK_RESOURCE; exit 42'"
+                let result = try await Program(trusting: [server.url]).shell("\(Machine.withoutProc) \(Program.path) run x -- \(job)")
+                #expect(result.status == 42 && result.output == "x\n", "\(result)")
+            }
+        }
+
         @Test("tells its command the resource and the fencing token, which rises")
         func environment() async throws {
             try await withRedisFleet(3) { fleet in

@@ -3,13 +3,18 @@ import Foundation
 /// What some tests need, and not every machine has.
 enum Machine {
     /// Gives a command a terminal, as util-linux' script(1) does. That of a Mac has other options.
-    static let hasTerminals: Bool = {
+    static let hasTerminals = succeeds("script -qec true /dev/null")
+    static let hasProc = FileManager.default.fileExists(atPath: "/proc/self/fd")
+    /// Runs the command behind it as in a plain chroot.
+    static let withoutProc = "unshare -rm sh -c 'mount -t tmpfs none /proc && exec \"$@\"' sh"
+    static let canHideProc = succeeds("\(withoutProc) true")
+
+    private static func succeeds(_ script: String) -> Bool {
         let process = Process()
         process.executableURL = URL(filePath: "/bin/sh")
-        process.arguments = ["-c", "script -qec true /dev/null </dev/null >/dev/null 2>&1"]
+        process.arguments = ["-c", "\(script) </dev/null >/dev/null 2>&1"]
         guard (try? process.run()) != nil else { return false }
         process.waitUntilExit()
         return process.terminationStatus == 0
-    }()
-    static let hasProc = FileManager.default.fileExists(atPath: "/proc/self/fd")
+    }
 }
