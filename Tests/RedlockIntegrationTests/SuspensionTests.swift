@@ -6,18 +6,19 @@ import RedlockNode
 import TestSupport
 import Testing
 
-/// A whole process is frozen (SIGSTOP) for longer than its lease, or dies.
+/// A whole process is frozen (SIGSTOP) for longer than its lease, or dies, or its machine was suspended.
 @Suite(.timeLimit(.minutes(2))) struct SuspensionTests {
     /// `Holder`, under way.
     private final class HolderProcess {
         private let process = Process()
         private let file = FileManager.default.temporaryDirectory.appending(path: "holder-\(UUID().uuidString)")
 
-        init(nodes: [String], shop: String) throws {
+        init(nodes: [String], shop: String, variables: [String: String] = [:]) throws {
             try Data().write(to: file)
             // Next to the test bundle, where SwiftPM puts executables.
             process.executableURL = URL(filePath: CommandLine.arguments[0]).deletingLastPathComponent().appending(path: "Holder")
             process.arguments = [nodes.joined(separator: ","), shop, file.path]
+            process.environment = ProcessInfo.processInfo.environment.merging(variables) { $1 }
             try process.run()
         }
 
@@ -79,6 +80,28 @@ import Testing
                 }
                 #expect(noticed > 0, "it was never stopped while it held the lock")
             }
+        }
+    }
+
+    @Test(.enabled(if: NodeClocks.missing == nil, "needs Linux and a C compiler"))
+    func `the clock of leases counts a suspension, and loses no time while chrony slows the others down`() async throws {
+        let library = FileManager.default.temporaryDirectory.appending(path: "clock-\(UUID().uuidString).so").path
+        let source = Repository.root.appending(path: "Fixtures/clock/corrected-clock.c").path
+        _ = try await Program("cc").run(["-shared", "-fPIC", "-o", library, source], seconds: 60)
+        defer { try? FileManager.default.removeItem(atPath: library) }
+        try await withRedisFleet(2) { fleet in
+            let holder = try HolderProcess(nodes: [fleet.urls[0]], shop: fleet.urls[1], variables: ["LD_PRELOAD": library])
+            defer { holder.stop() }
+            try await eventually("it runs") { try !holder.lines().isEmpty }
+            // Its other clocks lose 100 ms in this time.
+            try await Task.sleep(for: .milliseconds(1_200))
+            func checks() throws -> [Check] { try holder.lines().compactMap(Check.init) }
+            let before = BootClock.now()
+            // The next check may have begun already.
+            let later = try checks().count + 1
+            try await eventually("it has looked at its clock again") { try checks().count > later }
+            let theirs = Instant(nanoseconds: try checks()[later].from) - .seconds(3_600)
+            #expect((before - .milliseconds(1)...BootClock.now() + .milliseconds(1)).contains(theirs))
         }
     }
 
