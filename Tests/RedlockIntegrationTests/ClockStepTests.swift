@@ -26,7 +26,7 @@ import Testing
             #expect(other == nil)
             // The client soon notices it, and stores the lost key again.
             try await eventually("warned") { log.all.contains { $0.contains("the clock of a node was set") } }
-            let warnings = log.all.filter { $0.contains("clock") }
+            let warnings = log.all.filter { $0.contains("the clock of a node") }
             #expect(warnings.count == 1 && warnings[0].contains("127.0.0.1:\(fleet.servers[2].port)") && warnings[0].contains("slowly"))
             #expect(lease.isValid)
             await lease.release()

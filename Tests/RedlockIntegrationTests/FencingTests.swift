@@ -136,6 +136,21 @@ import Testing
         }
     }
 
+    /// Nodes that save every write still forget a counter that was not used for ten times `maxTTL`.
+    @Test(.enabled(if: NodeClocks.missing == nil, "needs clocks that can be set"))
+    func `without a quarantine, clocks that are an hour apart are warned about, too`() async throws {
+        let clock = try await NodeClocks(nodes: 1)
+        try clock.set([0], milliseconds: 3_600_000)
+        try await withRedisFleet([.init(), .init(variables: clock.variables(0))]) { fleet in
+            let log = WarningLog()
+            var configuration = RedlockConfiguration(nodes: fleet.urls)
+            configuration.quarantinesRestartedNodes = false
+            let redlock = try Redlock(configuration: configuration, logger: log.logger)
+            try await eventually("warned") { log.all.contains { $0.contains("far apart") } }
+            await redlock.shutdown()
+        }
+    }
+
     /// `SuspensionTests` has a process that is frozen for longer than its lease, and then writes.
     @Test func `a guard refuses earlier holders, and writes without a token`() async throws {
         try await withRedisServer { server in

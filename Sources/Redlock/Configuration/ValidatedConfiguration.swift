@@ -212,6 +212,9 @@ extension RedlockConfiguration {
     /// Votes count only if a node has been up for this long; nil counts every vote.
     package var quarantine: Nanoseconds? { quarantinesRestartedNodes ? longestLock : nil }
 
+    /// How far the clocks of two nodes may be apart (A5). Also nodes that save every write forget counters that are not used.
+    package var clockTolerance: Nanoseconds { quarantinesRestartedNodes ? fences.clockTolerance : fences.timeToLive - fences.hintClamp * 2 }
+
     /// How a client greets a node.
     package var greeting: NodeClientOptions.Greeting { usesScripts ? .full : .withoutScripts(prefix: keyPrefix) }
 

@@ -29,8 +29,7 @@ extension Diagnosis {
                         + "`makestep 1.0 -1` set it at any time")
             }
             guard let clock = node.clock, clock > median + .seconds(1) || clock + .seconds(1) < median else { return nil }
-            let tolerance = deployment.quarantine.map { FenceTerms(quarantine: $0).clockTolerance } ?? Nanoseconds(.max)
-            let risk = max(most - clock, clock - least) > tolerance ? ", so fencing tokens can fall after a node restarts" : ""
+            let risk = max(most - clock, clock - least) > deployment.clockTolerance ? ", so fencing tokens can fall" : ""
             let distance = clock > median ? "\((clock - median).duration.text) ahead of" : "\((median - clock).duration.text) behind"
             return Finding(
                 .clock, .warning, "its clock is \(distance) the others\(risk)",

@@ -21,6 +21,7 @@ struct Deployment: Sendable {
     var longestLock: Nanoseconds { configuration.longestLock }
     var quarantine: Nanoseconds? { configuration.quarantine }
     var fences: FenceTerms { configuration.fences }
+    var clockTolerance: Nanoseconds { configuration.clockTolerance }
     var greeting: NodeClientOptions.Greeting { configuration.greeting }
     var terms: ClientTerms { configuration.terms(of: endpoints) }
     /// How long one node may take to connect, and then for each answer, when nothing but a look at it is wanted. A client tries again and
