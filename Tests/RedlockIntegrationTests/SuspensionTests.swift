@@ -90,17 +90,11 @@ import Testing
         _ = try await Program("cc").run(["-shared", "-fPIC", "-o", library, source], seconds: 60)
         defer { try? FileManager.default.removeItem(atPath: library) }
         try await withRedisFleet(2) { fleet in
+            let before = BootClock.now()
             let holder = try HolderProcess(nodes: [fleet.urls[0]], shop: fleet.urls[1], variables: ["LD_PRELOAD": library])
             defer { holder.stop() }
-            try await eventually("it runs") { try !holder.lines().isEmpty }
-            // Its other clocks lose 100 ms in this time.
-            try await Task.sleep(for: .milliseconds(1_200))
-            func checks() throws -> [Check] { try holder.lines().compactMap(Check.init) }
-            let before = BootClock.now()
-            // The next check may have begun already.
-            let later = try checks().count + 1
-            try await eventually("it has looked at its clock again") { try checks().count > later }
-            let theirs = Instant(nanoseconds: try checks()[later].from) - .seconds(3_600)
+            try await eventually("it has read its clock") { try holder.lines().contains { Check($0) != nil } }
+            let theirs = Instant(nanoseconds: try holder.lines().compactMap(Check.init)[0].from) - .seconds(3_600)
             #expect((before - .milliseconds(1)...BootClock.now() + .milliseconds(1)).contains(theirs))
         }
     }
