@@ -18,4 +18,12 @@ struct MutantTests {
         }
         Issue.record("\(mutant.rawValue) (\(mutant.sentence)) survived \(bound) seeds")
     }
+
+    @Test("Whatever the focus, no node forgets anything in runs without a quarantine")
+    func withoutQuarantine() {
+        let all = Mutant.allCases.flatMap { focus in (1...300).map { Simulation(seed: $0, focus: focus).options } }
+        let runs = all.filter(\.savesEveryWrite)
+        #expect(runs.contains(where: \.clocksJump) && runs.contains(where: \.clocksAreCorrected))
+        #expect(runs.allSatisfy { !$0.faults.contains(.amnesia) && !$0.faults.contains(.powerCut) })
+    }
 }

@@ -37,6 +37,9 @@ package struct Simulation: Hashable, Sendable {
             }
         }
         (focus ?? mutant)?.focus(&options, drawing: &random)
+        // A stream that leaves the recorded seeds as they are.
+        var saving = PRNG(seed: ~seed &+ 4)
+        if saving.chance(1, in: 2) { options.saveEveryWrite() }
         self.options = options
         faults = Fault.all(for: options, drawing: &random)
     }

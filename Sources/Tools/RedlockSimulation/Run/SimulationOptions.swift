@@ -178,7 +178,6 @@ extension SimulationOptions {
         maxTTL = max(maxTTL, 1_000_000_000)
         (shortestTTL, hostile) = (max(shortestTTL, 500_000_000), max(hostile, maxTTL * 8))
         (spikeEvery, spike, delayMax) = (0, 0, min(delayMax, 50_000_000))
-        maySaveEveryWrite(drawing: &random)
     }
 
     /// Lets chrony correct the clocks of nodes and clients for up to a minute.
@@ -187,12 +186,13 @@ extension SimulationOptions {
         (maxTTL, gainMax) = (max(maxTTL, 1_000_000_000), min(gainMax, 400))
         (shortestTTL, hostile) = (max(shortestTTL, 500_000_000), max(hostile, maxTTL * 8))
         (spikeEvery, spike, delayMax) = (0, 0, min(delayMax, 50_000_000))
-        maySaveEveryWrite(drawing: &random)
     }
 
-    private mutating func maySaveEveryWrite(drawing random: inout PRNG) {
-        savesEveryWrite = random.chance(1, in: 2)
-        if savesEveryWrite { faults.append(.crash) }
+    /// Turns the quarantine off and lets nodes restart with their data, if only clocks go wrong. Other faults may let nodes forget.
+    mutating func saveEveryWrite() {
+        guard faults == [.stepClock] || faults == [.correctClock] else { return }
+        savesEveryWrite = true
+        faults.append(.crash)
     }
 
     /// Lets some nodes, or all, be new.
