@@ -94,6 +94,19 @@ struct FaultProxyTests {
         }
     }
 
+    @Test("What a client sent is also delivered if it went away before the link had reached the node")
+    func hastyClients() async throws {
+        try await withLink { server, _, link in
+            let bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
+            for _ in 0..<200 {
+                let client = try await bootstrap.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: link.port)).get()
+                try await client.writeAndFlush(ByteBuffer(string: "INCR key\r\n"))
+                try await client.close()
+            }
+            #expect(try await eventually { try await server.cli("GET", "key") == "200" })
+        }
+    }
+
     @Test("A reset breaks the connection, and the next one goes where the link leads")
     func resets() async throws {
         try await withLink { server, client, link in

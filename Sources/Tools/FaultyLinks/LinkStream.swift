@@ -82,6 +82,8 @@ final class LinkStream: ChannelInboundHandler {
             isWritten = true
         }
         if isWritten { target.flush() }
-        if isOver, queue.isEmpty, !isForgotten { target.close(promise: nil) }
+        guard isOver, queue.isEmpty, !isForgotten else { return }
+        // A channel that closes drops what it has not sent yet, as in the moment in which it has connected.
+        target.writeAndFlush(ByteBuffer()).whenComplete { _ in target.close(promise: nil) }
     }
 }
