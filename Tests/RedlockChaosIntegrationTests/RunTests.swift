@@ -45,15 +45,16 @@ struct RunTests {
         #expect(try await eventually { try FileManager.default.contentsOfDirectory(atPath: program.temporary.path).isEmpty })
     }
 
+    /// Both are clients of the harness itself. The lock must outlast the restart of two nodes, also on a busy machine.
     @Test("Without a quarantine, a second client gets a lock that is held, and that is noticed")
     func withoutQuarantine() async throws {
         let run = try await start(
-            "run", ttl: "1s", "--nodes", "3", "--clients", "4", "--resources", "2", "--duration", "60s", "--nemesis", "restart-unseen",
+            "run", ttl: "3s", "--nodes", "3", "--clients", "1", "--resources", "1", "--duration", "60s", "--nemesis", "restart-unseen",
             "--seed", "1", "--no-quarantine", "--stop-at-violation")
         #expect(await run.waitUntilGone(seconds: 110))
         let output = try program.text()
         #expect(run.exitCode == 1, "\(output)")
-        #expect(try program.text("verdict.json").contains("one holder"))
+        #expect(try program.text("verdict.json").contains("one holder"), "\(output)")
     }
 
     /// Four clients that all want a hundred locks in the same order need seconds to settle.

@@ -188,7 +188,8 @@ extension Arena {
             try await withRivals(through: proxy) { holder, other in
                 let lease = try await holder.acquire(what, ttl: plan.maxTTL, waiting: Self.patience, options: .extending)
                 try await fault(proxy.links[0])
-                let second = try? await other.acquire(what, ttl: plan.ttl, waiting: .seconds(plan.quarantineSeconds))
+                // Also without a quarantine, it needs time to connect again.
+                let second = try? await other.acquire(what, ttl: plan.ttl, waiting: max(.seconds(plan.quarantineSeconds), plan.maxTTL))
                 if let second, lease.isValid, second.isValid {
                     log.violate("one holder", "after \(what), a second client got a lock that was held")
                 }
