@@ -1,3 +1,4 @@
+import Dispatch
 import RedisServers
 import Redlock
 import Synchronization
@@ -12,6 +13,13 @@ import Testing
 
         var names: [String] { list.withLock { $0 } }
         func note(_ name: String) { list.withLock { $0.append(name) } }
+    }
+
+    /// Runs tasks in the order in which they were started. Swift's own threads don't.
+    private final class InTurn: TaskExecutor {
+        private let queue = DispatchQueue(label: "in turn")
+
+        func enqueue(_ job: UnownedJob) { queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) } }
     }
 
     private static let key = "redlock.line:r"
@@ -71,23 +79,24 @@ import Testing
             try await withRedlock(fleet.urls, { $0.holderName = "one" }) { redlock in
                 let first = try await redlock.acquire("r", ttl: .seconds(30))
                 let order = Order()
-                var waiting: [Task<Void, any Error>] = []
-                for number in 0..<50 {
-                    waiting.append(
-                        Task {
-                            let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60))
-                            order.note("\(number)")
-                            await lease.release()
-                        })
-                    // The order of tasks that start together is nobody's promise.
-                    try await Task.sleep(for: .milliseconds(2))
+                let executor = InTurn()
+                func ask(_ number: Int) -> Task<Void, any Error> {
+                    Task(executorPreference: executor) {
+                        let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60))
+                        order.note("\(number)")
+                        await lease.release()
+                    }
                 }
+                var waiting = [ask(0)]
                 try await expect(["one"], in: fleet)
                 #expect(try await redlock.tryAcquire("r", ttl: .seconds(1)) == nil, "it never queues")
+                // Only now: calls that ask before the nodes have refused the first one can overtake each other.
+                waiting += (1..<50).map(ask)
+                await Task(executorPreference: executor) { _ = try? await redlock.tryAcquire("r", ttl: .seconds(1)) }.value
+                try await expect(["one"], in: fleet)
                 await first.release()
                 for task in waiting { try await task.value }
-                let numbers = order.names.compactMap { Int($0) }
-                #expect(numbers.count == 50 && zip(numbers, numbers.sorted()).count(where: { $0 != $1 }) <= 4, "\(numbers)")
+                #expect(order.names == (0..<50).map { "\($0)" })
             }
         }
     }
