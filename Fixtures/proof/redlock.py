@@ -1,7 +1,7 @@
 """At most one client holds a lock, and fencing tokens rise.
 
 This is for any number of nodes, clients and leases, and for any order and delay of messages. Nodes restart with old data or none. Clocks that
-jump and locks that an operator takes away are outside: the assumptions A1 and A2 exclude them.
+are stepped and locks that an operator takes away are outside: the assumptions A1 and A2 exclude them.
 
 `steps` lists all that can happen to a lock. `invariant` lists what is true at any time. `prove.py` shows that the invariant holds at the
 start, that every step keeps it, and that it implies the promises. Names like C3 are rules of Protocol.md.

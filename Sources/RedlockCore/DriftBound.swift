@@ -1,14 +1,21 @@
-/// How much faster one clock may run than another, and the time that a lease gives up for that.
+/// How much faster a node's clock may run than a client's, and the time that a lease gives up for that (Protocol.md#time).
 ///
-/// `drift(ttl) = ⌈ttl · driftFactor⌉ + 2 ms` (Protocol.md#constants). The 2 ms cover Redis' precision of one millisecond. The
-/// factor is in parts per million, because the rules use no floating point.
+///     drift(ttl)    = ttl · driftFactor + 2 ms
+///     validity(ttl) = ttl − ttl/13 − drift(ttl)
+///
+/// Drift is the error of clocks that nobody corrects; the 2 ms cover Redis' precision of one millisecond. The thirteenth is for slewing:
+/// chrony corrects a clock by running it up to a twelfth too fast, so a key may expire after 12/13 of its ttl. The factor is in parts per
+/// million, because the rules use no floating point.
 package struct DriftBound: Hashable, Sendable {
     package var partsPerMillion: Int64
     package var constant: Nanoseconds
+    /// False only in models that count time in whole ticks. No client can turn the allowance off.
+    package var allowsForSlew: Bool
 
-    package init(partsPerMillion: Int64 = 10_000, constant: Nanoseconds = .milliseconds(2)) {
+    package init(partsPerMillion: Int64 = 10_000, constant: Nanoseconds = .milliseconds(2), allowsForSlew: Bool = true) {
         self.partsPerMillion = partsPerMillion
         self.constant = constant
+        self.allowsForSlew = allowsForSlew
     }
 
     /// A bound of `factor`: 0.01 for one percent. Rounded up.
@@ -16,16 +23,37 @@ package struct DriftBound: Hashable, Sendable {
         self.init(partsPerMillion: Int64((factor * 1_000_000).rounded(.up)))
     }
 
-    /// The time to subtract from a lease of `ttl`.
-    package func drift(over ttl: Nanoseconds) -> Nanoseconds {
-        // Split at a million so that no product overflows; rounded up.
-        let (millions, rest) = ttl.count.quotientAndRemainder(dividingBy: 1_000_000)
+    /// How far two clocks that nobody corrects may drift apart in `span`. Rounded up.
+    package func drift(over span: Nanoseconds) -> Nanoseconds {
+        // Split at a million so that no product overflows.
+        let (millions, rest) = span.count.quotientAndRemainder(dividingBy: 1_000_000)
         return Nanoseconds(millions) * partsPerMillion + Nanoseconds((rest * partsPerMillion + 999_999) / 1_000_000) + constant
     }
 
+    /// How much a node's clock may gain or lose on ours in `span` without being stepped: by drift and by slewing.
+    package func divergence(over span: Nanoseconds) -> Nanoseconds { drift(over: span) + slew(span, dividedBy: 12) }
+
+    /// The time that a lease of `ttl` gives up for clocks (C1, C1b).
+    package func allowance(for ttl: Nanoseconds) -> Nanoseconds { drift(over: ttl) + slew(ttl, dividedBy: 13) }
+
+    /// How long a lease of `ttl` is valid, counted from its request.
+    package func validity(of ttl: Nanoseconds) -> Nanoseconds { ttl - allowance(for: ttl) }
+
     /// The end of a lease's validity. `start` must be read before the first byte of its requests is written (Protocol.md#time). So
     /// the time until the votes arrive is subtracted too.
-    package func validUntil(start: Instant, ttl: Nanoseconds) -> Instant {
-        start + (ttl - drift(over: ttl))
+    package func validUntil(start: Instant, ttl: Nanoseconds) -> Instant { start + validity(of: ttl) }
+
+    /// A ttl in whole milliseconds whose validity is at least `validity`, and at most 2 ms longer than it has to be.
+    package func ttl(covering validity: Nanoseconds) -> Nanoseconds {
+        let whole: Int128 = 13_000_000
+        let validShare = whole - 13 * Int128(partsPerMillion) - (allowsForSlew ? 1_000_000 : 0)
+        // The allowance has two terms that are rounded up to the nanosecond.
+        let needed = Int128((validity + constant).count) + 2
+        let exact = Nanoseconds(Int64(clamping: needed * whole / max(validShare, 1)))
+        return .milliseconds(exact.wholeMilliseconds + 1)
+    }
+
+    private func slew(_ span: Nanoseconds, dividedBy divisor: Int64) -> Nanoseconds {
+        allowsForSlew ? (span + Nanoseconds(divisor - 1)) / divisor : .zero
     }
 }

@@ -38,7 +38,7 @@ extension LeaseMachine {
         case .won where terms.fencing && attempt.round.fenceHolders.count < terms.quorum.needed:
             raise(attempt, &step)
         case .won:
-            win(attempt, &step)
+            hold(attempt, &step)
         }
     }
 
@@ -59,24 +59,8 @@ extension LeaseMachine {
         case .pending: state = .raising(attempt, round)
         case .lost: fail(attempt, raising: round, &step)
         case .won where step.now >= usableUntil(attempt): fail(attempt, because: .expired, &step)
-        case .won: win(attempt, &step)
+        case .won: hold(attempt, &step)
         }
-    }
-
-    /// The lock is ours. If nodes may have ended the lease before it too early, ours begins when that one is certainly over
-    /// (Protocol.md#clocks-that-jump).
-    mutating func win(_ attempt: Attempt, _ step: inout Step) {
-        let begin = attempt.round.countsFrom
-        if begin <= step.now { return hold(attempt, &step) }
-        guard begin < usableUntil(attempt) else { return fail(attempt, because: .expired, &step) }
-        guard begin <= terms.latestEnd(ofAttempt: 1) ?? .distantFuture else { return fail(attempt, because: .unreachable, &step) }
-        state = .outlasting(attempt)
-    }
-
-    /// Begins the lease if the one before it is certainly over. The vote of one more node can show that, too.
-    mutating func endOutlasting(_ step: inout Step) {
-        guard case .outlasting(let attempt) = state, step.now >= attempt.round.countsFrom else { return }
-        if step.now < usableUntil(attempt) { hold(attempt, &step) } else { fail(attempt, because: .expired, &step) }
     }
 
     mutating func hold(_ attempt: Attempt, _ step: inout Step) {
@@ -166,7 +150,7 @@ extension LeaseMachine {
         case .inLine(let place):
             takeBack(place.attempt, &step)
             end(.cancelled, &step)
-        case .voting(let attempt), .raising(let attempt, _), .outlasting(let attempt):
+        case .voting(let attempt), .raising(let attempt, _):
             takeBack(attempt, &step)
             lastTally = attempt.round
             end(.cancelled, &step)
@@ -179,11 +163,11 @@ extension LeaseMachine {
     ///
     /// A node that stands still executes old requests when it goes on, and stores the key only then.
     package func releaseDeadline(ttl: Nanoseconds, at now: Instant) -> Instant {
-        now + ttl + terms.drift.drift(over: ttl) + Self.longestStandstill
+        now + ttl + terms.drift.divergence(over: ttl) + Self.longestStandstill
     }
 
     private static let longestStandstill = Nanoseconds.seconds(60)
 
     /// When the requests of an attempt were sent.
-    func start(of attempt: Attempt) -> Instant { attempt.validUntil - (terms.ttl - terms.drift.drift(over: terms.ttl)) }
+    func start(of attempt: Attempt) -> Instant { attempt.validUntil - terms.drift.validity(of: terms.ttl) }
 }

@@ -33,9 +33,8 @@ extension LeaseMachine {
     /// Asks every node, even those that did not grant the lock. A node that lost the key stores it again, for no less than the lease has left.
     private mutating func extend(_ holding: Holding, to ttl: Nanoseconds, requested: Bool, _ step: inout Step) {
         var holding = holding
-        let left = holding.validUntil - step.now
-        let drift = terms.drift.drift(over: left + terms.drift.drift(over: left))
-        let ttl = max(ttl, min(.milliseconds((left + drift).wholeMilliseconds + 1), holding.longestTTL))
+        let ttlOfRest = terms.drift.ttl(covering: holding.validUntil - step.now)
+        let ttl = max(ttl, min(ttlOfRest, holding.longestTTL))
         let round = openRound(asking: terms.quorum.everyone.intersection(step.reach.forLeases))
         // An answer after the old validity could not be accepted, so there is no need to wait longer.
         let deadline = min(step.now + terms.attemptTimeout, holding.validUntil)

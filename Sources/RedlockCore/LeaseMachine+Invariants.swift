@@ -5,7 +5,7 @@
 extension LeaseMachine {
     /// The parts of a state that the checks compare. Copying the whole state twice for each vote took a tenth of a lane's time.
     struct Mark {
-        enum Kind { case idle, voting, inLine, raising, outlasting, looking, backingOff, queued, held, ended }
+        enum Kind { case idle, voting, inLine, raising, looking, backingOff, queued, held, ended }
 
         var kind: Kind
         var token = LockToken(high: 0, low: 0)
@@ -16,7 +16,7 @@ extension LeaseMachine {
         var end: End?
 
         /// An attempt whose votes are counted, in either round.
-        var isAttempt: Bool { [.voting, .inLine, .raising, .outlasting].contains(kind) }
+        var isAttempt: Bool { [.voting, .inLine, .raising].contains(kind) }
     }
 
     func checkInvariants(
@@ -31,7 +31,7 @@ extension LeaseMachine {
             precondition(new.token == old.token && new.fence >= old.fence, "a held lease changed its token")
             precondition(new.stopTold || !old.stopTold, "a holder was told to stop and then to go on")
             precondition(old.mayHold.isSubset(of: new.mayHold), "a node that may hold the key was forgotten")
-        case (.voting, .held), (.inLine, .held), (.raising, .held), (.outlasting, .held):
+        case (.voting, .held), (.inLine, .held), (.raising, .held):
             precondition(now < old.validUntil && new.validUntil == old.validUntil, "a lease was granted past its validity")
             precondition((lastTally?.granted.count ?? 0) >= terms.quorum.needed, "a lease was granted without a quorum")
             precondition(!terms.fencing || new.fence > 0, "a fenced lease was granted without a fencing token")
@@ -68,7 +68,6 @@ extension LeaseMachine.State {
         case .idle: LeaseMachine.Mark(kind: .idle)
         case .voting(let attempt): mark(.voting, attempt)
         case .raising(let attempt, _): mark(.raising, attempt)
-        case .outlasting(let attempt): mark(.outlasting, attempt)
         case .looking: LeaseMachine.Mark(kind: .looking)
         case .backingOff: LeaseMachine.Mark(kind: .backingOff)
         case .queued: LeaseMachine.Mark(kind: .queued)

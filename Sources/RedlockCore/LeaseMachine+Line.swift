@@ -58,7 +58,7 @@ extension LeaseMachine {
         case .inLine(var place) where place.attempt.token == token:
             place.attempt.round.record(vote, from: node)
             decide(place, &step)
-        case .raising(let attempt, _) where attempt.token == token, .outlasting(let attempt) where attempt.token == token:
+        case .raising(let attempt, _) where attempt.token == token:
             count(vote, of: node, in: attempt.round.id, &step)
         case .held(let holding) where holding.token == token:
             count(vote, of: node, in: holding.keepers.grant, &step)
@@ -88,7 +88,7 @@ extension LeaseMachine {
             attempt.deadline = min(step.now + terms.attemptTimeout, attempt.validUntil)
             raise(attempt, &step)
         case .won:
-            win(attempt, &step)
+            hold(attempt, &step)
         }
     }
 

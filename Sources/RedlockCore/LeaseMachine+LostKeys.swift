@@ -38,9 +38,6 @@ extension LeaseMachine {
         case .raising(var attempt, let raise) where attempt.round.id == round:
             attempt.round.record(vote, from: node)
             state = .raising(attempt, raise)
-        case .outlasting(var attempt) where attempt.round.id == round:
-            attempt.round.record(vote, from: node)
-            state = .outlasting(attempt)
         default: break
         }
     }

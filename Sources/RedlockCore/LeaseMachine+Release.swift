@@ -12,7 +12,7 @@ extension LeaseMachine {
                 .release(token: holding.token, to: holding.mayHold, until: releaseDeadline(ttl: holding.longestTTL, at: step.now)))
         case .idle:
             state = .ended(.released)
-        case .voting, .raising, .outlasting, .looking, .backingOff, .queued, .inLine:
+        case .voting, .raising, .looking, .backingOff, .queued, .inLine:
             cancel(&step)
         case .ended:
             break

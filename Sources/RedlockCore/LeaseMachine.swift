@@ -49,22 +49,17 @@ package struct LeaseMachine: Hashable, Sendable {
     package enum State: Hashable, Sendable {
         /// Made, not asked for. Can transition to: voting, queued, backingOff, ended.
         case idle
-        /// Waiting for votes. Can transition to: raising, outlasting, held, looking, queued, backingOff, ended.
+        /// Waiting for votes. Can transition to: raising, held, looking, queued, backingOff, ended.
         case voting(Attempt)
-        /// A quorum granted the lock, and now stores its fencing token. Can transition to: outlasting, held, looking, queued, backingOff,
-        /// ended.
+        /// A quorum granted the lock, and now stores its fencing token. Can transition to: held, looking, queued, backingOff, ended.
         case raising(Attempt, VotingRound)
-        /// A quorum granted the lock, but the lease before it may last until then, because nodes ended it too early. Can transition to: held,
-        /// looking, queued, backingOff, ended.
-        case outlasting(Attempt)
         /// An attempt came away empty. Looks whether anybody has the lock. Can transition to: backingOff, ended.
         case looking(Look)
         /// An attempt failed and was undone. Can transition to: voting, inLine, looking, backingOff, ended.
         case backingOff(until: Instant)
         /// Waits until the lane calls it up to stand in line at the nodes. Can transition to: inLine, backingOff, ended.
         case queued
-        /// In line at the nodes, which hand the lock over one by one. Can transition to: inLine, raising, outlasting, held, looking, backingOff,
-        /// ended.
+        /// In line at the nodes, which hand the lock over one by one. Can transition to: inLine, raising, held, looking, backingOff, ended.
         case inLine(Place)
         /// Held, perhaps while an extension is under way. Can transition to: held, ended.
         case held(Holding)
@@ -212,7 +207,7 @@ package struct LeaseMachine: Hashable, Sendable {
         case .raising(let attempt, _): return .raise(token: attempt.token, fence: attempt.round.fence)
         case .held(let holding): return holding.pending?.request(with: holding.token)
         case .looking: return .look
-        case .idle, .outlasting, .backingOff, .queued, .ended: return nil
+        case .idle, .backingOff, .queued, .ended: return nil
         }
     }
 
@@ -244,7 +239,6 @@ package struct LeaseMachine: Hashable, Sendable {
         default:
             // Its round is over.
             learnLate(vote, of: node, in: id)
-            endOutlasting(&step)
         }
     }
 
@@ -253,8 +247,6 @@ package struct LeaseMachine: Hashable, Sendable {
         switch state {
         case .voting(let attempt) where step.now >= attempt.deadline, .raising(let attempt, _) where step.now >= attempt.deadline:
             timeOut(attempt, &step)
-        case .outlasting:
-            endOutlasting(&step)
         case .looking(let look) where step.now >= look.deadline:
             backOff(orEndWith: .contended, &step)
         case .backingOff(let until) where step.now >= until:
@@ -292,7 +284,6 @@ extension LeaseMachine.State {
         case .idle: LeaseMachine.Status()
         case .voting(let attempt): LeaseMachine.Status(wakeAt: attempt.deadline, openRound: attempt.round.id)
         case .raising(let attempt, let round): LeaseMachine.Status(wakeAt: attempt.deadline, openRound: round.id)
-        case .outlasting(let attempt): LeaseMachine.Status(wakeAt: attempt.round.countsFrom, openRound: attempt.round.id)
         case .looking(let look): LeaseMachine.Status(wakeAt: look.deadline, openRound: look.round)
         case .backingOff(let until): LeaseMachine.Status(wakeAt: until, isBackingOff: true)
         case .queued: LeaseMachine.Status(isQueued: true)

@@ -1,8 +1,7 @@
 /// One node's answer in a round.
 package enum Vote: Hashable, Sendable {
-    /// The node did what was asked. `fence` is the fencing token that it proposed, 0 without fencing. If its clock ran ahead, it may have ended the
-    /// lease before this one too early, so its vote counts only `from` then on.
-    case granted(fence: UInt64 = 0, from: Instant = .distantPast)
+    /// The node did what was asked. `fence` is the fencing token that it proposed, 0 without fencing.
+    case granted(fence: UInt64 = 0)
     /// The node did not have the key of a held lease, and stores it now.
     case restored
     /// The node stores another value, so it holds nothing of ours.

@@ -21,8 +21,6 @@ package struct VotingRound: Hashable, Sendable {
     /// Nodes the request was written to.
     package let asked: NodeSet
     package private(set) var granted = NodeSet.empty
-    /// When those votes begin to count that did not at once.
-    private var beginnings: [Instant] = []
     package private(set) var refused = NodeSet.empty
     package private(set) var failed = NodeSet.empty
     package private(set) var unknown = NodeSet.empty
@@ -70,12 +68,11 @@ package struct VotingRound: Hashable, Sendable {
         if isInLine, refused.contains(node), case .granted = vote { refused.remove(node) }
         guard outstanding.contains(node) else { return }
         switch vote {
-        case .granted(0, _) where fenced:
+        case .granted(0) where fenced:
             failed.insert(node)
-        case .granted(let proposal, let from):
+        case .granted(let proposal):
             let isWon = granted.count >= quorum.needed
             granted.insert(node)
-            if from > .distantPast { beginnings.append(from) }
             // Others may know the fencing token already.
             guard !isWon else { return }
             if proposal > fence { (fence, fenceHolders) = (proposal, .empty) }
@@ -88,12 +85,6 @@ package struct VotingRound: Hashable, Sendable {
             ignored.insert(node)
         case .unknown: unknown.insert(node)
         }
-    }
-
-    /// When a quorum of these votes counts, if the round is won. The lease before it had a quorum, too, so any quorum knows when it is over.
-    var countsFrom: Instant {
-        let missing = quorum.needed - (granted.count - beginnings.count)
-        return missing <= 0 ? .distantPast : beginnings.sorted()[missing - 1]
     }
 
     /// Whether a quorum refused. For an extension this proves that the lock was taken away.

@@ -1,3 +1,4 @@
+import RedlockCore
 import Testing
 
 @testable import RedlockCLI
@@ -27,6 +28,13 @@ struct RunTimingTests {
         let shorterGrace = try #require(words.lastIndex(of: "--grace").map { words[$0 + 1] })
         _ = try timing(longerTTL, grace)
         _ = try timing(ttl, shorterGrace)
+    }
+
+    @Test("leaves the lease time for an extension with the longest grace", arguments: ["500ms", "1s", "10s", "60s"])
+    func longestGrace(ttl: String) throws {
+        let usual = try timing(ttl)
+        let longest = try RunTiming(ttl: usual.ttl, grace: usual.ttl / 2 - usual.reserve, maxTTL: usual.ttl)
+        #expect(DriftBound().validity(of: Nanoseconds(longest.ttl)).duration - longest.safetyMargin > longest.ttl * 0.4)
     }
 
     @Test("has a grace only where the command is asked to end", arguments: [LossPolicy.kill, .ignore])

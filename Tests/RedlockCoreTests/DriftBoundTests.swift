@@ -37,9 +37,21 @@ struct DriftBoundTests {
         }
     }
 
-    @Test("Validity ends a ttl after the start, less the drift")
+    @Test("Validity ends a ttl after the start, less a thirteenth and the drift")
     func validUntil() {
-        #expect(DriftBound().validUntil(start: .ms(500), ttl: .seconds(10)) == .ms(500 + 9898))
+        #expect(DriftBound().validUntil(start: .ms(500), ttl: .seconds(13)) == .ms(500 + 13_000 - 1_000 - 130 - 2))
+        #expect(DriftBound(factor: 0).validity(of: Nanoseconds(14_000_001)) == Nanoseconds(14_000_001 - 1_076_924 - 2_000_000))
+    }
+
+    @Test("The ttl that covers a validity does so with less than 2 ms to spare", arguments: [0, 0.01, 0.08, 0.5])
+    func covering(factor: Double) {
+        let bound = DriftBound(factor: factor)
+        var jitter = Jitter(seed: 1)
+        for _ in 0..<2_000 {
+            let validity = Nanoseconds(Int64(jitter.next() >> (17 + jitter.next() % 40)))
+            let ttl = bound.ttl(covering: validity)
+            #expect(bound.validity(of: ttl) >= validity && bound.validity(of: ttl - .milliseconds(2)) < validity, "\(validity)")
+        }
     }
 
     @Test("A ttl shorter than its drift was never valid")

@@ -55,7 +55,7 @@ private struct Walk {
             giveUpAt: giveUpAt, queues: giveUpAt != nil && pick([false, true]),
             retry: RetrySchedule(base: pick([.zero, ttl / 100, ttl / 10]), cap: ttl / 2),
             margin: pick([.zero, ttl / 10, ttl / 3, ttl * 2]),
-            auto: pick([nil, AutoExtension(), AutoExtension(maximumHold: ttl * 3)]), fencing: pick([false, true]))
+            auto: pick([nil, AutoExtension(), AutoExtension(maximumHold: ttl * 3)]), fencing: pick([false, true]), slewed: true)
         friendliness = pick([10, 50, 80, 95, 99])
         bench = Bench(terms)
         ledger = Ledger(terms: terms)
@@ -132,9 +132,8 @@ private struct Walk {
         below(100) < friendliness ? grant([7, 7, 7, 7, 9, 3, 0]) : [.refused, .failed, .unknown][below(3)]
     }
 
-    /// It usually counts at once.
     private mutating func grant(_ fences: [UInt64]) -> Vote {
-        .granted(fence: fences[below(fences.count)], from: below(5) == 0 ? now + ledger.terms.ttl / 40 * Int64(below(10)) : .distantPast)
+        .granted(fence: fences[below(fences.count)])
     }
 
     /// Every machine must come to an end if it is only woken when it asks for that.

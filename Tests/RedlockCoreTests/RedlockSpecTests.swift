@@ -72,12 +72,12 @@ struct RedlockSpecTests {
         #"Step 4: "its validity time is considered to be the initial validity time minus the time elapsed": TTL-(T2-T1)-CLOCK_DRIFT"#,
         arguments: [0, 1, 500, 9000] as [Int64])
     func stepFour(elapsed: Int64) throws {
-        var bench = Bench(.usual(nodes: 5, timeout: .seconds(60)))
+        var bench = Bench(.usual(nodes: 5, ttl: .seconds(13), timeout: .seconds(60), slewed: true))
         bench.start(at: .ms(100))
         bench.votes([4, 3, 2], at: .ms(100 + elapsed))
-        let clockDrift = Int64(10_000 / 100 + 2)
+        let clockDrift = Int64(13_000 / 13 + 13_000 / 100 + 2)
         let left = try #require(bench.machine.holding).validUntil - .ms(100 + elapsed)
-        #expect(left == .milliseconds(10_000 - elapsed - clockDrift))
+        #expect(left == .milliseconds(13_000 - elapsed - clockDrift))
     }
 
     @Test(#"Step 5: "If the client failed to acquire the lock for some reason … it will try to unlock all the instances""#)

@@ -44,7 +44,7 @@ import Testing
                 let lease = try await mine.acquire("r", ttl: .seconds(60), options: .extending)
                 try await spread(lease, in: fleet)
                 let before = try await readings(of: fleet.servers[0])
-                // Without a lease, the client reads the clocks every ten seconds.
+                // Without a lease, the client reads the clocks every two seconds.
                 try await eventually("every second", within: .seconds(15), lookingEvery: .milliseconds(200)) {
                     try await readings(of: fleet.servers[0]) > before + 2
                 }
@@ -82,26 +82,73 @@ import Testing
         return statistics.firstMatch(of: /cmdstat_time:calls=(\d+)/).flatMap { Int($0.1) } ?? 0
     }
 
-    /// As if chrony corrected them all. With a quarantine, the servers must seem old.
-    @Test(arguments: [true, false])
-    func `a new lock begins after the one before it, although the nodes' clocks run a tenth too fast`(quarantine: Bool) async throws {
+    /// As if chrony corrected them all. The second client has just connected, so it knows nothing of their past.
+    @Test func `a new lock begins after the one before it, although the nodes' clocks run a twelfth too fast`() async throws {
         let clock = try await NodeClocks(nodes: 1)
-        let configure: (inout RedlockConfiguration) -> Void = { ($0.quarantinesRestartedNodes, $0.maxTTL) = (quarantine, .seconds(3)) }
         try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in
-            try clock.set([0], milliseconds: 3_600_000)
-            try await withRedlock(fleet.urls, configure) { mine in
-                try await withRedlock(fleet.urls, configure) { theirs in
-                    await (try await theirs.acquire("other", ttl: .seconds(3), waiting: .seconds(20))).release()
-                    let lease = try await mine.acquire("r", ttl: .seconds(3), waiting: .seconds(20), options: .manual)
-                    try clock.set([0], milliseconds: 3_600_000, permille: 100)
-                    while true {
-                        if let other = try await theirs.tryAcquire("r", ttl: .seconds(3)) {
-                            #expect(!lease.isValid)
-                            return await other.release()
-                        }
-                        try await Task.sleep(for: .milliseconds(5))
-                    }
+            try clock.set([0], permille: 83)
+            try await withRedlock(fleet.urls) { mine in
+                let lease = try await mine.acquire("r", ttl: .seconds(4), waiting: .seconds(20), options: .manual)
+                try await eventually("the keys have expired", lookingEvery: .milliseconds(5)) {
+                    try await fleet.servers[0].cli("EXISTS", "r") == "0"
                 }
+                try await withRedlock(fleet.urls) { theirs in
+                    let other = try await theirs.acquire("r", ttl: .seconds(4), waiting: .seconds(20))
+                    #expect(!lease.isValid)
+                    await other.release()
+                }
+            }
+        }
+    }
+
+    @Test func `clocks that are slewed are no steps, and keep nobody from a free lock`() async throws {
+        let clock = try await NodeClocks(nodes: 1)
+        try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in
+            try clock.set([0], permille: 83)
+            let log = WarningLog()
+            var configuration = RedlockConfiguration(nodes: fleet.urls)
+            configuration.quarantinesRestartedNodes = false
+            let redlock = try Redlock(configuration: configuration, logger: log.logger)
+            // Until they have gained more than the ttl.
+            for _ in 0..<10 {
+                await (try await redlock.acquire("r", ttl: .milliseconds(300), waiting: .seconds(20))).release()
+                try await Task.sleep(for: .milliseconds(400))
+            }
+            #expect(!log.all.contains { $0.contains("clock") }, "\(log.all)")
+            await redlock.shutdown()
+        }
+    }
+
+    @Test func `a quarantine after a step forward goes on when the clocks are set back`() async throws {
+        let clock = try await NodeClocks(nodes: 1)
+        try await withRedisFleet([.init(), .init(variables: clock.variables(0)), .init(variables: clock.variables(0))]) { fleet in
+            try await withRedlock(fleet.urls) { redlock in
+                let lease = try await redlock.acquire("r", ttl: .seconds(30))
+                try await spread(lease, in: fleet)
+                try clock.set([0], milliseconds: 60_000)
+                try await eventually("it knows") { redlock.outage?.message.contains("were set forward") == true }
+                try clock.set([0])
+                let error = await #expect(throws: RedlockError.self) {
+                    try await redlock.acquire("other", ttl: .seconds(5), waiting: .seconds(3))
+                }
+                #expect(error?.code == .unreachable)
+                await lease.release()
+            }
+        }
+    }
+
+    /// To a client whose virtual machine was paused with its clock, all nodes seem to step.
+    @Test func `after a step of 300 ms on all nodes, locks are still granted, and each begins after the one before it`() async throws {
+        let clock = try await NodeClocks(nodes: 1)
+        try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in
+            try await withRedlock(fleet.urls) { redlock in
+                let lease = try await redlock.acquire("r", ttl: .seconds(2), waiting: .seconds(20), options: .manual)
+                try await spread(lease, in: fleet)
+                try clock.set([0], milliseconds: 300)
+                let next = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20))
+                #expect(!lease.isValid)
+                await next.release()
+                await (try await redlock.acquire("free", waiting: .seconds(20))).release()
             }
         }
     }

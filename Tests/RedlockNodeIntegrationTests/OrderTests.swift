@@ -24,7 +24,7 @@ struct OrderTests {
             let answers = try await node.waitForAnswers(expected.count)
             // Which counter was proposed is not this test's concern.
             let votes: [Vote?] = answers.map { answer in
-                if case .granted(let fence, _) = answer.vote, fence > 0 { .granted(fence: 1) } else { answer.vote }
+                if case .granted(let fence) = answer.vote, fence > 0 { .granted(fence: 1) } else { answer.vote }
             }
             #expect(votes == expected)
             #expect(try await server.cli("EXISTS", "k") == "0")
@@ -58,7 +58,7 @@ struct OrderTests {
             let tickets = try await node.write((1_000..<1_200).map { .fencedAcquire("\(prefix)\($0)", .random()) })
             let answers = try await node.waitForAnswers(tickets.count)
             #expect(answers.map(\.ticket) == tickets)
-            #expect(answers.allSatisfy { if case .granted(let fence, _) = $0.vote { fence > 0 } else { false } })
+            #expect(answers.allSatisfy { if case .granted(let fence) = $0.vote { fence > 0 } else { false } })
             #expect(try await server.cli("DBSIZE") == "400")
         }
     }

@@ -185,32 +185,17 @@ struct ClockReadingTests {
         #expect(try server.client.quarantineEnd(at: server.now + .seconds(62)) == nil)
     }
 
-    @Test("after a short jump its grants count, and the client waits for as long as a lock may have ended too early")
-    func shortJump() throws {
+    @Test("after a small step its grants are delayed by the step, for as long as a lock can last")
+    func smallStep() throws {
         let server = try Server()
+        #expect(try server.client.grantDelay(at: server.now) == .zero)
+        server.ahead = server.ahead + .milliseconds(300)
         try server.ask(Self.acquire)
         server.answer("+OK\r\n")
         server.tellTime()
-        #expect(try server.client.haste(at: server.now) == .zero)
-        server.ahead = server.ahead + .seconds(2)
-        try server.ask(Self.acquire)
-        server.answer("+OK\r\n")
-        server.tellTime()
-        let haste = try server.client.haste(at: server.now)
-        #expect(server.answers == [.granted(), .granted(from: server.now + haste)])
-        #expect(try haste >= .seconds(2) && server.client.haste(at: server.now) < .milliseconds(2_100))
-        #expect(try server.client.haste(at: server.now + .seconds(62)) == .zero)
-    }
-
-    @Test("a client that was idle waits for all that a clock gained meanwhile, as it may have gained it just now")
-    func gainWhileIdle() throws {
-        let server = try Server()
-        server.now = server.now + .seconds(10)
-        server.ahead = server.ahead + .milliseconds(80)
-        try server.ask(Self.acquire)
-        server.answer("+OK\r\n")
-        server.tellTime()
-        #expect(try server.client.haste(at: server.now) == .milliseconds(80))
+        #expect(server.answers == [.granted()])
+        #expect(try server.client.grantDelay(at: server.now + .seconds(60)) == .milliseconds(300))
+        #expect(try server.client.grantDelay(at: server.now + .seconds(61)) == .zero)
     }
 
     @Test("a server that may have been a replica since its last answer is asked first; if it was, it does not vote on this connection")
@@ -374,8 +359,8 @@ struct ClockReadingTests {
                 steps += 1
             }
         }
-        // One second gained in one second, of which each notice takes a quarter.
-        #expect(steps == 3)
+        // Each reading gains 10 ms, of which slewing explains almost 1. So every sixth is beyond the tolerance.
+        #expect(steps == 16)
     }
 }
 

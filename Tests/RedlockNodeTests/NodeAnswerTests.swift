@@ -20,7 +20,7 @@ struct NodeAnswerTests {
         let vote =
             switch answer.vote {
             case .granted where answer.ticket.kind.isRelease: "released"
-            case .granted(let fence, _): fence == 0 ? "granted" : "granted \(fence)"
+            case .granted(let fence): fence == 0 ? "granted" : "granted \(fence)"
             case .restored: "restored"
             case .refused: "refused"
             case .failed: "failed"

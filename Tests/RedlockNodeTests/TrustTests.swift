@@ -62,23 +62,23 @@ struct TrustTests {
         "a restarted server that votes at once goes on with its locks, so what its clock gained meanwhile counts",
         arguments: [Nanoseconds.seconds(60), nil])
     func clocksOfRestarted(quarantine: Nanoseconds?) {
-        for (ahead, isIgnored) in [(Int64(2), false), (30, true)] {
+        for (ahead, isIgnored) in [(Int64(1), false), (30, true)] {
             var trust = Self.trust(quarantine: quarantine)
             trust.meet(Self.server("a", at: 1))
             Self.read(&trust, ahead: .zero, at: Self.start + .seconds(1))
             trust.meet(Self.server("b", uptime: 0, at: 3, isAdmitted: quarantine != nil))
             Self.read(&trust, ahead: .seconds(ahead), at: Self.start + .seconds(3))
-            #expect(trust.haste.span(at: Self.start + .seconds(3)) >= .seconds(ahead) - .milliseconds(100))
+            #expect(isIgnored || trust.forwardSteps.grantDelay(at: Self.start + .seconds(3)) >= .seconds(ahead))
             #expect((trust.quarantineEnd(at: Self.start + .seconds(62)) != nil) == isIgnored)
             #expect(trust.quarantineEnd(at: Self.start + .seconds(64)) == nil)
         }
     }
 
-    @Test("the clock of a new server has nothing to do with that of the one before it")
+    @Test("a new server with another clock than the one before it is not reported as a step")
     func clocks() {
         var trust = Self.trust()
         func read(ahead: Int64, at seconds: Int64) -> Nanoseconds? {
-            trust.clock.observe(
+            trust.readClock(
                 .seconds(seconds + ahead), askedAt: Self.start + .seconds(seconds), answeredAt: Self.start + .seconds(seconds))
         }
         trust.meet(Self.server("a", at: 1))
@@ -90,83 +90,64 @@ struct TrustTests {
         #expect(read(ahead: 60, at: 5) != nil)
     }
 
-    @Test(
-        "after its clock was set forward a little, its votes count, and new locks wait; small jumps add up",
-        arguments: [Nanoseconds.seconds(60), nil])
-    func haste(quarantine: Nanoseconds?) {
+    @Test("small steps forward delay its grants, and add up to a quarantine", arguments: [Nanoseconds.seconds(60), nil])
+    func smallSteps(quarantine: Nanoseconds?) {
         var trust = Self.trust(quarantine: quarantine)
         trust.meet(Self.server("a", at: 1))
         Self.read(&trust, ahead: .zero, at: Self.start + .seconds(10))
-        Self.read(&trust, ahead: .seconds(2), at: Self.start + .seconds(10))
+        Self.read(&trust, ahead: .seconds(1), at: Self.start + .seconds(10))
         #expect(trust.quarantineEnd(at: Self.start + .seconds(10)) == nil)
-        #expect(trust.haste.span(at: Self.start + .seconds(69)) >= .seconds(2))
-        #expect(trust.haste.span(at: Self.start + .seconds(72)) == .zero)
-        Self.read(&trust, ahead: .seconds(6), at: Self.start + .seconds(20))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(20)) != nil)
+        #expect(trust.forwardSteps.grantDelay(at: Self.start + .seconds(69)) == .seconds(1))
+        #expect(trust.forwardSteps.grantDelay(at: Self.start + .seconds(70)) == .zero)
+        Self.read(&trust, ahead: .milliseconds(2_100), at: Self.start + .seconds(11))
+        #expect(trust.quarantineEnd(at: Self.start + .seconds(11)) == Self.start + .seconds(71))
     }
 
-    @Test(
-        "while a clock is corrected, a new lock begins after the one before it, and locks stay possible",
-        arguments: [Nanoseconds.seconds(60), nil])
-    func corrected(quarantine: Nanoseconds?) {
-        var trust = Self.trust(quarantine: quarantine)
+    @Test("setting a clock back restores no key, so it shortens neither a quarantine nor a delay", arguments: [Int64(1), 60])
+    func forwardAndBack(seconds: Int64) {
+        var trust = Self.trust()
+        trust.meet(Self.server("a", at: 1))
+        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(10))
+        Self.read(&trust, ahead: .seconds(seconds), at: Self.start + .seconds(10))
+        let later = Self.start + .seconds(12)
+        let (end, delay) = (trust.quarantineEnd(at: later), trust.forwardSteps.grantDelay(at: later))
+        #expect(end != nil || delay >= .seconds(seconds))
+        Self.read(&trust, ahead: .zero, at: later)
+        #expect(trust.quarantineEnd(at: later) == end && trust.forwardSteps.grantDelay(at: later) == delay)
+    }
+
+    @Test("a step counts in full, also if the clock was slewed the other way meanwhile")
+    func stepWhileSlewed() {
+        var trust = Self.trust()
         trust.meet(Self.server("a", at: 0))
-        /// From the 100th to the 136th second it runs a twelfth too fast.
-        func shown(_ time: Int64) -> Int64 { time + (min(max(time, 100_000), 136_000) - 100_000) / 12 }
-        for ttl in [Int64(500), 5_000, 30_000, 59_000] {
-            var (stored, trust) = (Int64(0), trust)
-            for time in stride(from: Int64(0), to: 220_000, by: 50) {
-                let now = Self.start + .milliseconds(time)
-                Self.read(&trust, ahead: .milliseconds(shown(time) - time), at: now, took: Nanoseconds(time % 7 * 100_000))
-                let wait = trust.haste.span(at: now)
-                #expect(trust.quarantineEnd(at: now) == nil && wait < .milliseconds(3_001))
-                if !(100_000..<198_000).contains(time) { #expect(wait == .zero) }
-                // The latest key that has expired by now.
-                while shown(stored + 50) + ttl <= shown(time) { stored += 50 }
-                guard shown(stored) + ttl <= shown(time) else { continue }
-                #expect(now + wait >= DriftBound().validUntil(start: Self.start + .milliseconds(stored), ttl: .milliseconds(ttl)))
-            }
+        Self.read(&trust, ahead: .zero, at: Self.start)
+        Self.read(&trust, ahead: .milliseconds(1_000 - 250), at: Self.start + .seconds(3))
+        #expect(trust.forwardSteps.grantDelay(at: Self.start + .seconds(3)) >= .seconds(1))
+    }
+
+    @Test("a clock that is slewed by a twelfth, forward and back, delays no grant", arguments: [Int64(50), 2_000, 10_000])
+    func slewed(millisecondsBetweenReadings: Int64) {
+        var trust = Self.trust()
+        trust.meet(Self.server("a", at: 0))
+        for time in stride(from: Int64(0), to: 400_000, by: Int(millisecondsBetweenReadings)) {
+            let now = Self.start + .milliseconds(time)
+            let gained = min(time, 400_000 - time) / 12
+            Self.read(&trust, ahead: .milliseconds(gained), at: now, took: Nanoseconds(time % 7 * 100_000))
+            #expect(trust.quarantineEnd(at: now) == nil && trust.forwardSteps.grantDelay(at: now) == .zero)
         }
     }
 
-    @Test("a new lock also waits if a server hands it over that was silent for longer than a lock lasts, and only then if its clock gained")
-    func unasked() {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 0))
-        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(1))
-        _ = trust.hearClock(.seconds(100), at: Self.start + .seconds(100))
-        #expect(trust.haste.span(at: Self.start + .seconds(100)) == .zero)
-        // In the last five seconds, it ran a tenth too fast.
-        _ = trust.hearClock(.milliseconds(200_500), at: Self.start + .seconds(200))
-        #expect(trust.haste.span(at: Self.start + .seconds(200)) >= .milliseconds(500))
-    }
-
-    @Test("answers that take long, or are read late, do not look like a clock that runs too fast")
+    @Test("answers that take long, or are read late, do not look like steps")
     func late() {
-        var (trust, random) = (Self.trust(), SeededRandom(1))
+        var trust = Self.trust()
+        var random = SeededRandom(1)
         trust.meet(Self.server("a", at: 0))
         for second in 0..<1_000 {
             let now = Self.start + .seconds(Int64(second))
-            let late = Nanoseconds.milliseconds(Int64.random(in: 0...900, using: &random))
-            if Bool.random(using: &random) {
-                Self.read(&trust, ahead: .seconds(5), at: now, took: late)
-            } else {
-                _ = trust.hearClock(.seconds(5) + (now - Self.start), at: now + late)
-            }
-            #expect(trust.haste.span(at: now + .seconds(1)) == .zero)
+            let (there, back) = (Int64.random(in: 0...450, using: &random), Int64.random(in: 0...450, using: &random))
+            Self.read(&trust, ahead: .seconds(5) + .milliseconds(there), at: now, took: .milliseconds(there + back))
+            #expect(trust.forwardSteps.grantDelay(at: now + .seconds(1)) == .zero)
         }
-    }
-
-    @Test("one slow answer does not make a small gain a large one")
-    func slowAnswer() {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 0))
-        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(1))
-        // The server had answered at once.
-        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(2), took: .seconds(2))
-        Self.read(&trust, ahead: .milliseconds(50), at: Self.start + .seconds(5))
-        let wait = trust.haste.span(at: Self.start + .seconds(5))
-        #expect(wait >= .milliseconds(50) && wait < .milliseconds(400))
     }
 
     @Test("after its clock was set far forward its votes wait, also if it was admitted; it has forgotten nothing")

@@ -23,8 +23,8 @@ import Testing
     @Test mutating func `a step is told with its direction, once`() throws {
         _ = read(0, offset: 5000)
         let forward = try #require(read(10_000, offset: 65_000))
-        // At most, because the clocks may also have drifted apart.
-        #expect(forward >= .seconds(60) && forward < .milliseconds(60_150))
+        // At most, because the clocks may also have drifted apart, or been slewed.
+        #expect(forward >= .seconds(60) && forward < .milliseconds(60_940))
         let again = read(20_000, offset: 65_000)
         #expect(again == nil)
         let back = try #require(read(30_000, offset: 0))

@@ -18,7 +18,8 @@ public struct RedlockConfiguration: Sendable {
 
     /// How much faster one clock may run than another, as a fraction. 0.01 by default, at most 0.5.
     ///
-    /// This part of the ttl, plus 2 ms, is subtracted from the validity of each lease.
+    /// This part of the ttl, plus 2 ms, is subtracted from the validity of each lease. So is a thirteenth of the ttl, for clocks that chrony
+    /// slews, which therefore needs no larger factor.
     public var driftFactor: Double = 0.01
 
     /// The longest ttl that a lease may have. 60 s by default, at most a day.

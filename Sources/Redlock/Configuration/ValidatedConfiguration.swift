@@ -97,7 +97,7 @@ struct ValidatedConfiguration: Sendable {
     func terms(_ request: LockRequest, startedAt: Instant, giveUpAt: Instant?) throws(RedlockError) -> LeaseTerms {
         let options = request.options
         let ttl = max(try self.ttl(request.ttl), try leastTTL(options.atLeast))
-        let validity = ttl - drift.drift(over: ttl)
+        let validity = drift.validity(of: ttl)
         let margin = try Self.positiveIfSet(options.safetyMargin, "safetyMargin", orZero: true) ?? ttl / 10
         try Self.require(
             margin < validity,
@@ -159,8 +159,8 @@ struct ValidatedConfiguration: Sendable {
             ttl <= maxTTL,
             "the ttl is \(duration), but maxTTL is \(maxTTL); use a shorter ttl and extend the lease, or raise maxTTL in every client")
         try Self.require(
-            ttl > drift.drift(over: ttl),
-            "the ttl is \(duration), but clock drift may use up \(drift.drift(over: ttl)) of it; use a longer ttl")
+            drift.validity(of: ttl) > .zero,
+            "the ttl is \(duration), but clock drift may use up \(drift.allowance(for: ttl)) of it; use a longer ttl")
         return ttl
     }
 

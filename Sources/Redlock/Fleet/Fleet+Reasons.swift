@@ -45,11 +45,6 @@ extension Fleet {
             return "\(name) was not asked for in time, because too many requests wait for the nodes' answers; ask for fewer locks at once, "
                 + "or wait longer for them"
         }
-        let hastes = fit.filter { $0.quarantineEnd(at: now) == nil }.map { $0.haste(at: now) }.sorted()
-        if missing <= 0, case let haste = hastes[configuration.quorum.needed - 1], haste > .zero {
-            return "a node's clock was set forward or runs too fast, so the last holder of \(name) may need "
-                + "\(haste.wholeMilliseconds) ms more; wait longer for the lock"
-        }
         // Nodes that may be well, as far as this process could find out.
         let lateness = nodes.reduce(Nanoseconds.zero) { max($0, $1.lateness(at: now)) }
         if lateness > .zero, missing <= nodes.count(where: { $0.fault?.kind == .tooBusy }) {
@@ -59,9 +54,9 @@ extension Fleet {
         }
         guard missing > 0, missing <= ends.count else { return usual }
         let left = (ends[missing - 1] - now).count / 1_000_000_000 + 1
-        if case let hasty = fit.count(where: { $0.quarantineEnd(at: now) != nil && !$0.mayHaveForgotten(at: now) }), hasty > 0 {
+        if case let stepped = fit.count(where: { $0.quarantineEnd(at: now) != nil && !$0.mayHaveForgotten(at: now) }), stepped > 0 {
             return
-                "quarantined for \(left) s more: the clocks of \(hasty) of \(nodes.count) nodes were set forward and may have ended locks "
+                "quarantined for \(left) s more: the clocks of \(stepped) of \(nodes.count) nodes were set forward and may have ended locks "
                 + "that are still held, so too few can vote to lock \(name); wait"
         }
         let advice = nodes.contains(where: \.hasRestarted) ? "wait" : "only if all servers are new, run `redlock admit`"

@@ -35,12 +35,13 @@ extension LaneState {
     /// A deadline of this lease has come.
     mutating func wake(_ record: LeaseRecord, at now: Instant) {
         record.life.dropReleases(at: now)
+        deliverDueGrants(to: record, at: now)
         if record.life.isPostponed {
             guard now >= record.latestStart else { return leases.plan(record) }
             leases.postponed.remove(record)
             // If the nodes are still behind, this attempt asks none of them and fails. One more request would delay the answers to others.
             beginAttempt(record, at: now, reaching: fleet.takesAttempts(at: now) ? nil : .nobody)
-        } else if let wakeAt = record.life.status.wakeAt, now >= wakeAt {
+        } else if let wakeAt = record.life.wakeAt, now >= wakeAt {
             if record.life.status.isBackingOff { return attempt(record, at: now) }
             step(
                 record, .woke(fresh: tokens.next()), at: now,

@@ -34,6 +34,7 @@ extension LaneState {
         // Read after the vote arrived, because a lease is granted only if it is still valid now.
         let now = surroundings.now()
         if !record.life.status.isHeld { record.journal?.note("answer", id, vote, at: now) }
+        if case .granted = vote, ticket.kind.takesLock { return deliver(grant: .voted(id, vote, round), of: id, to: record, at: now) }
         step(record, .voted(id, vote, round), at: now)
     }
 
@@ -72,8 +73,8 @@ extension LaneState {
             for handover in handovers {
                 guard let record = state.leases[handover.lease] else { continue }
                 record.journal?.note("handover", id, at: now)
-                let vote = Vote.granted(fence: handover.fence, from: node.votesCount(from: now))
-                state.step(record, .handed(id, token: handover.token, vote), at: now)
+                let grant = LeaseEvent.handed(id, token: handover.token, .granted(fence: handover.fence))
+                state.deliver(grant: grant, of: id, to: record, at: now)
             }
         }
     }

@@ -120,12 +120,12 @@ struct LaneState {
 
     // MARK: Now and then
 
-    /// Checks the nodes every ten seconds.
+    /// Checks the nodes every two seconds. The longer ago a clock was read, the larger a step can pass for slewing.
     private mutating func watchClocks() {
         guard !closing.isOver else { return }
         fleet.verify()
         tellOutage()
-        let next = eventLoop.scheduleTask(in: .seconds(10)) { [lane] in lane.enter { $0.watchClocks() } }
+        let next = eventLoop.scheduleTask(in: .seconds(2)) { [lane] in lane.enter { $0.watchClocks() } }
         next.futureResult.whenFailure { [lane] error in
             if case EventLoopError.shutdown = error { lane.enter { $0.loopEnds() } }
         }

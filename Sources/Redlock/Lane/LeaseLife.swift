@@ -26,6 +26,8 @@ struct LeaseLife {
     var cutOffSince: Instant?
     /// Nodes that refused the latest request because the lock's name is the key of another program.
     var blocked = NodeSet.empty
+    /// Grants for the open round that do not count yet.
+    var delayedGrants: [DelayedGrant] = []
     /// When the lock was granted.
     var heldSince: Instant?
     var acquirer: UnsafeContinuation<Result<Void, RedlockError>, Never>?
@@ -57,7 +59,11 @@ struct LeaseLife {
 
     mutating func apply(_ event: LeaseEvent, at now: Instant, reaching reach: Reach, into effects: inout [LeaseEffect]) {
         status = machine.handle(event, at: now, reaching: reach, into: &effects)
+        if !delayedGrants.isEmpty { delayedGrants.removeAll { [status] in $0.round != status.openRound } }
     }
+
+    /// When the lease acts next, if no answer comes before.
+    var wakeAt: Instant? { delayedGrants.isEmpty ? status.wakeAt : delayedGrants.map(\.dueAt).min() }
 
     /// A node has answered. The caller of `release` waits for the last release, because the others are of failed attempts.
     ///

@@ -156,7 +156,7 @@ extension LeaseRecord {
     }
 
     fileprivate var nextDeadline: Instant {
-        let next = life.isPostponed ? latestStart : life.status.wakeAt ?? .distantFuture
+        let next = life.isPostponed ? latestStart : life.wakeAt ?? .distantFuture
         return life.releases.isEmpty ? next : min(next, life.releases.nextDeadline(isAwaited: life.releaser != nil))
     }
 }

@@ -11,12 +11,6 @@ package struct NodeAnswer: Hashable, Sendable {
 
     init(_ ticket: NodeTicket, _ vote: Vote) { (self.ticket, self.vote) = (ticket, vote) }
 
-    /// The same vote, but the node may have ended the lock before it too early.
-    func counting(from instant: Instant) -> NodeAnswer {
-        guard case .granted(let fence, _) = vote else { return self }
-        return NodeAnswer(ticket, .granted(fence: fence, from: instant))
-    }
-
     /// Whether it proves anything only if the server has not forgotten locks: a restarted node may have lost our key and stored
     /// somebody else's.
     var needsTrust: Bool {

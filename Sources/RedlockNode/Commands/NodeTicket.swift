@@ -12,6 +12,8 @@ package struct NodeTicket: Hashable, Sendable {
         package var isRelease: Bool { self == .release || self == .plainRelease }
         /// Whether the client stands in line because of it.
         package var isStand: Bool { self == .stand || self == .fencedStand }
+        /// Whether the request takes a lock that the client does not have yet.
+        package var takesLock: Bool { asksForLock && self != .raise }
         /// Whether a grant is a new lock, or part of one. It is worth nothing if the server ended the lock of somebody else too early.
         var asksForLock: Bool {
             switch self {

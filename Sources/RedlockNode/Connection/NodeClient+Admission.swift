@@ -12,14 +12,8 @@ extension NodeClient {
     /// Whether the server may have forgotten locks in a restart. If not, only its clock can keep its votes from counting.
     package func mayHaveForgotten(at now: Instant) -> Bool { now < trust.remembersFrom }
 
-    /// How much too early the server may have ended the lock before a new one.
-    package func haste(at now: Instant) -> Nanoseconds { trust.haste.span(at: now) }
-
-    /// When votes for new locks count that the server gave until `now`.
-    package func votesCount(from now: Instant) -> Instant {
-        let haste = haste(at: now)
-        return haste > .zero ? now + haste : .distantPast
-    }
+    /// How long a new lock that the server grants now must wait before it counts, because the server's clock was stepped (C4).
+    package func grantDelay(at now: Instant) -> Nanoseconds { trust.forwardSteps.grantDelay(at: now) }
 
     /// Looks for the mark now and then, until the votes count or the connection is another one. At first every second, later after
     /// each tenth of the time that has passed: some thirty small commands in a quarantine of a minute.

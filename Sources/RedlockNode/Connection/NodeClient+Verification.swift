@@ -17,7 +17,7 @@ extension NodeClient {
     /// Whether a lock that the server handed over counts, without another question.
     package func confirms(_ proof: Handover.Proof?) -> Bool {
         guard let proof, proof.replicationID == identity?.replicationID else { return false }
-        return trust.hearClock(proof.time, at: surroundings.now())
+        return trust.clock.agrees(with: proof.time, at: surroundings.now())
     }
 
     /// Finds out whether the server's clock was set, and whether it was a replica for a moment.

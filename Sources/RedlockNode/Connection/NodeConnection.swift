@@ -354,8 +354,7 @@ package final class NodeConnection {
     /// All is known about the server that votes need which it gave before `askedAt`.
     private func verified(_ askedAt: Instant, at now: Instant) {
         client.verifiedAt = askedAt
-        let from = client.votesCount(from: now)
-        settle { client.quarantineEnd(at: now) == nil ? $0.counting(from: from) : NodeAnswer($0.ticket, .ignored) }
+        settle { client.quarantineEnd(at: now) == nil ? $0 : NodeAnswer($0.ticket, .ignored) }
     }
 
     /// Decides about the new locks that waited.

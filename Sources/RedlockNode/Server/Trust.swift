@@ -22,18 +22,19 @@ struct Trust {
     private var heardAt = Instant.distantPast
     /// From when on it has certainly forgotten no lock because of a restart. `distantFuture` if only an operator can say that.
     private(set) var remembersFrom = Instant.distantPast
-    /// What comes of a clock that runs ahead.
-    private(set) var haste: Haste
-    /// New locks wait for this long at most. After a longer jump, the server does not vote until all locks from before are over. A clock that is
-    /// corrected gains a twelfth, so the server goes on voting.
-    private var longestHaste: Nanoseconds { max(.seconds(5), longestLock / 12) }
-    /// When its votes begin to count.
-    private(set) var votesFrom = Instant.distantPast
+    /// Kept across restarts: if the locks of the former process survived, they expire by the clock of this one.
+    private(set) var forwardSteps = ForwardSteps()
+    /// The last reading of the clock was that of a former process, which may have run on another machine.
+    private var isClockOfFormerProcess = false
+
+    /// When the server's votes begin to count.
+    var votesFrom: Instant { max(remembersFrom, forwardSteps.quarantineEnd) }
 
     init(quarantine: Nanoseconds?, longestLock: Nanoseconds, drift: DriftBound) {
-        (self.quarantine, self.longestLock, self.drift) = (quarantine, longestLock, drift)
+        self.quarantine = quarantine
+        self.longestLock = longestLock
+        self.drift = drift
         clock = ClockWatch(drift: drift)
-        haste = Haste(longest: longestLock, drift: drift)
     }
 
     /// A server has introduced itself.
@@ -43,15 +44,14 @@ struct Trust {
     mutating func meet(_ server: ServerIdentity) {
         if let last = self.server, last.runID != server.runID {
             youngUntil = quarantineEnd(after: server.readAt)
-            // `haste` stays: if the locks of the process before it go on, they end by the clock of this one.
-            clock = ClockWatch(drift: drift)
+            isClockOfFormerProcess = true
         }
         if self.server?.runID == server.runID {
             exaggeration = exaggeration + clockSteps
         } else {
             // It began after the last answer of the process before it.
             let oldest = server.readAt - heardAt
-            exaggeration = max(.seconds(server.uptimeSeconds - 2) - oldest - drift.drift(over: oldest), .zero)
+            exaggeration = max(.seconds(server.uptimeSeconds - 2) - oldest - drift.divergence(over: oldest), .zero)
         }
         if self.server?.runID != server.runID || self.server?.replicationID != server.replicationID { watchedFrom = server.readAt }
         (self.server, clockSteps, heardAt) = (server, .zero, server.readAt)
@@ -71,27 +71,22 @@ struct Trust {
     private mutating func judge() {
         guard let server else { return }
         remembersFrom = server.isAdmitted ? server.readAt : max(youngUntil, server.trusted(after: quarantine, drift: drift))
-        votesFrom = max(remembersFrom, silentUntil)
     }
 
     /// Whether this client has known another process at this address, so the server cannot be new.
     var hasRestarted: Bool { youngUntil > .distantPast }
 
-    /// The server has told its time. If its clock ran ahead, it ended locks too early that others may still hold (Protocol.md#clocks-that-jump).
+    /// Takes a reading of the server's clock. After a step forward, its grants are delayed or ignored (Protocol.md#clock-steps).
     ///
-    /// - Returns: how far its clock was set since the last reading, at most; nil if it was not.
+    /// - Returns: how far the clock of this server process was stepped since the last reading, at most; nil if it was not.
     mutating func readClock(_ time: Nanoseconds, askedAt: Instant, answeredAt now: Instant) -> Nanoseconds? {
-        haste.observe(time, askedAt: askedAt, answeredAt: now)
-        votesFrom = max(remembersFrom, silentUntil)
+        defer { isClockOfFormerProcess = false }
         guard let step = clock.observe(time, askedAt: askedAt, answeredAt: now) else { return nil }
-        (watchedFrom, clockSteps) = (now, clockSteps + step)
+        if step > .zero { forwardSteps.record(step, at: now, mattersUntil: now + longestLock) }
+        guard !isClockOfFormerProcess else { return nil }
+        watchedFrom = now
+        clockSteps = clockSteps + step
         return step
-    }
-
-    /// Whether a time that the server told unasked shows that its clock was not set.
-    mutating func hearClock(_ time: Nanoseconds, at now: Instant) -> Bool {
-        haste.hear(time, at: now)
-        return clock.agrees(with: time, at: now)
     }
 
     /// What clients that connect later could not know, and for how long they should. They only see the server's uptime, which is wrong if its clock
@@ -106,8 +101,6 @@ struct Trust {
         guard uptime < quarantine, now >= quarantineEnd(after: watchedFrom) else { return nil }
         return (.watched(quarantine), .seconds(Int64(AdmissionMark.seconds)))
     }
-
-    private var silentUntil: Instant { haste.end(above: longestHaste) ?? .distantPast }
 
     /// When every lock has ended that was held at `start`, also if our clock runs fast.
     private func quarantineEnd(after start: Instant) -> Instant {

@@ -29,9 +29,11 @@ extension Mutant {
             (options.maxTTL, options.shortestTTL) = (4_000_000_000, 4_000_000_000)
             (options.faults, options.faultCount) = ([.suspend], 30)
             (options.overstays, options.ignoresStop) = (14, 14)
-        case .leaseClockCorrected:
+        case .leaseClockCorrected, .noSlewAllowance:
             // A node expires the key when the lease should be over, and the holder uses it for longer.
             options.letClocksBeCorrected(drawing: &random)
+            options.faults = [.correctClock]
+            options.faultCount = 16
             (options.maxTTL, options.shortestTTL, options.hasNoLine) = (10_000_000_000, 10_000_000_000, true)
             (options.extendsItself, options.extendsByHand, options.overstays, options.ignoresStop) = (0, 0, 14, 14)
         case .staleNowWhileExtending:

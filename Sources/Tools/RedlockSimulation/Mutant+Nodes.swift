@@ -7,13 +7,9 @@ extension Mutant {
         guard let mutant else { return node.apply(command, at: now) }
         switch (mutant, command) {
         case (.noRollback, .release), (.singlePhaseFencing, .raise): return .integer(1)
-        case (.shorterTTLOnTheWire, .setIfAbsent(let key, let token, let ttl)):
-            return node.apply(.setIfAbsent(key, token: token, ttl: ttl * 9 / 10), at: now)
-        case (.shorterTTLOnTheWire, .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL)):
-            return node.apply(.acquire(key, token: token, ttl: ttl * 9 / 10, hint: hint, clamp: clamp, fenceTTL: fenceTTL), at: now)
-        case (.shorterTTLOnTheWire, .stand(let key, var turn, let old)):
-            turn.ttl = turn.ttl * 9 / 10
-            return node.apply(.stand(key, turn, insteadOf: old), at: now)
+        case (.shorterTTLOnTheWire, _): return node.apply(command.withTTL { $0 * 4 / 5 }, at: now)
+        // A key that is shorter by the allowance is the same as a lease without it.
+        case (.noSlewAllowance, _): return node.apply(command.withTTL { $0 - $0 / 13 }, at: now)
         case (.acquireOverwrites, .acquire(let key, _, _, _, _, _)), (.acquireOverwrites, .setIfAbsent(let key, _, _)),
             (.extendOverwrites, .extend(let key, _, _, _)):
             node.keys[.lock(key)] = nil
@@ -76,6 +72,21 @@ extension Mutant {
         case .missingScriptCounted where reply.starts(with: "-NOSCRIPT".utf8): return Array(":1\r\n".utf8)
         case .missingScriptIgnored where reply.starts(with: "-NOSCRIPT".utf8): return Array(":0\r\n".utf8)
         default: return reply
+        }
+    }
+}
+
+extension NodeCommand {
+    /// This command with another ttl, if it asks for an exclusive lock.
+    fileprivate func withTTL(_ change: (Int64) -> Int64) -> NodeCommand {
+        switch self {
+        case .setIfAbsent(let key, let token, let ttl): return .setIfAbsent(key, token: token, ttl: change(ttl))
+        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL):
+            return .acquire(key, token: token, ttl: change(ttl), hint: hint, clamp: clamp, fenceTTL: fenceTTL)
+        case .stand(let key, var turn, let old):
+            turn.ttl = change(turn.ttl)
+            return .stand(key, turn, insteadOf: old)
+        default: return self
         }
     }
 }

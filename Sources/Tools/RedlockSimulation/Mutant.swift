@@ -4,7 +4,7 @@
 /// The simulator must notice each of these within its number of seeds. If one needs several unlikely events at once, describe them in
 /// `Mutant+Focus.swift`. Some have no number, because random runs rarely notice them. The explorer finds them all.
 package enum Mutant: String, Hashable, Sendable, CaseIterable {
-    case noDrift, noQuarantine, quarantineShortByASecond, quarantineOfOwnTTL, shorterTTLOnTheWire
+    case noDrift, noQuarantine, quarantineShortByASecond, quarantineOfOwnTTL, shorterTTLOnTheWire, noSlewAllowance
     case markOutlivesRestart
     case clockStopsInSuspend, leaseClockCorrected, staleNowWhileVoting, staleNowWhileExtending
     case tokenReused
@@ -32,7 +32,8 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .noQuarantine: ("C3: a restarted node votes at once", 200)
         case .quarantineShortByASecond: ("C7: uptime is believed to the second", nil)
         case .quarantineOfOwnTTL: ("A3: the quarantine is as long as the shortest ttl", 600)
-        case .shorterTTLOnTheWire: ("time: nodes are told a tenth less than is believed", 10)
+        case .shorterTTLOnTheWire: ("time: nodes are told a fifth less than is believed", 10)
+        case .noSlewAllowance: ("C1b: keys outlast the validity only by the drift, though clocks are slewed", 40)
         case .markOutlivesRestart: ("C16: the mark of an admitted server counts for the next one", nil)
         case .clockStopsInSuspend: ("time: the clock does not count suspended time", 100)
         case .leaseClockCorrected: ("C21: the clock of leases runs slower while somebody corrects it", 10)

@@ -57,13 +57,15 @@ struct Bench {
 }
 
 extension LeaseTerms {
-    /// Three nodes and ten seconds: the lease is valid for 10 s - (100 ms + 2 ms) = 9898 ms.
+    /// Three nodes and ten seconds. For round figures, clocks are not slewed unless a test says so: the lease is valid for
+    /// 10 s - (100 ms + 2 ms) = 9898 ms.
     static func usual(
         nodes: Int = 3, ttl: Nanoseconds = .seconds(10), timeout: Nanoseconds = .seconds(1), giveUpAt: Instant? = nil,
         queues: Bool = false, retry: RetrySchedule = RetrySchedule(), margin: Nanoseconds = .zero, auto: AutoExtension? = nil,
-        fencing: Bool = false
+        fencing: Bool = false, slewed: Bool = false
     ) -> LeaseTerms {
         var terms = LeaseTerms(quorum: Quorum(nodes: nodes), ttl: ttl, attemptTimeout: timeout)
+        terms.drift.allowsForSlew = slewed
         terms.giveUpAt = giveUpAt
         terms.queues = queues
         terms.retry = retry

@@ -36,8 +36,8 @@ final class Ledger {
 
     private var majority: Int { (0...).first { 2 * $0 > terms.quorum.nodes } ?? .max }
 
-    /// One percent, rounded up, and two milliseconds.
-    private static func drift(_ ttl: Nanoseconds) -> Nanoseconds { Nanoseconds((ttl.count + 99) / 100 + 2_000_000) }
+    /// A thirteenth and one percent, each rounded up, and two milliseconds.
+    private static func drift(_ ttl: Nanoseconds) -> Nanoseconds { Nanoseconds((ttl.count + 12) / 13 + (ttl.count + 99) / 100 + 2_000_000) }
 
     private func demand(_ condition: Bool, _ what: @autoclosure () -> String) {
         if !condition, complaints.count < 3 { complaints.append(what()) }
@@ -76,7 +76,7 @@ final class Ledger {
 
     private func chooseFence(_ id: RoundID) {
         let fences = (rounds[id]?.votes.values ?? [:].values).compactMap {
-            if case .granted(let fence, _) = $0, fence > 0 { fence } else { nil }
+            if case .granted(let fence) = $0, fence > 0 { fence } else { nil }
         }
         if rounds[id]?.fence == nil, fences.count >= majority { rounds[id]?.fence = fences.max() }
     }
@@ -203,7 +203,7 @@ final class Ledger {
     private var acquired: (token: LockToken?, startedAt: Instant, granted: NodeSet, fence: UInt64, holders: NodeSet) {
         guard let round = newest["acquire"].flatMap({ rounds[$0] }) else { return (nil, .ms(0), .empty, 0, .empty) }
         let grants = round.votes.compactMap { node, vote -> (NodeID, UInt64)? in
-            guard case .granted(let fence, _) = vote, !terms.fencing || fence > 0 else { return nil }
+            guard case .granted(let fence) = vote, !terms.fencing || fence > 0 else { return nil }
             return (node, fence)
         }
         let fence = round.fence ?? grants.map(\.1).max() ?? 0
@@ -225,12 +225,6 @@ final class Ledger {
         let end = acquire.startedAt + (terms.ttl - Self.drift(terms.ttl))
         demand(started == 1 && grants == 1, "granted \(grants) times to \(started)")
         demand(acquire.granted.count >= majority, "granted by \(acquire.granted.text) of \(terms.quorum.nodes)")
-        let counting = newest["acquire"].flatMap {
-            rounds[$0]?.votes.values.count {
-                if case .granted(let fence, let from) = $0 { from <= now && (fence > 0 || !terms.fencing) } else { false }
-            }
-        }
-        demand(counting ?? 0 >= majority, "granted before the votes count")
         demand(now < end, "granted at \(now.text), valid until \(end.text)")
         demand(
             machine.holding?.validUntil == end && machine.holding?.token == acquire.token, "valid until \(machine.text), not \(end.text)")

@@ -5,7 +5,7 @@ import RedlockCore
 ///
 ///     # what the story teaches                        comments begin anywhere with #
 ///     given nodes=3 ttl=10s timeout=1s margin=2s give-up-at=5s wait-for-nodes=1s retry=1ms..200ms max-hold=20s auto fenced
-///                                                   queues once
+///                                                   queues once slewed
 ///     at 0s start A                                   an event, at an instant since the story's beginning
 ///       > send acquire A                              every effect, in order; a line may stop at any word's end
 ///       = voting on A until 1s                        the state afterwards (optional), likewise
@@ -182,6 +182,7 @@ struct Scenario {
             case "auto": terms.autoExtension = AutoExtension()
             case "max-hold": terms.autoExtension = AutoExtension(maximumHold: try span(value, line: line))
             case "fenced": terms.fencing = true
+            case "slewed": terms.drift.allowsForSlew = true
             case "queues": terms.queues = true
             default: throw mistake(line, "no such term: \(word)")
             }

@@ -39,7 +39,6 @@ extension LeaseMachine {
         case .idle: "idle"
         case .voting(let attempt): "voting on \(attempt.token.letter) until \(attempt.deadline.text)"
         case .raising(let attempt, _): "raising \(attempt.token.letter) until \(attempt.deadline.text)"
-        case .outlasting: "outlasting until \(wakeAt?.text ?? "never")"
         case .looking(let look): "looking until \(look.deadline.text)"
         case .backingOff(let until): "backing off until \(until.text)"
         case .queued: "queued"

@@ -7,7 +7,7 @@ extension TestNode {
     /// The counter that a fenced acquire is granted with.
     func fence(_ request: Request, sourceLocation: SourceLocation = #_sourceLocation) async throws -> UInt64 {
         let vote = try await ask(request)
-        guard case .granted(let fence, _) = vote else {
+        guard case .granted(let fence) = vote else {
             Issue.record("not granted: \(vote as Any)", sourceLocation: sourceLocation)
             return 0
         }

@@ -56,7 +56,7 @@ extension Diagnosis {
         guard trips.count >= needed else { return ok(.budget, "not known: no quorum answers") }
         // A lock is taken when the quorum has answered; with a second round trip where fencing counters differ.
         let cost = trips[needed - 1] * 2
-        let drift = deployment.drift.drift(over: ttl)
+        let drift = deployment.drift.allowance(for: ttl)
         let left = ttl - drift - cost
         let sum =
             "\(left > .zero ? left.duration.text : "nothing") remains of a ttl of \(ttl.duration.text): "
@@ -69,7 +69,8 @@ extension Diagnosis {
             let isHopeless = left <= .zero || trips[needed - 1] > deadline
             return [Finding(.budget, isHopeless ? .error : .warning, detail, remedy)]
         }
-        guard left < ttl / 10 * 8 else { return ok(.budget, sum) }
+        // The allowance for slewing is the same share of every ttl, so a longer one would not help.
+        guard left + ttl / 13 < ttl / 10 * 8 else { return ok(.budget, sum) }
         return [Finding(.budget, .warning, sum, "use a longer ttl: --ttl \((ttl * 4).duration.argument)")]
     }
 }

@@ -26,7 +26,7 @@ struct RunTiming: Sendable, Hashable {
 
     private static let leastTTL = Duration.milliseconds(500)
 
-    /// An extension is tried after a third of the ttl, and again if it fails: half of it is left for that.
+    /// The margin may take half of the ttl. After the allowance for clocks, two fifths are left to try an extension, and to try again.
     init(ttl: Duration, grace: Duration?, maxTTL: Duration, onLost: LossPolicy = .term) throws {
         try require(
             ttl >= Self.leastTTL, "--ttl is \(ttl.text); it must be 500ms or more, so that a command can be stopped before the lock ends")

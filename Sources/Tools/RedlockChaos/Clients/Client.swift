@@ -193,7 +193,7 @@ extension Client: LockUser {
         let atLeast = options.maxTTL / 4
         await withLock(resource, options: LeaseOptions(extendsItself: false, atLeast: .nanoseconds(atLeast))) { holding in
             // The lock stays taken from the grant on, which came after the request.
-            let asked = holding.validUntil - self.options.maxTTL
+            let asked = holding.validUntil - self.options.maxTTL / 13 * 12
             self.note(.keeps(until: Instant(nanoseconds: asked + atLeast)), holding.id)
         }
     }

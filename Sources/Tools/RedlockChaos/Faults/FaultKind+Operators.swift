@@ -96,7 +96,7 @@ extension FaultKind {
     }
 
     /// Half of the clients use their leases to the last moment, and each has another client that waits for it. These nodes end a lock of 2.5 s
-    /// 185 ms early, and leases give up only 27. So clients must notice it, and wait with a new lock.
+    /// 185 ms early. The allowance for drift is only 27 ms, so this needs the one for slewing.
     static let fast = FaultKind(
         "fast", "restarts a majority of the nodes without data, with clocks that run 8 % too fast",
         needs: [.clocks], span: 1_000...1_200, emptiesMajority: true

@@ -82,7 +82,8 @@ struct ExplorerTables {
     init(_ scope: ExplorerScope) {
         self.scope = scope
         symmetry = ExplorerSymmetry(scope)
-        let drift = DriftBound(partsPerMillion: 0, constant: scope.mutant == .noDrift ? .zero : .seconds(Int64(scope.drift)))
+        let drift = DriftBound(
+            partsPerMillion: 0, constant: scope.mutant == .noDrift ? .zero : .seconds(Int64(scope.drift)), allowsForSlew: false)
         let ttl = Nanoseconds.seconds(Int64(scope.ttl))
         var terms = LeaseTerms(quorum: Quorum(nodes: scope.nodes), ttl: ttl, attemptTimeout: ttl)
         terms.drift = drift

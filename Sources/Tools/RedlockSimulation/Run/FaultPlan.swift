@@ -25,7 +25,7 @@ package struct Fault: Hashable, Sendable {
         case forgetScripts, slow
         /// A node's wall clock steps. Outside the model, unless `clocksJump`.
         case stepClock
-        /// Clocks are corrected as chrony does it: they run up to a tenth too fast or too slow for a while. Not among the faults that are drawn for
+        /// Clocks are corrected as chrony does it: they run up to a twelfth too fast or too slow for a while. Not among the faults that are drawn for
         /// every run, so that older seeds stay the same runs.
         case correctClock
         /// A node's keys are deleted by somebody. Outside the model.
@@ -115,7 +115,6 @@ extension Fault {
     static func all(for options: SimulationOptions, drawing random: inout PRNG) -> [Fault] {
         if options.failsInTurn { return inTurn(options, drawing: &random) }
         var faults: [Fault] = []
-        let nodesLose = options.clocksAreCorrected && random.chance(1, in: 4)
         for _ in 0..<options.faultCount {
             let kind = random.pick(options.faults)
             // From a moment to longer than any lease. Short ones are more frequent.
@@ -127,27 +126,41 @@ extension Fault {
             fault.keepsSnapshot = random.chance(1, in: 3)
             fault.step = random.between(-options.maxTTL, options.maxTTL)
             if options.clocksJump {
-                // A client must have read the clock before. It does not notice a quarter of a second, what clocks may drift apart, and what the
-                // messages of both readings took.
-                fault.at = max(fault.at, 2_000_000_000)
-                fault.step = abs(fault.step) * 2 + 400_000_000 + options.delayMax * 4
-            }
-            if options.clocksAreCorrected {
                 // A client must have read the clock before.
                 fault.at = max(fault.at, 2_000_000_000)
+                fault.step = random.pick([0, abs(fault.step) / 4, abs(fault.step) * 2]) + options.smallestDetectedStep
+            }
+            if options.clocksAreCorrected, kind == .correctClock {
                 fault.lasts = random.between(options.maxTTL / 4, options.maxTTL * 6)
-                fault.gain = random.pick([83_333, random.between(20_000, 100_000)])
-                // If a node's clock lost first and then gained, between two looks at it, no client could know.
-                if fault.direction == .toProcess ? random.chance(1, in: 2) : nodesLose { fault.gain = -fault.gain }
+                fault.gain = random.pick([83_333, 83_333, random.between(20_000, 83_333)])
+                if random.chance(1, in: 3) { fault.gain = -fault.gain }
             }
             // A restart within a few milliseconds forgets the most locks that are still held.
             if kind == .amnesia || kind == .powerCut, random.chance(2, in: 3) { fault.lasts = random.between(1_000_000, 20_000_000) }
             faults.append(fault)
         }
+        if options.clocksJump { faults += stepsBack(among: faults, options, drawing: &random) }
         for node in 0..<options.newcomers {
             faults.append(Fault(kind: .arrive, at: random.between(0, options.hostile / 4), lasts: 0, process: 0, node: node))
         }
         return faults.sorted { ($0.at, $0.lasts, $0.node, $0.process) < ($1.at, $1.lasts, $1.node, $1.process) }
+    }
+
+    /// Undoes some steps forward, after them or in advance. Steps that cancel out between two readings of a clock are invisible to every
+    /// client, so a step back keeps its distance from the node's other faults.
+    private static func stepsBack(among faults: [Fault], _ options: SimulationOptions, drawing random: inout PRNG) -> [Fault] {
+        let distance: Int64 = 3_500_000_000
+        var steps: [Fault] = []
+        for var fault in faults where fault.kind == .stepClock {
+            fault.at += random.pick([1, 1, -1]) * random.between(distance, distance + options.maxTTL / 2)
+            fault.step = -fault.step
+            let isApart = faults.allSatisfy { other in
+                let end = other.at + (other.kind == .crash ? other.lasts : 0)
+                return other.node != fault.node || fault.at <= other.at - distance || fault.at >= end + distance
+            }
+            if isApart, (0..<options.hostile).contains(fault.at) { steps.append(fault) }
+        }
+        return steps
     }
 
     /// The next fault begins when the node of the last one votes again, and holders had a second to store their keys there.

@@ -54,7 +54,9 @@ struct SimulatedClient: LockUser {
         let atLeast = Nanoseconds(draw { $0.between(options.shortestTTL / 8, options.shortestTTL / 2) })
         await withLock(resource, options: .extending(atLeast: atLeast.duration)) { holding in
             // If this process dies, the nodes keep the lock from when it was asked for.
-            let until = process.trueTime(of: process.now + atLeast)
+            // The nodes measure this time with their own clocks.
+            let least = options.clocksAreCorrected ? Nanoseconds(atLeast.count / 13 * 12) : options.clocksJump ? .zero : atLeast
+            let until = process.trueTime(of: process.now + least)
             note(.keeps(until: Instant(nanoseconds: min(until, holding.validUntil))), holding.id)
             process.keepsUntil = max(process.keepsUntil, until)
             await work(under: holding, until: end(after: span / 8))
@@ -74,13 +76,7 @@ struct SimulatedClient: LockUser {
     func after(_ span: Int64, _ body: @escaping @Sendable () -> Void) { process.plan(in: span, body) }
 
     func draw<Value: Sendable>(_ choose: (inout PRNG) -> Value) -> Value { choose(&simulator.work) }
-    var ttl: Duration {
-        let longest = simulator.maxTTL(of: index)
-        // New locks wait for what a node's clock gained on ours since it told its time, ten seconds ago (C4). With clocks nearly 1 % apart, that is
-        // 98 ms, and a shorter lock would be over.
-        let shortest = simulator.isHealed && options.gainMax > 0 ? max(options.shortestTTL, min(longest, 200_000_000)) : options.shortestTTL
-        return .milliseconds(draw { $0.between(shortest, longest) } / 1_000_000)
-    }
+    var ttl: Duration { .milliseconds(draw { $0.between(options.shortestTTL, simulator.maxTTL(of: index)) } / 1_000_000) }
     var span: Int64 {
         let ttl = options.maxTTL
         return draw { $0.between(0, $0.pick([ttl / 50, ttl / 4, ttl, ttl * 3])) }

@@ -102,9 +102,10 @@ package struct SimulationResult: Hashable, Sendable {
     /// What happened at nodes and clients, one JSON object for each event.
     let steps: [String]
 
-    /// The same as `Fixtures/proof/check.py` reads it. Only the seed if an operator took locks away, or clocks jumped or were corrected,
-    /// because the proof assumes that none of this happens.
+    /// The same as `Fixtures/proof/check.py` reads it. Only the seed if an operator took locks away or clocks were stepped, which the
+    /// proof excludes, or if clocks were slewed, because the true time of a key's expiry is then unknown when it is stored.
     package var stepLines: String {
-        (["{\"seed\":\(simulation.seed)}"] + (simulation.options.mayLoseKeys ? [] : steps)).joined(separator: "\n") + "\n"
+        let isComparable = !simulation.options.mayLoseKeys && !simulation.options.clocksAreCorrected
+        return (["{\"seed\":\(simulation.seed)}"] + (isComparable ? steps : [])).joined(separator: "\n") + "\n"
     }
 }

@@ -64,7 +64,7 @@ package struct SimulationOptions: Hashable, Sendable {
     package var failsInTurn = false
     /// Whether all processes ask for one lock at the same moments, and none waits for it.
     package var asksAtOnce = false
-    /// Whether nodes' clocks are set forward while all clients are connected, so that these must notice.
+    /// Whether nodes' clocks are stepped forward and back while all clients are connected, so that these must notice.
     package var clocksJump = false
     /// Whether the clocks of nodes and machines are corrected, so that they run too fast or too slow.
     package var clocksAreCorrected = false
@@ -77,7 +77,11 @@ package struct SimulationOptions: Hashable, Sendable {
     var patienceAtEnd: Int64 { 5_000_000_000 + (hasNoLine || scriptless > 0 ? retryCap * 16 : 0) }
 
     /// Whether somebody else may get a lock that is held, which its holder is then told.
-    var mayLoseKeys: Bool { clocksJump || clocksAreCorrected || faults.contains(.takeAway) }
+    var mayLoseKeys: Bool { clocksJump || faults.contains(.takeAway) }
+
+    /// A smaller step may pass for slewing since the last reading, which is two seconds old, or as old as a restart took. Or it hides in
+    /// the round trips of the two readings.
+    var smallestDetectedStep: Int64 { 300_000_000 + delayMax * 4 + (savesEveryWrite ? maxTTL / 8 + 200_000_000 : 0) }
 
     /// Q, the time a restarted node's votes do not count.
     package var quarantine: Nanoseconds { Nanoseconds(maxTTL) + drift.drift(over: Nanoseconds(maxTTL)) }
@@ -172,20 +176,21 @@ extension SimulationOptions {
         (faults, faultCount) = ([.crash], random.below(4))
     }
 
-    /// Sets the clocks of any number of nodes forward. No client connects after that, because it could not know.
+    /// Steps the clocks of any number of nodes. No client connects after that, because it could not know.
     mutating func letClocksJump(drawing random: inout PRNG) {
         (clocksJump, faults, faultCount) = (true, [.stepClock], random.below(12) + 1)
         maxTTL = max(maxTTL, 1_000_000_000)
-        (shortestTTL, hostile) = (max(shortestTTL, 500_000_000), max(hostile, maxTTL * 8))
+        (shortestTTL, hostile) = (max(shortestTTL, 500_000_000), max(hostile, maxTTL * 8, 12_000_000_000))
         (spikeEvery, spike, delayMax) = (0, 0, min(delayMax, 50_000_000))
     }
 
-    /// Lets chrony correct the clocks of nodes and clients for up to a minute.
+    /// Lets chrony slew the clocks of nodes and clients for up to a minute. Holders are cut off meanwhile, and new clients take the place
+    /// of old ones, because neither may matter.
     mutating func letClocksBeCorrected(drawing random: inout PRNG) {
-        (clocksAreCorrected, faults, faultCount) = (true, [.correctClock], random.below(6) + 1)
-        (maxTTL, gainMax) = (max(maxTTL, 1_000_000_000), min(gainMax, 400))
-        (shortestTTL, hostile) = (max(shortestTTL, 500_000_000), max(hostile, maxTTL * 8))
-        (spikeEvery, spike, delayMax) = (0, 0, min(delayMax, 50_000_000))
+        clocksAreCorrected = true
+        faults = random.pick([[.correctClock], [.correctClock, .correctClock, .isolateProcess, .kill]])
+        faultCount = random.below(12) + 1
+        hostile = max(hostile, maxTTL * 8)
     }
 
     /// Turns the quarantine off and lets nodes restart with their data, if only clocks go wrong. Other faults may let nodes forget.

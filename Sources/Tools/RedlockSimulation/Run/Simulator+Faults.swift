@@ -228,9 +228,11 @@ extension Simulator {
             replace(process)
             releaseHeld(process)
         }
-        // A client that asks for nothing notices a dead connection when it reads the clocks, every ten seconds. It may meet a new server only then.
+        // A client that asks for nothing notices a dead connection only when it reads the clocks. It may meet a new server only then.
         let settled = options.quarantine.count * 11 / 10 + options.maxTTL + options.stallTimeout + options.spike + 11_000_000_000
-        queue.push(at: now + settled) { self.heal() }
+        // Keys live longer by every step back.
+        let stepsBack = faults.filter { $0.kind == .stepClock && $0.step < 0 }.reduce(0) { $0 - $1.step }
+        queue.push(at: now + settled + stepsBack) { self.heal() }
     }
 
     /// From here on, every request for a lock is granted, and released keys are deleted at once.

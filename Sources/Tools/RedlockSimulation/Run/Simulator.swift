@@ -117,8 +117,6 @@ final class Simulator: @unchecked Sendable {
         let shortest = min(options.attemptTimeout, options.shortestTTL)
         // With little room at the nodes, a burst of requests takes a round trip for each.
         let roundTrips: Int64 = options.inFlightLimit < 40 ? 96 : 16
-        // New locks wait for what a node's clock gained on ours since it told its time, which may be ten seconds ago (C4).
-        guard options.gainMax * 2 * 10_000 <= shortest else { return false }
         // Noticing a connection that is forgotten, or a node that is silent, takes a while.
         return options.delayMax * roundTrips < shortest && (faults.isEmpty || shortest >= 400_000_000) && options.spikeEvery == 0
     }
