@@ -1,5 +1,3 @@
-import RedlockCore
-
 /// Several resources at once, all or nothing.
 extension Redlock {
     /// Runs `body` while holding the locks on all `resources`, and releases them when the body ends.
@@ -63,84 +61,23 @@ extension Redlock {
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending
     ) async throws(RedlockError) -> Lease {
-        let requests = try requests(resources, mode, ttl: ttl, waiting: waiting, options)
-        let giveUpAt = try giveUpAt(waiting)
-        for request in requests { try refuseNesting(request) }
-        do {
-            if let lease = try await takeAll(requests) { return lease }
-        } catch  where error.mayPass {}
-        var held: [Lease] = []
-        do throws(RedlockError) {
-            for var request in requests {
-                request.waiting = max(giveUpAt - now, .zero).duration
-                held.append(try await acquire(request))
-            }
-            return try await joined(held)
-        } catch {
-            await giveBack(held)
-            throw error
-        }
+        var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: waiting, options: options, of: self)
+        return try await acquisition.run(waits: true)
     }
 
     /// Tries once to take the locks on all `resources`, without waiting for them.
+    ///
+    /// If several calls ask at the same moment and each gets only some of its locks, they give those back and ask again until one has all.
     ///
     /// - Returns: a lease that extends itself until you release it, or nil if another client holds one of the locks. Nothing is held then.
     public func tryAcquire(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, options: LeaseOptions = .extending
     ) async throws(RedlockError) -> Lease? {
-        try await takeAll(try requests(resources, mode, ttl: ttl, options))
-    }
-
-    /// One request for each name. All clients have the same order, so none can wait for another that waits for it.
-    private func requests(
-        _ resources: [String], _ mode: LockMode, ttl: Duration?, waiting: Duration? = nil, _ options: LeaseOptions
-    ) throws(RedlockError) -> [LockRequest] {
-        var options = options
-        options.extendsItself = true
-        var requests: [LockRequest] = []
-        for resource in resources.sorted(by: { $0.utf8.lexicographicallyPrecedes($1.utf8) }) {
-            let request = try request(resource, mode, ttl: ttl, waiting: waiting, options)
-            if requests.last?.key != request.key { requests.append(request) }
+        var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: nil, options: options, of: self)
+        do {
+            return try await acquisition.run(waits: false)
+        } catch  where error.code == .contended {
+            return nil
         }
-        guard !requests.isEmpty else { throw RedlockError(.invalidConfiguration, "there is no resource to lock; name one or more") }
-        return requests
-    }
-
-    /// Asks for all locks at the same time. Gives back those it got if one is taken.
-    private func takeAll(_ requests: [LockRequest]) async throws(RedlockError) -> Lease? {
-        let results = await withTaskGroup(of: (index: Int, result: Result<Lease?, RedlockError>).self) { group in
-            for (index, request) in requests.enumerated() {
-                group.addTask {
-                    do throws(RedlockError) {
-                        return (index, .success(try await self.tryAcquire(request)))
-                    } catch {
-                        return (index, .failure(error))
-                    }
-                }
-            }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.index < $1.index }.map(\.result)
-        }
-        let held = results.compactMap { try? $0.get() }
-        do throws(RedlockError) {
-            if held.count == requests.count { return try await joined(held) }
-            for result in results { _ = try result.get() }
-        } catch {
-            await giveBack(held)
-            throw error
-        }
-        await giveBack(held)
-        return nil
-    }
-
-    /// Gives back what is of no use without the others, all at the same time.
-    private func giveBack(_ held: [Lease]) async {
-        if !held.isEmpty { await Lease(held).giveBack() }
-    }
-
-    private func joined(_ held: [Lease]) async throws(RedlockError) -> Lease {
-        let lease = Lease(held)
-        try await lease.agreeOnFencingToken()
-        guard lease.isValid else { throw lease.lossError ?? lease.record.lostError("it ran out during the wait") }
-        return lease
     }
 }

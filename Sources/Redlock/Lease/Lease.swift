@@ -135,6 +135,12 @@ extension Lease {
     /// Releases a lock under which nobody has worked. So it does not stay taken, whatever ``LeaseOptions/atLeast`` says.
     package func giveBack() async { await release(isUnused: true) }
 
+    /// Releases a single lock under which nobody has worked, and does not wait for the nodes.
+    func giveBackInBackground() {
+        record.lane.submit(.release(record, isUnused: true, nil))
+        endSpan()
+    }
+
     /// Releases the lock, and returns when that is written to the nodes. So nothing stays behind if the process ends now.
     package func writeRelease() async {
         var lanes: [Lane] = []

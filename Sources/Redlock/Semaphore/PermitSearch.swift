@@ -4,56 +4,95 @@ import RedlockNode
 
 /// One call that wants a permit of a semaphore.
 ///
-/// It takes a permit that is known to be free, or asks the nodes which ones are. If all are taken, it waits behind the other calls of
-/// this process. The first of those stands in line for a few permits, as for any lock, and looks now and then at the others.
+/// Each permit is a lock, and requesting a thousand locks to find a free one would be too slow. So the calls of a process form a
+/// `PermitLine` and share *surveys*, which read the keys of all permits in one round trip. A call repeats one of three steps:
+///
+/// * **Waiting.** The first call in line requests a permit that a survey or a release has shown to be free. If there is none, it stands in
+///   line at the nodes for two permits, and surveys the others now and then. The calls behind it sleep.
+/// * **Concluding.** A call that does not wait, or whose time is over, may say "all permits are taken" only when it has *verified* each
+///   permit: since the call began, this process has held it, a request for it was refused, or a quorum has had its key. It surveys, and
+///   requests whatever the survey leaves open. For example, with one of three nodes down and a key on only one of the others, the permit may
+///   have a holder, or a release may be under way.
+/// * **Outlasting an outage**, if the call has a `waitingForNodes`. The search keeps no account of the nodes: it reads `Redlock.outage`,
+///   and `unreachable` is always the error of a lock request.
 struct PermitSearch {
     /// For how many permits a process stands in line. Each costs the nodes a few commands a second.
-    private static let lines = 2
-    /// How long it stands there, before it tries its luck with other permits.
-    private static let patience = Nanoseconds.seconds(2)
-    /// Each refusal means that another client got the permit. After so many, this call waits like the others.
-    private static let tries = 8
+    private static let linesAtOnce = 2
+    /// How long a process stands in line for the same permits, before it chooses others.
+    private static let longestStand = Nanoseconds.seconds(2)
+    /// After so many refusals in a row, a call stops racing other clients for the permits that seem free.
+    private static let mostRaces = 8
+    /// How often a call that has a `waitingForNodes` reads `Redlock.outage` while it sleeps behind another call.
+    private static let outageCheckInterval = Nanoseconds.milliseconds(100)
+
+    private typealias Permit = RedlockSemaphore.Permit
 
     private let semaphore: RedlockSemaphore
     private let ttl: Duration?
     private let options: LeaseOptions
-    /// How long to go on while too few nodes can vote. Nil if that is a part of the wait for a permit.
-    private let waitingForNodes: Duration?
-    private let startedAt: Instant
-    private let giveUpAt: Instant
+    /// Whether the call waits for a permit that is taken.
+    private let waits: Bool
     private let caller: PermitLine.Caller
+    private var limits: CallLimits
+
+    private var hasWaited = false
+    /// Refusals since the call last stood in line, or began to conclude.
+    private var refusals = 0
+    /// A survey that began before this is too old for the call; nil until the call first needs one.
+    private var needsSurveySince: PermitLine.Stamp?
+    /// When a concluding call stops waiting for the requests of other calls; nil until it concludes.
+    private var overdueAt: Instant?
+    /// The call's last request has thrown `unreachable`.
+    private var hasMetOutage = false
+    /// The nodes have just voted on a request of this call, which until then counts for more than `Redlock.outage`.
+    private var trustsNodesUntil = Instant.distantPast
 
     private var redlock: Redlock { semaphore.redlock }
     private var line: PermitLine { semaphore.line }
-    private var waits: Bool { caller.waits }
+    private var attemptTimeout: Nanoseconds { redlock.configuration.attemptTimeout }
 
-    init(_ semaphore: RedlockSemaphore, ttl: Duration?, options: LeaseOptions, giveUpAt: Instant, waits: Bool) {
-        (self.semaphore, self.ttl, self.options) = (semaphore, ttl, options)
-        waitingForNodes = options.waitingForNodes ?? semaphore.redlock.configuration.settings.waitingForNodes
-        (self.giveUpAt, caller, startedAt) = (giveUpAt, PermitLine.Caller(waits: waits), semaphore.redlock.now)
-    }
-
+    /// Takes a permit.
+    ///
+    /// - Parameter waiting: the call's `waiting`. A call that does not wait for holders spends it only on connecting and overload.
     /// - Throws: `contended` if all permits are taken; never an error that names one of them.
-    func run() async throws(RedlockError) -> RedlockSemaphore.Permit {
+    static func run(
+        _ semaphore: RedlockSemaphore, ttl: Duration?, waiting: Duration?, options: LeaseOptions, waits: Bool
+    ) async throws(RedlockError) -> RedlockSemaphore.Permit {
+        let limits = try CallLimits(of: semaphore.redlock, waiting: waiting, options: options)
         guard (1...1_000).contains(semaphore.permits) else {
             throw RedlockError(
                 .invalidConfiguration, "a semaphore cannot have \(semaphore.permits) permits; use 1 to 1000", resource: semaphore.name)
         }
+        let caller = semaphore.line.join()
+        defer { semaphore.line.leave(caller) }
+        var search = PermitSearch(semaphore, ttl: ttl, options: options, waits: waits, caller: caller, limits: limits)
+        return try await search.run()
+    }
+
+    private init(
+        _ semaphore: RedlockSemaphore, ttl: Duration?, options: LeaseOptions, waits: Bool, caller: PermitLine.Caller, limits: CallLimits
+    ) {
+        self.semaphore = semaphore
+        self.ttl = ttl
+        self.options = options
+        self.waits = waits
+        self.caller = caller
+        self.limits = limits
+    }
+
+    private mutating func run() async throws(RedlockError) -> Permit {
         if waits, try isNested(where: \.isSurelyWaiting) {
             throw error(
                 .nested,
                 "this task already holds \(allPermits) and would wait for itself forever; use the permit that it has, or start a Task for work that should wait"
             )
         }
-        line.join(caller)
-        defer { line.leave(caller) }
-        var hasWaited = false
         do {
-            let permit = try await search(&hasWaited)
-            redlock.noteEnd(of: startedAt, wasTaken: hasWaited)
+            let permit = try await search()
+            redlock.noteEnd(of: limits.startedAt, wasTaken: hasWaited)
             return permit
         } catch {
-            redlock.noteEnd(of: startedAt, error, wasTaken: hasWaited || error.code == .contended)
+            redlock.noteEnd(of: limits.startedAt, error, wasTaken: hasWaited || error.code == .contended)
             guard waits, error.code == .contended, try isNested() else { throw error }
             throw self.error(
                 .nested,
@@ -62,131 +101,270 @@ struct PermitSearch {
         }
     }
 
-    private func search(_ hasWaited: inout Bool) async throws(RedlockError) -> RedlockSemaphore.Permit {
-        var (tries, mustLook, giveUpAt) = (0, true, giveUpAt)
-        // Why nodes that did not serve gave no permit.
-        var failure: RedlockError?
+    private mutating func search() async throws(RedlockError) -> Permit {
         while true {
             if Task.isCancelled { throw error(.cancelled) }
             if line.isClosed || redlock.isClosed { throw error(.shutDown) }
-            if waits, !mustLook, redlock.waitsNoLonger { throw ServiceEnd.error(semaphore.name) }
-            if isCutOff {
-                let since = redlock.now
-                if let permit = try await outlast() { return permit }
-                // The wait for a permit stood still.
-                (giveUpAt, mustLook, failure) = (giveUpAt + (redlock.now - since), true, nil)
-            } else if let slot = line.claim(caller) {
-                do throws(RedlockError) {
-                    if let permit = try await attempt(slot) { return permit }
-                    (tries, mustLook) = (tries + 1, true)
-                } catch {
-                    line.refused(slot, caller)
-                    if error.code == .unreachable { line.note(isCutOff: true) }
-                    guard waits || isCutOff, error.mayPass else { throw error }
-                    (failure, mustLook) = (error, false)
-                    continue
-                }
-                line.refused(slot, caller)
-            } else if !line.isFirst(caller) {
-                // Those before it wait for a permit, too.
-                guard redlock.now < giveUpAt, waits || line.fullSince == nil else { throw failure ?? taken }
-                hasWaited = true
-                await sleep(until: giveUpAt)
-            } else if mustLook, tries < Self.tries {
-                mustLook = false
-                if await semaphore.look() == nil, !isCutOff, !waits || redlock.now >= giveUpAt { return try await tryAll() }
-            } else if waits, redlock.now < giveUpAt {
-                (tries, hasWaited) = (0, true)
-                do throws(RedlockError) {
-                    if let permit = try await stand(until: min(giveUpAt, redlock.now + Self.patience)) { return permit }
-                    failure = nil
-                } catch {
-                    guard error.mayPass else { throw error }
-                    if error.code == .unreachable { line.note(isCutOff: true) }
-                    failure = error.code == .contended ? nil : error
-                }
+            let permit: Permit?
+            if mustOutlastOutage {
+                permit = try await outlastOutage()
+            } else if hasTimeToWait, !redlock.waitsNoLonger {
+                permit = try await waitForPermit()
             } else {
-                throw failure ?? taken
+                permit = try await conclude()
+            }
+            if let permit { return permit }
+        }
+    }
+
+    // MARK: Waiting
+
+    private var hasTimeToWait: Bool { waits && redlock.now < limits.giveUpAt }
+
+    /// One step of a call that may still wait for a holder.
+    private mutating func waitForPermit() async throws(RedlockError) -> Permit? {
+        let mayRace = refusals < Self.mostRaces
+        if mayRace, let claim = line.claimFree(for: caller) { return try await request(claim) }
+        guard line.isFirst(caller) else {
+            hasWaited = true
+            let nextOutageCheck = limits.outageBudget == nil ? .distantFuture : redlock.now + Self.outageCheckInterval
+            await sleepUnlessServiceEnds(until: min(limits.giveUpAt, nextOutageCheck))
+            return nil
+        }
+        if needsSurveySince == nil { needsSurveySince = line.stamp() }
+        if mayRace, needsSurvey {
+            await survey()
+            return nil
+        }
+        hasWaited = true
+        refusals = 0
+        do throws(RedlockError) {
+            return try await standInLine(until: min(limits.giveUpAt, redlock.now + Self.longestStand))
+        } catch {
+            // A call whose service shuts down still takes a free permit.
+            if error.code == .cancelled, redlock.waitsNoLonger { return nil }
+            try survive(error)
+            return nil
+        }
+    }
+
+    /// Stands in line for a few permits until one of them is granted, another one is free, or the time is over.
+    private func standInLine(until end: Instant) async throws(RedlockError) -> Permit? {
+        let waiting = max(end - redlock.now, .zero)
+        var rivals: [Rival] = []
+        for slot in line.worthWaitingFor(Self.linesAtOnce, from: randomSlot) { rivals.append { await stand(for: slot, waiting: waiting) } }
+        rivals.append {
+            await watchForFreePermit(until: end)
+            return .stop
+        }
+        return try await race(rivals)
+    }
+
+    private func stand(for slot: Int, waiting: Nanoseconds) async -> RaceResult {
+        do throws(RedlockError) {
+            let part = limits.part(try lock(slot), waiting: waiting, waitingForNodes: limits.reportingOutages)
+            return .granted(Permit(slot: slot, lease: try await redlock.acquire(part)))
+        } catch {
+            let isOutageWithOwnLimit = error.code == .unreachable && limits.outageBudget != nil
+            // A call around this one may hold this permit, and others may come free.
+            if error.code == .nested || error.mayPass && !isOutageWithOwnLimit { return .refused }
+            return .failed(error.naming(semaphore.name, insteadOf: name(slot)))
+        }
+    }
+
+    /// Surveys until a permit is free: often at first, and more and more seldom while none is.
+    private func watchForFreePermit(until end: Instant) async {
+        var isOver: Bool {
+            redlock.now >= end || Task.isCancelled || line.isClosed || line.isAnyFree || mustOutlastOutage || redlock.waitsNoLonger
+        }
+        var lastSurveyAt = redlock.now
+        while !isOver {
+            let fullFor = lastSurveyAt - (line.fullSince ?? lastSurveyAt)
+            let nextSurveyAt = lastSurveyAt + min(max(fullFor / 4, .milliseconds(10)), .milliseconds(500))
+            if redlock.now < nextSurveyAt {
+                await sleepUnlessServiceEnds(until: min(nextSurveyAt, end))
+            } else {
+                await semaphore.survey()
+                lastSurveyAt = redlock.now
             }
         }
     }
 
-    // MARK: Asking for permits
+    // MARK: Concluding
 
-    /// Tries once to take a permit.
-    private func attempt(_ slot: Int, waitingForNodes: Duration? = nil) async throws(RedlockError) -> RedlockSemaphore.Permit? {
+    /// One step of a call that waits for no holder, and must take a free permit or verify that there is none.
+    private mutating func conclude() async throws(RedlockError) -> Permit? {
+        if overdueAt == nil {
+            line.beginConcluding(caller)
+            overdueAt = min(redlock.now, limits.giveUpAt) + attemptTimeout
+            needsSurveySince = caller.joinedAt
+            refusals = 0
+        }
+        let overdueAt = overdueAt ?? redlock.now
+        let isOverdue = redlock.now >= overdueAt
+        if line.isFull(for: caller) {
+            // What was verified may be from before an outage. A request then says which of the two is true.
+            guard isOutageReported else { throw refusal }
+            return try await request(line.claimAny(from: randomSlot))
+        }
+        if isOverdue, refusals >= Self.mostRaces { return try await requestAllUnverified() }
+        if let claim = line.claimFree(for: caller, outOfTurn: isOverdue) { return try await request(claim) }
+        if line.isAnyFree {
+            // The calls ahead choose first.
+            await sleep(until: overdueAt)
+        } else if needsSurvey {
+            await survey()
+        } else if isOverdue, refusals > 0 {
+            return try await requestAllUnverified()
+        } else if let claim = line.claimUnverified(for: caller, from: randomSlot, evenIfClaimed: isOverdue) {
+            return try await request(claim)
+        } else {
+            // Other calls of this process are requesting the remaining permits.
+            await sleep(until: overdueAt)
+        }
+        return nil
+    }
+
+    /// Requests all unverified permits at once, because one after the other would take too long. Each may need an attempt timeout.
+    private mutating func requestAllUnverified() async throws(RedlockError) -> Permit? {
+        var rivals: [Rival] = []
+        for slot in line.unverified(for: caller) { rivals.append { [self] in await verify(slot) } }
+        do throws(RedlockError) {
+            if let permit = try await race(rivals) { return permit }
+        } catch {
+            try survive(error)
+            return nil
+        }
+        throw refusal
+    }
+
+    private func verify(_ slot: Int) async -> RaceResult {
         do {
-            return try await redlock.tryAcquire(try request(slot, waitingForNodes: waitingForNodes)).map { held(slot, $0) }
+            return try await attempt(slot, waitingForNodes: limits.reportingOutages).map(RaceResult.granted) ?? .refused
+        } catch {
+            return .failed(error)
+        }
+    }
+
+    // MARK: Outlasting an outage
+
+    private var isOutageReported: Bool { redlock.now >= trustsNodesUntil && redlock.outage != nil }
+
+    private var mustOutlastOutage: Bool { limits.outageBudget != nil && !redlock.waitsNoLonger && (hasMetOutage || isOutageReported) }
+
+    /// One step of a call whose wait for a permit stands still. The first call in line waits for the nodes, so the order is kept.
+    private mutating func outlastOutage() async throws(RedlockError) -> Permit? {
+        let since = redlock.now
+        let budget = limits.outageBudget ?? .zero
+        defer {
+            limits.chargeOutage(from: since, to: redlock.now)
+            overdueAt = nil
+        }
+        if budget > .zero, !hasMetOutage, !line.isFirst(caller) {
+            await sleepUnlessServiceEnds(until: since + min(budget, Self.outageCheckInterval))
+            return nil
+        }
+        hasMetOutage = false
+        return try await request(line.claimAny(from: randomSlot), waitingForNodes: budget)
+    }
+
+    /// Throws the error of a request, unless the call goes on after it.
+    private mutating func survive(_ error: RedlockError) throws(RedlockError) {
+        if error.code == .unreachable, limits.outageBudget != nil {
+            guard limits.mayOutlast(error), !redlock.waitsNoLonger else { throw error }
+            hasMetOutage = true
+        } else {
+            guard error.mayPass, hasTimeToWait, !redlock.waitsNoLonger else { throw error }
+            // Standing in line retries at the right pace.
+            refusals = Self.mostRaces
+        }
+    }
+
+    // MARK: Requests
+
+    private var needsSurvey: Bool { !isOutageReported && !line.wasSurveyed(since: needsSurveySince ?? caller.joinedAt) }
+
+    /// Surveys the permits, or waits for the survey of another call.
+    private func survey() async {
+        if await !semaphore.survey() { await sleep(until: redlock.now + attemptTimeout) }
+    }
+
+    /// Requests a claimed permit once; nil if the call has to go on without it.
+    private mutating func request(_ claim: PermitLine.Claim) async throws(RedlockError) -> Permit? {
+        let askedAt = redlock.now
+        do throws(RedlockError) {
+            return try await request(claim, waitingForNodes: limits.reportingOutages)
+        } catch {
+            if error.code == .unreachable { limits.chargeOutage(from: askedAt, to: redlock.now) }
+            try survive(error)
+            return nil
+        }
+    }
+
+    /// Requests a claimed permit once, and tells the line the result; nil if the permit is taken.
+    private mutating func request(_ claim: PermitLine.Claim, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
+        do throws(RedlockError) {
+            if let permit = try await attempt(claim.slot, waitingForNodes: waitingForNodes) { return keep(permit) }
+        } catch {
+            line.notGranted(claim, to: caller, isTaken: false)
+            throw error
+        }
+        line.notGranted(claim, to: caller, isTaken: true)
+        refusals += 1
+        needsSurveySince = line.stamp()
+        trustsNodesUntil = redlock.now + attemptTimeout
+        return nil
+    }
+
+    private func attempt(_ slot: Int, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
+        do {
+            let part = limits.part(try lock(slot), waiting: redlock.timeToBegin(within: limits), waitingForNodes: waitingForNodes)
+            return try await redlock.tryAcquire(part).map { Permit(slot: slot, lease: $0) }
         } catch {
             throw error.naming(semaphore.name, insteadOf: name(slot))
         }
     }
 
-    /// Too few nodes can vote, and this call has a limit for that.
-    private var isCutOff: Bool { waitingForNodes != nil && line.isCutOff }
-
-    /// Waits until enough nodes can vote, and tries to take a permit then.
-    private func outlast() async throws(RedlockError) -> RedlockSemaphore.Permit? {
-        let slot = line.others(1, of: semaphore.permits, after: randomSlot).first ?? randomSlot
-        let permit = try await attempt(slot, waitingForNodes: waitingForNodes)
-        line.note(isCutOff: false)
-        return permit
+    private enum RaceResult {
+        case granted(Permit)
+        /// The other rivals go on.
+        case refused
+        /// The race ends without a permit.
+        case stop
+        case failed(RedlockError)
     }
 
-    /// Tries all permits, one after the other. For nodes that do not let this client look.
-    private func tryAll() async throws(RedlockError) -> RedlockSemaphore.Permit {
-        for slot in line.others(semaphore.permits, of: semaphore.permits, after: randomSlot) {
-            if let permit = try await attempt(slot) { return permit }
-        }
-        throw taken
-    }
+    private typealias Rival = @Sendable () async -> RaceResult
 
-    /// Stands in line for a few permits until one of them is granted, another one is free, or the time is over.
-    private func stand(until end: Instant) async throws(RedlockError) -> RedlockSemaphore.Permit? {
-        let waiting = max(end - redlock.now, .zero).duration
-        let outcome = await withTaskGroup(of: Result<RedlockSemaphore.Permit?, RedlockError>.self) { group in
-            for slot in line.others(Self.lines, of: semaphore.permits, after: randomSlot) {
-                group.addTask {
-                    do throws(RedlockError) {
-                        return .success(.init(slot: slot, lease: try await redlock.acquire(try request(slot, waiting: waiting))))
-                    } catch {
-                        // A call around this one may hold this permit, and others may come free.
-                        return .failure(error.code == .nested ? taken : error.naming(semaphore.name, insteadOf: name(slot)))
-                    }
-                }
-            }
-            group.addTask {
-                await watch(until: end)
-                return .success(nil)
-            }
-            var best = Result<RedlockSemaphore.Permit?, RedlockError>.success(nil)
-            var isOver = false
+    /// Runs `rivals` side by side, and cancels the others when one gets a permit, stops or fails.
+    private func race(_ rivals: [Rival]) async throws(RedlockError) -> Permit? {
+        var winner: Permit?
+        var failure: RedlockError?
+        await withTaskGroup(of: RaceResult.self) { group in
+            for rival in rivals { group.addTask { await rival() } }
             for await result in group {
-                switch (best, result) {
-                // Not waited for, because the permit's time is running.
-                case (.success(_?), .success(let extra?)): extra.lease.record.lane.submit(.release(extra.lease.record, isUnused: true, nil))
-                case (_, .success(_?)): best = result
-                case (.success(nil), .failure) where !isOver: best = result
-                default: break
+                switch result {
+                case .refused: continue
+                case .stop: break
+                case .granted(let permit) where winner == nil: winner = keep(permit)
+                // Not waited for, because the winner's validity is running.
+                case .granted(let extra): extra.lease.giveBackInBackground()
+                case .failed(let error): if !group.isCancelled { failure = error }
                 }
-                if case .failure(let error) = result, error.mayPass { continue }
-                isOver = true
                 group.cancelAll()
             }
-            return best
         }
-        guard let permit = try outcome.get() else { return nil }
-        return held(permit.slot, permit.lease)
+        if let winner { return winner }
+        if Task.isCancelled { throw error(.cancelled) }
+        if let failure { throw failure }
+        return nil
     }
 
-    /// Looks whether a permit is free: often at first, and more and more seldom while none is.
-    private func watch(until end: Instant) async {
-        while redlock.now < end, !Task.isCancelled, !line.isClosed, !line.isAnyFree, !isCutOff {
-            let full = redlock.now - (line.fullSince ?? redlock.now)
-            let pause = min(max(Nanoseconds(full.count / 4), .milliseconds(10)), .milliseconds(500))
-            await sleep(until: min(redlock.now + pause, end))
-            if !line.isAnyFree, !Task.isCancelled { _ = await semaphore.look() }
-        }
+    /// Tells the other calls of this process that the permit is held, and later that it is free again.
+    private func keep(_ permit: Permit) -> Permit {
+        line.granted(permit.slot)
+        permit.lease.record.whenOver { [line, slot = permit.slot] _ in line.ended(slot) }
+        return permit
     }
 
     private func sleep(until end: Instant) async {
@@ -195,34 +373,33 @@ struct PermitSearch {
         timer.cancel()
     }
 
-    /// Tells the other calls of this process when the permit is free again.
-    private func held(_ slot: Int, _ lease: Lease) -> RedlockSemaphore.Permit {
-        line.hold(slot)
-        lease.record.whenOver { [line] _ in line.ended(slot) }
-        return RedlockSemaphore.Permit(slot: slot, lease: lease)
+    private func sleepUnlessServiceEnds(until end: Instant) async {
+        guard !redlock.configuration.settings.waitsThroughShutdown else { return await sleep(until: end) }
+        await ServiceEnd.watch {
+            await sleep(until: end)
+        } onBegin: { [caller] in
+            caller.wake()
+        }
     }
 
     private var randomSlot: Int { Int(redlock.randomNumber() % UInt64(semaphore.permits)) }
 
     private func name(_ slot: Int) -> String { "\(semaphore.name)#\(slot)" }
 
-    private func request(_ slot: Int, waiting: Duration? = nil, waitingForNodes: Duration? = nil) throws(RedlockError) -> LockRequest {
-        var options = options
-        options.waitingForNodes = waitingForNodes
-        var request = try redlock.request(name(slot), ttl: ttl, waiting: waiting, options)
-        request.callStartedAt = startedAt
-        return request
-    }
+    private func lock(_ slot: Int) throws(RedlockError) -> LockRequest { try redlock.request(name(slot), ttl: ttl, options) }
 
     // MARK: Errors
 
     private func error(_ code: RedlockError.Code, _ message: String? = nil) -> RedlockError {
         RedlockError(
-            code, message ?? code.sentence(about: semaphore.name), resource: semaphore.name, elapsed: (redlock.now - startedAt).duration)
+            code, message ?? code.sentence(about: semaphore.name), resource: semaphore.name,
+            elapsed: (redlock.now - limits.startedAt).duration)
     }
 
-    private var taken: RedlockError {
-        error(.contended, "\(allPermits) \(semaphore.permits == 1 ? "is" : "are") taken; try again later")
+    /// The error of a call that has verified that all permits are taken.
+    private var refusal: RedlockError {
+        if hasTimeToWait, redlock.waitsNoLonger { return ServiceEnd.error(semaphore.name) }
+        return error(.contended, "\(allPermits) \(semaphore.permits == 1 ? "is" : "are") taken; try again later")
     }
 
     private var allPermits: String {
@@ -233,7 +410,7 @@ struct PermitSearch {
     private func isNested(where condition: (HeldScope) -> Bool = { _ in true }) throws(RedlockError) -> Bool {
         guard HeldScope.open != nil else { return false }
         for slot in 0..<semaphore.permits {
-            guard let scope = redlock.holder(of: try request(slot)), condition(scope) else { return false }
+            guard let scope = redlock.holder(of: try lock(slot)), condition(scope) else { return false }
         }
         return true
     }

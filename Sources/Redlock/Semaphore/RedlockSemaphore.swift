@@ -34,9 +34,16 @@ public final class RedlockSemaphore: Sendable {
 
     let redlock: Redlock
     /// The calls of this process that want a permit.
-    let line = PermitLine()
+    let line: PermitLine
+    let poll: NodePoll
 
-    init(_ name: String, permits: Int, of redlock: Redlock) { (self.name, self.permits, self.redlock) = (name, permits, redlock) }
+    init(_ name: String, permits: Int, of redlock: Redlock) {
+        self.name = name
+        self.permits = permits
+        self.redlock = redlock
+        line = PermitLine(permits: permits)
+        poll = NodePoll(on: redlock.lanes[0], timeout: redlock.configuration.attemptTimeout)
+    }
 
     deinit { redlock.forget(SemaphoreID(name: name, permits: permits)) }
 
@@ -88,25 +95,18 @@ public final class RedlockSemaphore: Sendable {
     public func acquire(
         ttl: Duration? = nil, waiting: Duration? = nil, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Permit {
-        try await search(ttl, options, giveUpAt: try redlock.giveUpAt(waiting), waits: true)
+        try await PermitSearch.run(self, ttl: ttl, waiting: waiting, options: options ?? .usual(ttl: ttl), waits: true)
     }
 
     /// Takes a permit if one is free, without waiting for one.
     ///
-    /// - Returns: a permit, or nil if all are taken.
+    /// - Returns: a permit, or nil if every permit had a holder during this call, or went to a call that asked earlier.
     public func tryAcquire(ttl: Duration? = nil, options: LeaseOptions? = nil) async throws(RedlockError) -> Permit? {
         do {
-            return try await search(ttl, options, giveUpAt: redlock.now + redlock.configuration.attemptTimeout, waits: false)
+            return try await PermitSearch.run(self, ttl: ttl, waiting: nil, options: options ?? .usual(ttl: ttl), waits: false)
         } catch  where error.code == .contended {
             return nil
         }
-    }
-
-    private func search(
-        _ ttl: Duration?, _ options: LeaseOptions?, giveUpAt: Instant, waits: Bool
-    ) async throws(RedlockError) -> Permit {
-        let options = options ?? .usual(ttl: ttl)
-        return try await PermitSearch(self, ttl: ttl, options: options, giveUpAt: giveUpAt, waits: waits).run()
     }
 }
 

@@ -62,11 +62,6 @@ struct RunRequest: Sendable {
             return try await redlock.acquire(names[0], mode, ttl: ttl, waiting: wait, options: options)
         }
         if let wait { return try await redlock.acquire(names, mode, ttl: ttl, waiting: wait, options: options) }
-        // The library settles ties for each lock alone. So two commands can get some each, and give them back.
-        for _ in 0..<3 {
-            if let lease = try await redlock.tryAcquire(names, mode, ttl: ttl, options: options) { return lease }
-            try? await Task.sleep(for: .milliseconds(Int.random(in: 5...50)))
-        }
         return try await redlock.tryAcquire(names, mode, ttl: ttl, options: options)
     }
 

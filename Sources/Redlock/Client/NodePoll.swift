@@ -1,0 +1,73 @@
+import NIOCore
+import RedlockCore
+import RedlockNode
+import Synchronization
+
+/// Sends read-only commands to the nodes again and again: which permits are free, or who leads.
+///
+/// Only nodes whose votes count are asked, because a quarantined node may have lost keys, or kept some that nobody holds. A node that is
+/// silent or has fallen behind is left out, so that questions do not pile up on its connection.
+final class NodePoll: Sendable {
+    /// How many polls a node may leave unanswered before it is left out.
+    private static let longestBacklog = 4
+
+    private let lane: Lane
+    private let timeout: Nanoseconds
+    /// The number of unanswered polls, by the index of the node.
+    private let backlog: Mutex<[Int]>
+
+    init(on lane: Lane, timeout: Nanoseconds) {
+        self.lane = lane
+        self.timeout = timeout
+        backlog = Mutex(Array(repeating: 0, count: lane.nodes.count))
+    }
+
+    /// Sends `commands`, and collects the nodes' answers in the order of their arrival.
+    ///
+    /// - Parameters:
+    ///   - parse: turns one node's replies into its answer; nil if they are errors.
+    ///   - isDecided: whether these answers suffice, so that no other node is waited for.
+    /// - Returns: the answers; fewer than `isDecided` needs if the other nodes gave none, or the task was cancelled.
+    func ask<Answer>(
+        _ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool
+    ) async -> [Answer] {
+        guard !lane.mailbox.isClosed else { return [] }
+        let nodes = await responsiveVoters()
+        guard nodes.count >= lane.configuration.quorum.needed else { return [] }
+        let (arrivals, arrival) = AsyncStream.makeStream(of: [RESPValue]?.self)
+        for node in nodes {
+            backlog.withLock { $0[node.id.index] += 1 }
+            // Unstructured, because a command cannot be cancelled, and the caller must not wait for the slowest node.
+            Task {
+                let replies = try? await node.commands(commands, timeout: timeout)
+                backlog.withLock { $0[node.id.index] -= 1 }
+                arrival.yield(replies)
+            }
+        }
+        var answers: [Answer] = []
+        for await replies in arrivals.prefix(nodes.count) {
+            guard let replies, let answer = parse(replies) else { continue }
+            answers.append(answer)
+            if isDecided(answers) { break }
+        }
+        return answers
+    }
+
+    private func responsiveVoters() async -> [NodeClient] {
+        await withUnsafeContinuation { continuation in
+            lane.eventLoop.execute {
+                let now = self.lane.surroundings.now()
+                // A client that only polls has nobody else who replaces a connection that the network has forgotten.
+                for node in self.lane.nodes where self.isSilent(node, at: now) { node.check(at: now, due: now) }
+                continuation.resume(returning: self.lane.nodes.filter { self.isResponsiveVoter($0, at: now) })
+            }
+        }
+    }
+
+    private func isResponsiveVoter(_ node: NodeClient, at now: Instant) -> Bool {
+        guard node.isUp, node.refusal == nil, node.quarantineEnd(at: now) == nil, !isSilent(node, at: now) else { return false }
+        return backlog.withLock { $0[node.id.index] } < Self.longestBacklog
+    }
+
+    private func isSilent(_ node: NodeClient, at now: Instant) -> Bool { node.silentSince.map { now - $0 >= timeout } ?? false }
+}

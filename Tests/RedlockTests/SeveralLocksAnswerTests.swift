@@ -1,0 +1,94 @@
+import Redlock
+import RedlockTesting
+import Testing
+
+/// A call for several locks has one limit for holders and one for nodes, and ties between such calls have a winner.
+@Suite(.timeLimit(.minutes(1))) struct SeveralLocksAnswerTests {
+    @Test(arguments: [true, false])
+    func `an outage is waited for once`(waits: Bool) async throws {
+        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+            let redlock = try await fleet.connectedClient { $0.waitingForNodes = .seconds(3) }
+            for node in 1...2 { await fleet.kill(node: node) }
+            await fleet.advance(by: .seconds(5))
+            let call = TimedCall(in: fleet) { waits ? try await redlock.acquire(["a", "b"]) : try await redlock.tryAcquire(["a", "b"]) }
+            await fleet.advance(by: .seconds(10))
+            #expect(call.outcome == .failed(.unreachable))
+            #expect(call.duration >= .milliseconds(2_990) && call.duration <= .milliseconds(3_500))
+        }
+    }
+
+    @Test func `an outage does not count as waiting for a holder`() async throws {
+        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+            let redlock = try await fleet.connectedClient {
+                $0.waitingForNodes = .seconds(30)
+                $0.quarantinesRestartedNodes = false
+            }
+            await fleet.take("a")
+            let call = TimedCall(in: fleet) { try await redlock.acquire(["a", "b"], waiting: .seconds(8)) }
+            await fleet.advance(by: .seconds(1))
+            for node in 1...2 { await fleet.kill(node: node) }
+            await fleet.advance(by: .seconds(10))
+            for node in 1...2 { try await fleet.restart(node: node) }
+            await fleet.take("b")
+            await fleet.advance(by: .seconds(3))
+            #expect(call.outcome == .pending)
+            await fleet.free("b")
+            await fleet.advance(by: .seconds(2))
+            #expect(call.outcome == .granted)
+        }
+    }
+
+    @Test func `locks that are left when the wait ends are asked for at once`() async throws {
+        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+            let redlock = try await fleet.connectedClient()
+            let names = (10..<60).map { "r\($0)" }
+            await fleet.take("r59")
+            for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(100)) }
+            let call = TimedCall(in: fleet) { try await redlock.acquire(names, waiting: .seconds(1)) }
+            await fleet.advance(by: .seconds(10))
+            #expect(call.outcome == .failed(.contended))
+            #expect(call.duration >= .seconds(1) && call.duration <= .seconds(2))
+        }
+    }
+
+    /// The key on `b` comes and goes like that of a rival call, which has got this lock and gives it back.
+    @Test func `a call that has held some of its locks asks again`() async throws {
+        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+            let redlock = try await fleet.connectedClient()
+            for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(10)) }
+            await fleet.take("b", for: .milliseconds(25))
+            let call = TimedCall(in: fleet) { try await redlock.tryAcquire(["b", "a"]) }
+            await fleet.advance(by: .seconds(1))
+            #expect(call.lease?.resources == ["a", "b"])
+        }
+    }
+
+    @Test(arguments: [2, 3, 5])
+    func `of calls that each got some of their locks, one gets all`(count: Int) async throws {
+        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+            var clients: [Redlock] = []
+            for _ in 0..<count { clients.append(try await fleet.connectedClient()) }
+            for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(10)) }
+            // While `a` is briefly taken, the first call gets only `b`. The later ones get at most `a`, until the first gives `b` back.
+            await fleet.take("a", for: .milliseconds(2))
+            let first = TimedCall(in: fleet) { [clients] in try await clients[0].tryAcquire(["a", "b"]) }
+            await fleet.advance(by: .milliseconds(5))
+            let calls = [first] + clients.dropFirst().map { client in TimedCall(in: fleet) { try await client.tryAcquire(["a", "b"]) } }
+            await fleet.advance(by: .seconds(2))
+            #expect(calls.count(.granted) == 1)
+            #expect(calls.count(.refused) == count - 1)
+        }
+    }
+
+    @Test func `a lock that has a holder refuses the call without a pause, and nothing stays locked`() async throws {
+        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+            let redlock = try await fleet.connectedClient()
+            await fleet.take("b")
+            let call = TimedCall(in: fleet) { try await redlock.tryAcquire(["a", "b"]) }
+            await fleet.advance(by: .zero)
+            #expect(call.outcome == .refused)
+            #expect(redlock.statistics.granted == 1)
+            #expect(await fleet.nodes(holding: "a") == 0)
+        }
+    }
+}
