@@ -36,6 +36,8 @@ struct Target: Sendable {
             Target("W3", "two dead, concurrency 1", .acquireP99, to: "healthy", atMost: 1.2),
             Target("W3", "two dead, concurrency 64", .acquireP99, to: "healthy", atMost: 1.2),
             Target("W3", "one paused, 300,000 cycles", .memoryBeyondHealthy, atMost: 20),
+            Target("W11", "one of three paused, 16 contenders for a lock", .rate, to: "healthy", atLeast: 0.8),
+            Target("W11", "one of three paused, 16 contenders for 4 permits", .rate, to: "healthy", atLeast: 0.8),
             // Many leases.
             Target("W6", "100,000 leases", .memoryPerLease, atMost: 1_000),
             Target("W6", "100,000 leases", .extensionClientCPU, atMost: 10),

@@ -1,5 +1,6 @@
 import RedisServers
 import Redlock
+import RedlockCore
 
 extension Bench {
     /// Some nodes are frozen or dead. Reference: five healthy nodes. Also the memory that a silent node costs.
@@ -26,6 +27,48 @@ extension Bench {
             await shutdownClients()
         }
         try await compareMemory(on: fleet)
+    }
+
+    /// One of three nodes is frozen, so every split vote depends on it. Reference: three healthy nodes.
+    func outageOfOneInThree() async throws {
+        let ttl = Duration.seconds(10)
+        let waiting = Duration.seconds(60)
+        try await compareWithOneOfThreePaused("16 tasks with free locks") { client, task in
+            try await client.acquire("bench/free/\(task)", ttl: ttl, waiting: waiting).released()
+        }
+        try await compareWithOneOfThreePaused("16 contenders for a lock") { client, _ in
+            try await client.acquire("bench/contended", ttl: ttl, waiting: waiting).released(after: Self.hold)
+        }
+        try await compareWithOneOfThreePaused("16 contenders for 4 permits") { client, _ in
+            try await client.semaphore("bench/permits", permits: 4).acquire(ttl: ttl, waiting: waiting).lease.released(after: Self.hold)
+        }
+    }
+
+    /// Runs `cycle` in 16 tasks of 8 clients, on new servers.
+    ///
+    /// The node freezes after the clients have connected and worked. A node that was never reached is merely down.
+    private func compareWithOneOfThreePaused(
+        _ load: String, cycle: @escaping @Sendable (Redlock, _ task: Int) async throws -> Instant
+    ) async throws {
+        func contestant(_ name: String, on fleet: RedisFleet) throws -> CycleContestant {
+            let clients = try (0..<8).map { _ in try client(fleet.urls) }
+            return CycleContestant(name: name, meter: meter(fleet), tasks: 16) { task, _, _ in
+                try await cycle(clients[task % clients.count], task)
+            }
+        }
+        let circumstances = "one of three paused, \(load)"
+        try await withRedisFleet(3) { healthy in
+            try await withRedisFleet(3) { suffering in
+                let contestants = [try contestant("one paused", on: suffering), try contestant("healthy", on: healthy)]
+                _ = try await contestants[0].run(seconds: 0.2)
+                suffering[0].pause()
+                let trials = try await trials(
+                    of: contestants, circumstances, turns: isQuick ? 2 : 5, seconds: isQuick ? 0.25 : 1, warmUp: isQuick ? 0.6 : 1.2)
+                report(circumstances, [.rate, .acquireP99, .acquireMax], of: trials[0], to: trials[1], named: "healthy")
+                suffering[0].resume()
+                await shutdownClients()
+            }
+        }
     }
 
     /// How much more memory is used after many cycles with a silent node than after the same cycles without.

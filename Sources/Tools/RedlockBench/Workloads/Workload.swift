@@ -19,6 +19,9 @@ struct Workload: Sendable {
         Workload(name: "W8", title: "heap allocations per cycle") { try await $0.allocations(on: $1) },
         Workload(name: "W9", title: "shared locks, two at once, permits") { try await $0.family(on: $1) },
         Workload(name: "W10", title: "withLock on a free lock, with 1 ms of delay on every link") { try await $0.distance(to: $1) },
+        Workload(
+            name: "W11", title: "three nodes, one paused: free locks, a contended lock, permits",
+            run: { bench, _ in try await bench.outageOfOneInThree() }),
         Workload(name: "PEERS", title: "redlock-py, pottery and redis-py's lock; not with --quick") { try await $0.peers(on: $1) },
     ]
 }

@@ -8,7 +8,10 @@ struct Once: AsyncParsableCommand {
         abstract: "Let several processes try to get a lock at the same moment, and count how many get it.",
         discussion: """
             Each process calls tryAcquire once in a round, as one does that has just started. Exactly one must get the lock, and nobody may be told "contended" if nobody \
-            has it. Each case has servers of its own, some of which are dead.
+            has it. Each case has servers of its own, some of which are dead or frozen.
+
+            A frozen server keeps its connections and answers nothing. With three servers, it decides every tie: \
+            redlock-chaos once --nodes 3 --dead 0 --frozen 1 --connected
 
             Exit codes: 0 that was so in every round; 1 it was not; 2 the harness failed; 3 the time was over before all rounds; \
             64 wrong usage.
@@ -19,6 +22,9 @@ struct Once: AsyncParsableCommand {
 
     @Option("How many servers are dead, for each case", each: 0...4)
     var dead = [0, 1, 2]
+
+    @Option("How many other servers are frozen, for each case", each: 0...4)
+    var frozen = [0]
 
     @Option("How many servers there are", 1...9)
     var nodes = 5
@@ -37,14 +43,21 @@ struct Once: AsyncParsableCommand {
 
     func validate() throws {
         if dead.contains(where: { $0 > (nodes - 1) / 2 }) { throw ValidationError("--dead must leave a majority of the servers") }
+        if (dead.max() ?? 0) + (frozen.max() ?? 0) > (nodes - 1) / 2 {
+            throw ValidationError("--dead and --frozen together must leave a majority of the servers; try --dead 0")
+        }
+    }
+
+    private var cases: [OnceResult] {
+        dead.flatMap { dead in frozen.flatMap { frozen in processes.map { OnceResult(processes: $0, dead: dead, frozen: frozen) } } }
     }
 
     func run() async throws {
         let progress = ProgressLine()
         let results = try await progress.orHarnessFailure {
             var results: [OnceResult] = []
-            for (dead, processes) in dead.flatMap({ dead in processes.map { (dead, $0) } }) {
-                let result = try await play(OnceResult(processes: processes, dead: dead), progress)
+            for empty in cases {
+                let result = try await play(empty, progress)
                 results.append(result)
                 if json { print(result.json(snakeCase: true)) }
                 fflush(nil)
@@ -64,12 +77,14 @@ struct Once: AsyncParsableCommand {
             let clients = try OnceClients(empty.processes, (connected ? ["--connected"] : []) + fleet.urls)
             defer { clients.end() }
             _ = try clients.play("first")
+            // Only now, so that clients that stay connected have a connection to these servers.
+            for server in fleet.servers.suffix(empty.frozen) { server.pause() }
             var result = empty
             let start = ContinuousClock.now
             while result.rounds < rounds, .now - start < limit {
                 result.add(try clients.play("round-\(result.rounds)"), after: .now - start)
                 progress.show(
-                    "\(result.processes) processes, \(result.dead) dead: round \(result.rounds) of \(rounds), \(result.wrong.count) wrong",
+                    "\(result.circumstances): round \(result.rounds) of \(rounds), \(result.wrong.count) wrong",
                     atMostEvery: .milliseconds(200))
             }
             return result

@@ -3,6 +3,8 @@ import CommandOutput
 /// What was seen in many rounds, each for a new lock.
 struct OnceResult: Encodable {
     let processes, dead: Int
+    /// How many servers keep their connections and answer nothing.
+    let frozen: Int
     private(set) var rounds = 0
     /// Rounds in which so many got the lock.
     private(set) var one = 0, nobody = 0, several = 0
@@ -14,12 +16,17 @@ struct OnceResult: Encodable {
     /// What each process was told in the rounds that were not right.
     private(set) var wrong: [String] = []
 
+    /// The case in words, such as "3 processes, 1 dead".
+    var circumstances: String { "\(processes) processes, \(dead) dead" + (frozen > 0 ? ", \(frozen) frozen" : "") }
+
     mutating func add(_ answers: [String], after elapsed: Duration) {
         let granted = answers.count { $0 == OnceClient.granted }
         let contended = answers.count { $0 == OnceClient.contended }
         let silent = answers.count { $0.contains("unreachable") }
         switch granted {
-        case 0: (nobody, contendedForNothing) = (nobody + 1, contendedForNothing + contended)
+        case 0:
+            nobody += 1
+            contendedForNothing += contended
         case 1: one += 1
         default: several += 1
         }
@@ -32,14 +39,14 @@ struct OnceResult: Encodable {
 
     static func text(_ results: [OnceResult]) -> String {
         var table = Table(
-            .right("PROCESSES"), .right("DEAD"), .right("ROUNDS"), .right("PER SECOND"), .right("ONE GOT IT"), .right("NOBODY"),
-            .right("SEVERAL"), .right("CONTENDED FOR NOTHING"), .right("UNREACHABLE"), .right("FAILED"))
+            .right("PROCESSES"), .right("DEAD"), .right("FROZEN"), .right("ROUNDS"), .right("PER SECOND"), .right("ONE GOT IT"),
+            .right("NOBODY"), .right("SEVERAL"), .right("CONTENDED FOR NOTHING"), .right("UNREACHABLE"), .right("FAILED"))
         for one in results {
             table.add(
-                ["\(one.processes)", "\(one.dead)", "\(one.rounds)", "\(one.roundsPerSecond)"]
+                ["\(one.processes)", "\(one.dead)", "\(one.frozen)", "\(one.rounds)", "\(one.roundsPerSecond)"]
                     + [one.one, one.nobody, one.several, one.contendedForNothing, one.unreachable, one.failed].map { "\($0)" })
         }
-        let wrong = results.flatMap { one in one.wrong.map { "\(one.processes) processes, \(one.dead) dead, \($0)" } }
+        let wrong = results.flatMap { one in one.wrong.map { "\(one.circumstances), \($0)" } }
         return (table.lines() + wrong).joined(separator: "\n")
     }
 }
