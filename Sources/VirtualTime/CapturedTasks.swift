@@ -3,20 +3,20 @@ import Foundation
 
 /// Runs the tasks of a thread on that thread, in the order in which they can continue.
 ///
-/// The Swift runtime has a hook for jobs that would go to the global pool. Jobs that a capturing thread starts come here instead. So it is
-/// known when all of them wait, and every run is the same.
+/// `EnqueueHook` brings the jobs here that a capturing thread would give to the global executor. So it is known when all tasks wait, and
+/// every run is the same.
 package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
-    private typealias Enqueue = @convention(thin) (UnownedJob) -> Void
-    private typealias Hook = @convention(thin) (UnownedJob, Enqueue) -> Void
-
     private static let key: pthread_key_t = {
         var key = pthread_key_t()
         pthread_key_create(&key, nil)
         return key
     }()
 
-    nonisolated(unsafe) private static let hook = dlsym(dlopen(nil, RTLD_LAZY), "swift_task_enqueueGlobal_hook")?
-        .assumingMemoryBound(to: Hook?.self)
+    /// Whether this Swift runtime lets a thread capture its tasks.
+    package static var isSupported: Bool { EnqueueHook.isSupported }
+
+    /// The tasks that the calling thread captures.
+    static var current: CapturedTasks? { pthread_getspecific(key).map { Unmanaged.fromOpaque($0).takeUnretainedValue() } }
 
     private var jobs = Deque<UnownedJob>()
     /// Runs something on this thread for another one.
@@ -30,15 +30,12 @@ package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
 
     /// Runs `body`. Until it returns, all tasks that this thread starts or continues come here.
     package func capture(_ body: () -> Void) {
-        guard let hook = Self.hook else { preconditionFailure("this Swift runtime has no hook for tasks, so there is no virtual time") }
-        // Each time, because other libraries for tests use the same hook.
-        hook.pointee = { job, enqueue in
-            guard let tasks = pthread_getspecific(CapturedTasks.key) else { return enqueue(job) }
-            Unmanaged<CapturedTasks>.fromOpaque(tasks).takeUnretainedValue().jobs.append(job)
-        }
+        precondition(Self.isSupported, "this Swift runtime has no hook for tasks, so there is no virtual time")
+        EnqueueHook.retain()
         pthread_setspecific(Self.key, Unmanaged.passUnretained(self).toOpaque())
         body()
         pthread_setspecific(Self.key, nil)
+        EnqueueHook.release()
     }
 
     /// Whether the caller is on the thread of these tasks.
@@ -49,6 +46,14 @@ package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
         let job = UnownedJob(job)
         if isHere { jobs.append(job) } else { runHere { self.jobs.append(job) } }
     }
+
+    func append(_ job: UnownedJob) { jobs.append(job) }
+
+    /// How many jobs can run.
+    package var readyCount: Int { jobs.count }
+
+    /// Lets the job at this position, which is below `readyCount`, run next.
+    package func prefer(at index: Int) { jobs.swapAt(0, index) }
 
     /// Runs everything that can continue, and what follows from it.
     package func runAll() { while runNext() {} }
