@@ -17,6 +17,8 @@ package struct Surroundings: Sendable {
     package let runUserCode: @Sendable (@escaping @Sendable () -> Void) -> Void
     /// Makes the event loop of a lane; nil for a real one.
     package let makeEventLoop: (@Sendable () -> any EventLoop)?
+    /// Where the client's own tasks run, such as the body of a `withLock`; nil for the global executor.
+    package var taskExecutor: (any TaskExecutor)?
 
     package init(
         now: @escaping @Sendable () -> Instant, wallClock: @escaping @Sendable () -> Int64,

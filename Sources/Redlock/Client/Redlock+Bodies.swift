@@ -33,12 +33,15 @@ extension Redlock {
     /// actor.
     private struct Outcome<Value>: @unchecked Sendable { let value: Value }
 
+    /// The executor preference for each unstructured task of the client. It keeps them on the thread of a test in virtual time.
+    var taskExecutor: (any TaskExecutor)? { lanes[0].surroundings.taskExecutor }
+
     /// Runs a body in a task of its own, which is cancelled when the holder must stop.
     func run<Result>(
         in scope: HeldScope, _ body: @escaping @Sendable (Lease) async throws -> Result
     ) async throws -> Result {
         let lease = scope.lease
-        let work = Task { Outcome(value: try await scope.run { try await body(lease) }) }
+        let work = Task(executorPreference: taskExecutor) { Outcome(value: try await scope.run { try await body(lease) }) }
         let stopping = lease.record.whenToldToStop { work.cancel() }
         let others = lease.parts.dropFirst().map { ($0.record, $0.record.whenToldToStop { work.cancel() }) }
         let outcome = await withTaskCancellationHandler {

@@ -32,7 +32,7 @@ extension RedlockSemaphore {
         let nodes = redlock.nodes
         let commands = groups.map { [Array("EXISTS".utf8)] + $0 }
         let (answers, answer) = AsyncStream.makeStream(of: [RESPValue]?.self)
-        for node in nodes { Task { answer.yield(try? await node.commands(commands)) } }
+        for node in nodes { Task(executorPreference: redlock.taskExecutor) { answer.yield(try? await node.commands(commands)) } }
         var (all, heard, silent) = ([[Int64]](), 0, 0)
         for await replies in answers {
             heard += 1
