@@ -107,7 +107,7 @@ let package = Package(
         // Such nodes inside the process, for the tests of services.
         .target(
             name: "RedlockTesting",
-            dependencies: ["Redlock", "RedlockCore", "RedlockNode", "RedlockNodeModel", "VirtualTime", nioCore, nioPosix],
+            dependencies: ["Redlock", "RedlockCore", "RedlockNode", "RedlockNodeModel", "VirtualTime", nioCore, nioPosix, deque],
             swiftSettings: settings),
 
         // What all commands read and print with.

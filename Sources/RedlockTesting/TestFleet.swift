@@ -1,3 +1,4 @@
+import Foundation
 import NIOCore
 import NIOPosix
 public import Redlock
@@ -11,22 +12,30 @@ import VirtualTime
 /// The nodes speak the real protocol on ports of 127.0.0.1. So a test uses the real client with real URLs, and needs no
 /// redis-server. Each fleet has nodes of its own, so tests can run in parallel.
 ///
-/// In ``inVirtualTime(nodes:waiting:_:)``, the test moves the clock:
+/// In ``inVirtualTime(nodes:skipsIdleTime:seed:waiting:_:)``, the test moves the clock:
 ///
 /// ```swift
 /// try await TestFleet.inVirtualTime { fleet in
 ///     let redlock = try Redlock(configuration: fleet.configuration)
-///     try await redlock.withLock("orders/42") { lease in
-///         await fleet.take("orders/42")  // another client has the lock now
-///         await fleet.advance(by: .seconds(10))  // the client notices that, and cancels the body
-///         #expect(Task.isCancelled)
+///     let error = await #expect(throws: RedlockError.self) {
+///         try await redlock.withLock("orders/42") {
+///             await fleet.take("orders/42")  // another client has the lock now
+///             await fleet.advance(by: .seconds(10))  // the client notices that, and cancels the body
+///             #expect(Task.isCancelled)
+///         }
 ///     }
+///     #expect(error?.code == .lost)
 /// }
 /// ```
+///
+/// Nodes are numbered from 1. A call with any other number fails a test in virtual time. In real time, it prints the mistake and ends all
+/// nodes of the fleet, so that the test gets no more locks.
 ///
 /// > Note: The nodes know what locks need, and no other commands. They keep nothing on disk.
 public final class TestFleet: Sendable {
     private let nodes: [FleetNode]
+    /// When the fleet was made, for ``elapsed`` in real time.
+    let createdAt = ContinuousClock.now
     /// Nil if the nodes have sockets, and time passes as it does.
     let thread: VirtualThread?
 
@@ -68,23 +77,28 @@ public final class TestFleet: Sendable {
     /// The present holder is told with its next extension: after a third of its ttl at the latest, if its lease extends itself.
     ///
     /// - Parameters:
-    ///   - resource: the name of the lock, with the configuration's `keyPrefix`.
+    ///   - resource: the name of the lock, as your code writes it. The name may also begin with the client's `keyPrefix`.
     ///   - duration: for how long the other client keeps it, unless you call ``free(_:)``.
     public func take(_ resource: String, for duration: Duration = .seconds(60)) async {
         let ttl = max(Nanoseconds(duration).wholeMilliseconds, 1)
         let stranger = LockToken(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
-        await onAll { $0.apply(.set(.lock(LockKey(resource)), .token(stranger), ttl: ttl)) }
+        await onAll { $0.take(resource, for: stranger, milliseconds: ttl) }
     }
 
     /// Ends the lock on all nodes, even if a client holds it. The client that waits longest for it gets it.
     public func free(_ resource: String) async {
-        await onAll { $0.free(LockKey(resource)) }
+        await onAll { $0.free(resource) }
     }
 
     /// How many nodes have stored the lock.
     public func nodes(holding resource: String) async -> Int {
-        await onAll { $0.has(LockKey(resource)) }.count { $0 }
+        await onAll { $0.has(resource) }.count { $0 }
     }
+
+    /// How many nodes have stored the lock at this very moment: unlike `nodes(holding:)`, it lets no request arrive first.
+    ///
+    /// Nil unless the caller is on the thread of a test in virtual time.
+    package func nodesRightNow(holding resource: String) -> Int? { thread?.isHere == true ? nodes.count { $0.has(resource) } : nil }
 
     // MARK: Faults
 
@@ -95,8 +109,9 @@ public final class TestFleet: Sendable {
 
     /// Starts a node again that was killed. As with a real one, its votes do not count until it has been up for `maxTTL`.
     public func restart(node number: Int) async throws {
+        guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()
-        try await node(number).restart()
+        try await node.restart()
         await settle()
     }
 
@@ -113,7 +128,7 @@ public final class TestFleet: Sendable {
     }
 
     /// Deletes everything on a node, as FLUSHALL does.
-    public func wipe(node number: Int) async { await on(number) { $0.apply(.flush) } }
+    public func wipe(node number: Int) async { await on(number) { $0.wipe() } }
 
     /// Makes the nodes refuse scripts from now on, as they do for a user without that right.
     package func refuseScripts() async { await onAll { $0.server.allowsScripts = false } }
@@ -126,13 +141,28 @@ public final class TestFleet: Sendable {
         await onAll(\.commands).reduce(0, +)
     }
 
-    private func node(_ number: Int) -> FleetNode {
-        guard number >= 1, number <= nodes.count else { fatalError("there is no node \(number); the nodes are 1 to \(nodes.count)") }
-        return nodes[number - 1]
+    /// Fails the test if there is no node with this number.
+    private func node(_ number: Int) async -> FleetNode? {
+        if (1...nodes.count).contains(number) { return nodes[number - 1] }
+        await fail(noSuchNode(number))
+        return nil
+    }
+
+    private func noSuchNode(_ number: Int) -> TestFleetError {
+        TestFleetError(description: "there is no node \(number); the nodes are 1 to \(nodes.count)")
+    }
+
+    /// Fails the one test that has misused this fleet.
+    ///
+    /// In real time, there is no call that could throw the error, and the kit depends on no test framework that could record it.
+    func fail(_ error: TestFleetError) async {
+        if let thread { return thread.fail(error) }
+        try? FileHandle.standardError.write(contentsOf: Data("error: TestFleet ends all its nodes, because \(error)\n".utf8))
+        await onAll { $0.kill() }
     }
 
     private func on(_ number: Int, _ body: @escaping @Sendable (FleetNode) -> Void) async {
-        let node = node(number)
+        guard let node = await node(number) else { return }
         await settle()
         await node.run(body)
         await settle()

@@ -14,6 +14,8 @@ final class FleetConnection {
     private var reader = CommandReader()
     /// What it subscribed to.
     var inbox: UInt64?
+    /// The hash of the client's key prefix; see `KeyPrefixes`.
+    var prefixHash: String?
     /// How many replies wait, and until when the last of them does.
     private var (delayed, sendAt) = (0, NIODeadline.uptimeNanoseconds(0))
 

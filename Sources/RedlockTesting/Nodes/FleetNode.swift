@@ -14,7 +14,11 @@ final class FleetNode: @unchecked Sendable {
     private var listener: (any Channel)?
     private var port = 0
     var server: NodeServer
-    private var connections: [ObjectIdentifier: FleetConnection] = [:]
+    /// In the order in which they were opened, so that every run is the same.
+    private var connections: [FleetConnection] = []
+    private var prefixes = KeyPrefixes()
+    /// The locks that the test has taken, for clients whose prefix is not known yet.
+    private var taken: [LockKey: (holder: LockToken, until: Instant)] = [:]
     private(set) var isUp = true
     var isPaused = false
     var delay = TimeAmount.zero
@@ -48,11 +52,42 @@ final class FleetNode: @unchecked Sendable {
         await withCheckedContinuation { continuation in eventLoop.execute { continuation.resume(returning: body(self)) } }
     }
 
-    func apply(_ command: NodeCommand) { _ = server.node.apply(command, at: clock()) }
-    func has(_ key: LockKey) -> Bool { server.node.entry(.lock(key), at: clock()) != nil }
+    private func apply(_ command: NodeCommand) { _ = server.node.apply(command, at: clock()) }
+
+    func has(_ resource: String) -> Bool { prefixes.keys(of: resource).contains { server.node.entry(.lock($0), at: clock()) != nil } }
+
+    /// Stores the lock for `holder`, whoever has it now.
+    func take(_ resource: String, for holder: LockToken, milliseconds: Int64) {
+        taken[LockKey(resource)] = (holder, clock() + .milliseconds(milliseconds))
+        for key in prefixes.keys(of: resource) { apply(.set(.lock(key), .token(holder), ttl: milliseconds)) }
+    }
+
+    func free(_ resource: String) {
+        taken[LockKey(resource)] = nil
+        for key in prefixes.keys(of: resource) { free(key) }
+    }
+
+    func wipe() {
+        taken = [:]
+        apply(.flush)
+    }
+
+    /// Stores the locks that the test has taken under the client's prefix, too, when that is new.
+    private func learnPrefix(from command: [[UInt8]], of connection: FleetConnection) {
+        guard let hash = connection.prefixHash else {
+            connection.prefixHash = KeyPrefixes.hash(announcedBy: command)
+            return
+        }
+        guard let prefix = prefixes.learn(hash: hash, from: command) else { return }
+        for (key, lock) in taken {
+            let milliseconds = (lock.until - clock()).wholeMilliseconds
+            if milliseconds > 0 { apply(.set(.lock(LockKey(prefix + key.name)), .token(lock.holder), ttl: milliseconds)) }
+        }
+    }
 
     func reply(to command: [[UInt8]], from connection: FleetConnection) -> [UInt8] {
         commands += 1
+        learnPrefix(from: command, of: connection)
         if let inbox = NodeServer.inbox(subscribedBy: command) {
             connection.inbox = inbox
             server.node.inboxes.insert(inbox)
@@ -62,7 +97,7 @@ final class FleetNode: @unchecked Sendable {
     }
 
     /// Gives the lock to the clients that wait longest for it, or deletes it.
-    func free(_ key: LockKey) {
+    private func free(_ key: LockKey) {
         let isShared = server.node.entry(.lock(key), at: clock())?.value == .shared
         for holder in server.node.holders(of: key, at: clock()) {
             apply(isShared ? .releaseShared(key, token: holder, member: nil) : .release(key, token: holder, member: nil))
@@ -76,27 +111,28 @@ final class FleetNode: @unchecked Sendable {
     /// Tells those who wait that they have a lock.
     private func deliver() {
         for message in server.takeMessages() {
-            for listener in connections.values where listener.inbox == message.inbox { listener.send(message.bytes) }
+            for listener in connections where listener.inbox == message.inbox { listener.send(message.bytes) }
         }
     }
 
-    func opened(_ connection: FleetConnection) { connections[ObjectIdentifier(connection)] = connection }
+    func opened(_ connection: FleetConnection) { connections.append(connection) }
 
     func closed(_ connection: FleetConnection) {
-        connections[ObjectIdentifier(connection)] = nil
-        server.node.inboxes = Set(connections.values.compactMap(\.inbox))
+        connections.removeAll { $0 === connection }
+        server.node.inboxes = Set(connections.compactMap(\.inbox))
     }
 
     func resume() {
         isPaused = false
-        for connection in connections.values { connection.answer() }
+        for connection in connections { connection.answer() }
     }
 
     func kill() {
         listener?.close(promise: nil)
         (isUp, isPaused) = (false, false)
-        for connection in connections.values { connection.close() }
-        connections = [:]
+        for connection in connections { connection.close() }
+        connections = []
+        taken = [:]
     }
 
     func restart() async throws {

@@ -16,8 +16,8 @@ extension VirtualThread: NodeTransport {
                 return connection.couldNotConnect(
                     NodeFault(.notConnected, "is not a node of a TestFleet in this test, and can't be reached in virtual time"))
             }
-            guard node.isUp else { return connection.couldNotConnect(NodeFault(.notConnected, "is not running")) }
-            connection.accepted(over: VirtualWire(from: connection, at: client, to: node, on: loop))
+            guard node.isUp else { return connection.couldNotConnect(NodeFault(.notConnected, "is not running: connection refused")) }
+            connection.accepted(over: VirtualWire(from: connection, at: client, to: node, on: loop, shuffler: self.shuffler))
             connection.ready()
         }
     }
@@ -32,9 +32,17 @@ private final class VirtualWire: NodeWire, FleetWire {
     private var connection: FleetConnection?
     private var unsent: [UInt8] = []
     private var isOpen = true
+    private let shuffler: Shuffler?
+    private let toNode = Shuffler.Link()
+    private let toClient = Shuffler.Link()
 
-    init(from client: NodeConnection, at clientSide: any VirtualTimers, to node: FleetNode, on eventLoop: VirtualLoop) {
-        (self.client, self.clientSide, self.node, nodeSide) = (client, clientSide, node, eventLoop.timers)
+    init(from client: NodeConnection, at clientSide: any VirtualTimers, to node: FleetNode, on eventLoop: VirtualLoop, shuffler: Shuffler?)
+    {
+        self.client = client
+        self.clientSide = clientSide
+        self.node = node
+        self.shuffler = shuffler
+        nodeSide = eventLoop.timers
         connection = FleetConnection(to: node, over: self)
     }
 
@@ -47,20 +55,27 @@ private final class VirtualWire: NodeWire, FleetWire {
         guard isOpen, !unsent.isEmpty else { return }
         let bytes = unsent
         unsent = []
-        nodeSide.plan(in: 0) { self.connection?.received(bytes) }
+        deliver(over: toNode, to: nodeSide) { self.connection?.received(bytes) }
     }
 
-    func send(_ bytes: [UInt8]) { clientSide.plan(in: 0) { if self.isOpen { self.client.received(ByteBuffer(bytes: bytes)) } } }
+    func send(_ bytes: [UInt8]) {
+        deliver(over: toClient, to: clientSide) { if self.isOpen { self.client.received(ByteBuffer(bytes: bytes)) } }
+    }
 
     func close() {
         guard isOpen else { return }
         isOpen = false
-        clientSide.plan(in: 0) { self.client.closed() }
-        nodeSide.plan(in: 0) {
+        deliver(over: toClient, to: clientSide) { self.client.closed() }
+        deliver(over: toNode, to: nodeSide) {
             if let connection = self.connection { self.node.closed(connection) }
             self.connection = nil
         }
     }
 
     func abort() { close() }
+
+    private func deliver(over link: Shuffler.Link, to receiver: any VirtualTimers, _ body: @escaping () -> Void) {
+        guard let shuffler else { return receiver.plan(in: 0, body) }
+        shuffler.send(over: link) { receiver.plan(in: 0, body) }
+    }
 }

@@ -1,22 +1,22 @@
-import NIOCore
 import RedlockCore
-import VirtualTime
 
-/// The clock of a test in virtual time.
+/// The clock on which the code under test sleeps in virtual time.
 struct FleetClock: Clock {
     let thread: VirtualThread
 
-    var now: ContinuousClock.Instant { thread.start + .nanoseconds(thread.now) }
+    var now: ContinuousClock.Instant { thread.start + .nanoseconds(thread.sleepers.now(at: thread.now)) }
     var minimumResolution: Duration { .nanoseconds(1) }
 
     func sleep(until deadline: ContinuousClock.Instant, tolerance: Duration?) async throws {
         try Task.checkCancellation()
-        let loop = VirtualLoop(VirtualProcess(on: thread))
-        let timer = loop.scheduleTask(in: .nanoseconds(min(Nanoseconds(now.duration(to: deadline)).count, VirtualThread.longest))) {}
+        let span = VirtualThread.nanoseconds(now.duration(to: deadline))
+        let sleeper = Sleeper(deadline: thread.sleepers.now(at: thread.now) + span)
         await withTaskCancellationHandler {
-            _ = try? await timer.futureResult.get()
+            await withUnsafeContinuation { continuation in
+                thread.run { thread.sleepers.add(sleeper, continuation, on: thread) }
+            }
         } onCancel: {
-            loop.execute { timer.cancel() }
+            thread.run { thread.plan(at: thread.now) { thread.sleepers.wake(sleeper) } }
         }
         try Task.checkCancellation()
     }
