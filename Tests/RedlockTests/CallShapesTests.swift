@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// The ways in which bodies can be written. Each must compile, also in later versions.
-@Suite("Shapes of calls", .timeLimit(.minutes(1)))
+@Suite("Shapes of calls", .timeLimit(.minutes(1)), .namesSeed)
 struct CallShapesTests {
     /// Not Sendable, like the response of many web frameworks.
     private final class Response { var lines = ["first"] }
@@ -47,7 +47,7 @@ struct CallShapesTests {
 
     @Test("functions, closures with and without the lease, and wrappers")
     func shapes() async throws {
-        try await withClient { _, redlock in
+        try await withVirtualClient { _, redlock in
             let bank = Bank()
             let take: @Sendable (Lease) async throws -> Int = bank.load
             var results = [
@@ -78,8 +78,8 @@ struct CallShapesTests {
 
     @Test("bodies on an actor use its state")
     func actors() async throws {
-        try await withClient { _, redlock in
-            let counts = [try await Cart().fill(redlock), try await Screen().refresh(redlock)]
+        try await withVirtualClient { fleet, redlock in
+            let counts = [try await Cart().fill(redlock), try await fleet.withClockStopped { try await Screen().refresh(redlock) }]
             #expect(counts == [3, 2])
         }
     }
@@ -95,13 +95,14 @@ struct CallShapesTests {
 
     @Test("a result need not be Sendable")
     func results() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        let redlock = try Redlock(configuration: fleet.configuration)
-        let response = try await respond(redlock)
-        response.lines.append("last")
-        #expect(response.lines == ["first", "true", "last"])
-        let permitted = try await redlock.semaphore("reports", permits: 2).withPermitIfAvailable { Response() }
-        #expect(permitted?.lines == ["first"])
-        await redlock.shutdown()
+        try await inEachOrder { fleet in
+            let redlock = try Redlock(configuration: fleet.configuration)
+            let response = try await respond(redlock)
+            response.lines.append("last")
+            #expect(response.lines == ["first", "true", "last"])
+            let permitted = try await redlock.semaphore("reports", permits: 2).withPermitIfAvailable { Response() }
+            #expect(permitted?.lines == ["first"])
+            await redlock.shutdown()
+        }
     }
 }

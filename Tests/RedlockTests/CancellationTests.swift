@@ -1,16 +1,14 @@
 import Redlock
 import RedlockTesting
-import TestSupport
 import Testing
 
 /// Callers that are cancelled.
-@Suite(.timeLimit(.minutes(2))) struct CancellationTests {
+@Suite(.timeLimit(.minutes(2)), .namesSeed) struct CancellationTests {
     @Test func `cancelling a waiting caller ends its wait and leaves the holder alone`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(60))
-            try await spread(lease, in: fleet)
             let waiter = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(600)) }
-            try await Task.sleep(for: .milliseconds(50))
+            try await fleet.clock.sleep(for: .milliseconds(50))
             waiter.cancel()
             let error = await #expect(throws: RedlockError.self) { _ = try await waiter.value }
             #expect(error?.code == .cancelled)
@@ -21,7 +19,7 @@ import Testing
     }
 
     @Test func `a task that is cancelled before it begins takes nothing`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let task = Task {
                 withUnsafeCurrentTask { $0?.cancel() }
                 return try await redlock.acquire("r", ttl: .seconds(60))
@@ -33,39 +31,40 @@ import Testing
         }
     }
 
-    /// The keys must be gone, wherever the cancellation happens. One node is slow, so that there is something to undo.
+    /// The keys must be gone, wherever the cancellation happens. The nodes answer at different times, so that there is something to undo.
     @Test func `cancelled at any moment, no key is left behind`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient(seeds: 0..<3) { fleet, redlock in
+            for node in 1...3 { await fleet.delay(node: node, by: .microseconds(200 * node)) }
             for round in 0..<200 {
                 if round % 20 == 0 { await fleet.pause(node: round / 20 % 3 + 1) }
                 if round % 20 == 10 { await fleet.resume(node: round / 20 % 3 + 1) }
                 let task = Task {
                     let lease = try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60))
-                    try? await Task.sleep(for: .microseconds(round * 7))
+                    try? await fleet.clock.sleep(for: .microseconds(round * 7))
                     await lease.release()
                 }
-                try? await Task.sleep(for: .microseconds(round * 13))
+                try? await fleet.clock.sleep(for: .microseconds(round * 13))
                 task.cancel()
                 _ = await task.result
             }
             for node in 1...3 { await fleet.resume(node: node) }
-            try await eventually("no key is left") { await fleet.nodes(holding: "r") == 0 }
+            #expect(await fleet.nodes(holding: "r") == 0)
         }
     }
 
     @Test func `withLock gives back when its caller is cancelled`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let (entered, inside) = AsyncStream.makeStream(of: Void.self)
             let task = Task {
                 try await redlock.withLock("r", ttl: .seconds(60)) { _ in
                     inside.finish()
-                    try await Task.sleep(for: .seconds(600))
+                    try await fleet.clock.sleep(for: .seconds(600))
                 }
             }
             for await _ in entered {}
             task.cancel()
             await #expect(throws: CancellationError.self) { try await task.value }
-            try await eventually("released") { await fleet.nodes(holding: "r") == 0 }
+            #expect(await fleet.nodes(holding: "r") == 0)
         }
     }
 }

@@ -3,14 +3,17 @@ import RedlockTesting
 import Testing
 
 /// Another client has the lock.
-@Suite(.timeLimit(.minutes(1))) struct ContentionTests {
+@Suite(.timeLimit(.minutes(1)), .namesSeed) struct ContentionTests {
     @Test(arguments: [true, false]) func `a lock that is held is not given again, and the error names its holder`(fencing: Bool)
         async throws
     {
-        try await withClient({ ($0.fencing, $0.holderName) = (fencing, "nightly@web-3:4711") }) { fleet, mine in
+        @Sendable func configure(_ configuration: inout RedlockConfiguration) {
+            configuration.fencing = fencing
+            configuration.holderName = "nightly@web-3:4711"
+        }
+        try await withVirtualClient(configure) { fleet, mine in
             try await withClient(of: fleet, { $0.fencing = fencing }) { theirs in
                 let lease = try await mine.acquire("r", ttl: .seconds(60))
-                try await spread(lease, in: fleet)
                 #expect(try await theirs.tryAcquire("r", ttl: .seconds(30)) == nil)
                 for waiting: Duration in [.zero, .milliseconds(50)] {
                     let error = await #expect(throws: RedlockError.self) {
@@ -30,7 +33,7 @@ import Testing
     }
 
     @Test func `a tie of other clients does not end a call that has no time to wait`() async throws {
-        try await withClient(nodes: 5) { fleet, redlock in
+        try await withVirtualClient(nodes: 5) { fleet, redlock in
             try await redlock.withLock("warm") { _ in }
             // Two clients with two nodes each. Neither has a quorum.
             try await withClient(of: fleet, { $0.nodes = Array($0.nodes[0...1]) }) { one in
@@ -46,7 +49,7 @@ import Testing
     /// Each must not end the next one, which could fill the stack.
     @Test func `thousands of calls that wait for one lock can give up at the same moment`() async throws {
         // Whoever has less time left than this ends without another attempt.
-        try await withClient({ $0.backoff = .init(base: .seconds(60), cap: .seconds(60)) }) { fleet, redlock in
+        try await withVirtualClient(seeds: 0..<1, { $0.backoff = .init(base: .seconds(60), cap: .seconds(60)) }) { fleet, redlock in
             await fleet.take("job")
             let started = Shared(0)
             await withTaskGroup(of: RedlockError.Code?.self) { group in
@@ -61,7 +64,8 @@ import Testing
                         }
                     }
                 }
-                while started.withLock({ $0 < 20_000 }) { try? await Task.sleep(for: .milliseconds(5)) }
+                await fleet.settle()
+                #expect(started.withLock { $0 } == 20_000)
                 for node in 1...3 { await fleet.kill(node: node) }
                 let failed = await group.reduce(into: 0) { count, code in if code != nil { count += 1 } }
                 #expect(failed == 20_000)

@@ -3,18 +3,22 @@ import RedlockTesting
 import Testing
 
 /// What holders see of their lease: extensions, its end, and locks that others took away.
-@Suite(.timeLimit(.minutes(1))) struct LeaseTests {
+@Suite(.timeLimit(.minutes(1)), .namesSeed) struct LeaseTests {
     @Test(arguments: [true, false]) func `an extension moves the end forward and keeps the fencing token`(fencing: Bool) async throws {
-        try await withClient({ $0.fencing = fencing }) { _, redlock in
+        try await withVirtualClient({ $0.fencing = fencing }) { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(5))
-            let (end, token) = (lease.validUntil, lease.fencingToken)
+            let end = fleet.end(of: lease)
+            let token = lease.fencingToken
             try await lease.extend(to: .seconds(50))
-            #expect(lease.validUntil > end + .seconds(40))
+            #expect(fleet.end(of: lease) > end + .seconds(40))
+            let earliest = ContinuousClock.now + lease.remainingValidity
+            let validUntil = lease.validUntil
+            #expect(validUntil >= earliest && validUntil <= .now + lease.remainingValidity)
             #expect(lease.fencingToken == token && (token > 0) == fencing)
             // Shorter than what is left: nothing gets shorter.
-            let longEnd = lease.validUntil
+            let longEnd = fleet.end(of: lease)
             try await lease.extend(to: .seconds(1))
-            #expect(lease.validUntil > longEnd - .milliseconds(100))
+            #expect(fleet.end(of: lease) == longEnd)
             await lease.release()
             #expect(!lease.isValid && lease.remainingValidity == .zero)
             let over = await #expect(throws: RedlockError.self) { try await lease.extend() }
@@ -23,7 +27,7 @@ import Testing
     }
 
     @Test func `several extensions at once are made one after the other`() async throws {
-        try await withClient { _, redlock in
+        try await withVirtualClient { _, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(5))
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for seconds in 10..<30 { group.addTask { try await lease.extend(to: .seconds(seconds)) } }
@@ -35,9 +39,11 @@ import Testing
     }
 
     @Test func `a lease that nobody extends is lost in time, and its release leaves the next holder's key alone`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .milliseconds(600))
+            let end = fleet.end(of: lease)
             #expect(await lease.waitForLoss() == .notExtended)
+            #expect(fleet.elapsed < end)
             let next = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(20))
             #expect(!lease.isValid)
             await lease.release()
@@ -50,9 +56,8 @@ import Testing
     @Test func `a lock that another client took ends the lease at the next extension, and each keeps its own keys until its release`()
         async throws
     {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(60))
-            try await spread(lease, in: fleet)
             for node in 1...2 { await fleet.wipe(node: node) }
             try await withClient(of: fleet, { $0.nodes.removeLast() }) { other in
                 let theirs = try await other.acquire("r", ttl: .seconds(60))
@@ -63,7 +68,7 @@ import Testing
                 #expect(await lease.waitForLoss() == .refused)
                 #expect(await fleet.nodes(holding: "r") == 3, "its work may not have ended yet")
                 await lease.release()
-                while await fleet.nodes(holding: "r") == 3 { try await Task.sleep(for: .milliseconds(5)) }
+                #expect(await fleet.nodes(holding: "r") == 2)
                 try await theirs.extend()
                 #expect(await fleet.nodes(holding: "r") == 2)
                 await theirs.release()
@@ -73,27 +78,26 @@ import Testing
 
     @Test func `a body may take longer than its ttl, its error comes out, and the lock is given back`() async throws {
         struct Trouble: Error {}
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             await #expect(throws: Trouble.self) {
                 try await redlock.withLock("r", ttl: .seconds(2)) { lease in
-                    let end = lease.validUntil
-                    while ContinuousClock.now < end { try await Task.sleep(for: .milliseconds(20)) }
+                    try await fleet.clock.sleep(for: .seconds(10))
                     #expect(lease.isValid)
                     throw Trouble()
                 }
             }
-            while await fleet.nodes(holding: "r") > 0 { try await Task.sleep(for: .milliseconds(5)) }
+            #expect(await fleet.nodes(holding: "r") == 0)
         }
     }
 
     @Test func `the body is cancelled while the lock is still valid when it can no longer be kept`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("r", ttl: .seconds(2), options: LeaseOptions(extendsItself: true, safetyMargin: .seconds(1))) {
                     lease in
                     for node in 1...3 { await fleet.pause(node: node) }
                     do {
-                        try await Task.sleep(for: .seconds(50))
+                        try await fleet.clock.sleep(for: .seconds(50))
                     } catch {
                         #expect(lease.isValid)
                         for node in 1...3 { await fleet.resume(node: node) }
@@ -108,8 +112,7 @@ import Testing
     @Test func `a body that goes on after it was cancelled returns nothing, and keeps its key no longer than it would have had it`()
         async throws
     {
-        try await withClient { _, redlock in
-            // Told long before the end, so that it is in time on a busy machine too.
+        try await withVirtualClient { fleet, redlock in
             let options = LeaseOptions(extendsItself: true, maximumHold: .milliseconds(800), safetyMargin: .seconds(1))
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("r", ttl: .seconds(2), options: options) { lease in
@@ -117,7 +120,7 @@ import Testing
                     #expect(lease.isValid)
                     let extended = redlock.statistics.extended
                     // A task of its own is not cancelled.
-                    await Task { while lease.isValid { try? await Task.sleep(for: .milliseconds(5)) } }.value
+                    await Task { while lease.isValid { try? await fleet.clock.sleep(for: .milliseconds(5)) } }.value
                     #expect(redlock.statistics.extended == extended)
                     return 1
                 }
@@ -138,7 +141,7 @@ import Testing
     }
 
     @Test func `the body runs on its caller's actor`() async throws {
-        try await withClient(nodes: 1) { _, redlock in
+        try await withVirtualClient(nodes: 1) { _, redlock in
             let till = Till()
             for _ in 0..<3 { try await till.take(redlock) }
             #expect(await till.takings == 3)

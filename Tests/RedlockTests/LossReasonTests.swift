@@ -1,6 +1,3 @@
-import Foundation
-import NIOCore
-import NIOPosix
 import RedlockCore
 import RedlockTesting
 import Testing
@@ -8,36 +5,40 @@ import Testing
 @testable import Redlock
 
 /// A holder that must stop is told what was in the way.
-@Suite("Reasons of losses", .timeLimit(.minutes(1)))
+@Suite("Reasons of losses", .timeLimit(.minutes(1)), .namesSeed)
 struct LossReasonTests {
     @Test("a process that did not run is told so, although all nodes answer")
     func paused() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        let loops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        let redlock = try Redlock(configuration: fleet.configuration, eventLoopGroup: loops)
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("job", ttl: .seconds(1)) { lease in
-                loops.next().execute { sleep(2) }
-                #expect(await lease.waitForLoss() == .paused)
+        try await inEachOrder { fleet in
+            let redlock = try Redlock(configuration: fleet.configuration)
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("job", ttl: .seconds(1)) { lease in
+                    await fleet.pause(redlock)
+                    await fleet.advance(by: .seconds(2))
+                    await fleet.resume(redlock)
+                    #expect(await lease.waitForLoss() == .paused)
+                }
             }
+            #expect(
+                error?.code == .lost && error?.message.contains("this process did not run for 2 s") == true, "\(String(describing: error))")
+            await redlock.shutdown()
         }
-        #expect(error?.code == .lost && error?.message.contains("this process did not run for 2 s") == true, "\(String(describing: error))")
-        await redlock.shutdown()
-        try await loops.shutdownGracefully()
     }
 
     @Test("an error that nodes answer to an extension is in the reason")
     func complaint() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        let redlock = try Redlock(configuration: fleet.configuration)
-        let lease = try await redlock.acquire("job", ttl: .seconds(5), options: .extending)
-        await fleet.complain("OOM command not allowed when used memory > 'maxmemory'.")
-        let loss = await lease.waitForLoss()
-        #expect(loss == .unreachable)
-        #expect(loss?.description.contains("did not extend the lease: redis://127.0.0.1:") == true, "\(String(describing: loss))")
-        await fleet.complain(nil)
-        await lease.release()
-        await redlock.shutdown()
+        try await inEachOrder { fleet in
+            let redlock = try Redlock(configuration: fleet.configuration)
+            let lease = try await redlock.acquire("job", ttl: .seconds(5), options: .extending)
+            await fleet.complain("OOM command not allowed when used memory > 'maxmemory'.")
+            let loss = await lease.waitForLoss()
+            #expect(loss == .unreachable)
+            let reason = loss?.description ?? ""
+            #expect(fleet.urls.contains { reason.contains("did not extend the lease: \($0)") } && reason.contains("OOM"), "\(reason)")
+            await fleet.complain(nil)
+            await lease.release()
+            await redlock.shutdown()
+        }
     }
 
     @Test("a pause explains a loss only if the lease had to be extended in it")

@@ -7,50 +7,55 @@ import RedlockCore
 import RedlockTesting
 import Testing
 
-@Suite("Metrics", .timeLimit(.minutes(2)))
+@Suite("Metrics", .timeLimit(.minutes(2)), .namesSeed)
 struct MetricsTests {
-    /// Runs `body` with a client that reports to `metrics`, and returns when everything was reported.
-    private func withClient(
-        _ metrics: any MetricsFactory, _ fleet: TestFleet, _ body: (Redlock) async throws -> Void
-    ) async throws {
-        let redlock = try withMetricsFactory(metrics) { try Redlock(configuration: fleet.configuration) }
-        do { try await body(redlock) } catch { Issue.record(error) }
-        await redlock.shutdown()
+    /// Moves the clock from one report to the next, until one has made `condition` true.
+    ///
+    /// The backend gets its reports on a real thread, and a report is put off while the backend works on the one before.
+    private func report(_ what: String, in fleet: TestFleet, _ condition: () -> Bool) async throws {
+        for _ in 0..<25 {
+            await fleet.advance(by: .seconds(1))
+            let arrival: Void? = try? await fleet.withClockStopped { try await eventually(what, within: .seconds(1), condition) }
+            if arrival != nil { return }
+        }
+        throw TimedOut(what: what)
     }
 
     /// Everything that can happen to a lock, once.
-    private func measureEverything() async throws -> TestMetrics {
+    private func measureEverything(in fleet: TestFleet) async throws -> TestMetrics {
         let metrics = TestMetrics()
-        let fleet = try await TestFleet(nodes: 3)
         func connections(_ node: String) -> Double? {
             metrics.meters(label: "redlock_node_connections", dimensions: [("node", node)]).first?.lastValue
         }
-        try await withClient(metrics, fleet) { redlock in
-            try await eventually("all connections") { fleet.urls.allSatisfy { connections($0) == 1 } }
+        let redlock = try withMetricsFactory(metrics) { try Redlock(configuration: fleet.configuration) }
+        try await report("all connections", in: fleet) { fleet.urls.allSatisfy { connections($0) == 1 } }
 
-            let lease = try await redlock.acquire("job", ttl: .seconds(60))
-            #expect(try await redlock.tryAcquire("job", ttl: .seconds(60)) == nil)
-            let waiting = Task { try await redlock.acquire("job", ttl: .seconds(60), waiting: .seconds(60)) }
-            try await eventually("one client holds, and one waits") {
-                ["redlock_waiting", "redlock_held"].allSatisfy { metrics.meters(label: $0).first?.lastValue == 1 }
-            }
-            try await lease.extend()
-            await lease.release()
-
-            let next = try await waiting.value
-            await fleet.take("job")
-            await #expect(throws: RedlockError.self) { try await next.extend() }
+        let lease = try await redlock.acquire("job", ttl: .seconds(60))
+        #expect(try await redlock.tryAcquire("job", ttl: .seconds(60)) == nil)
+        let waiting = Task { try await redlock.acquire("job", ttl: .seconds(60), waiting: .seconds(60)) }
+        try await report("one client holds, and one waits", in: fleet) {
+            ["redlock_waiting", "redlock_held"].allSatisfy { metrics.meters(label: $0).first?.lastValue == 1 }
         }
+        try await lease.extend()
+        await lease.release()
+
+        let next = try await waiting.value
+        await fleet.take("job")
+        await #expect(throws: RedlockError.self) { try await next.extend() }
+        await next.release()
+        await redlock.shutdown()
         // The last report says that there is nothing any more.
-        try await eventually("no connections") { fleet.urls.allSatisfy { connections($0) == 0 } }
+        try await fleet.withClockStopped { try await eventually("no connections") { fleet.urls.allSatisfy { connections($0) == 0 } } }
         return metrics
     }
 
     @Test("Each event is counted once, with its outcome, and every name in the dashboard, the alerts and the article exists and arrives")
     func everything() async throws {
-        let metrics = try await measureEverything()
-        try expectOneOfEach(metrics)
-        try expectAllNames(metrics)
+        try await inEachOrder(seeds: 0..<2) { fleet in
+            let metrics = try await measureEverything(in: fleet)
+            try expectOneOfEach(metrics)
+            try expectAllNames(metrics)
+        }
     }
 
     private func expectOneOfEach(_ metrics: TestMetrics) throws {

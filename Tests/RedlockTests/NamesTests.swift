@@ -6,100 +6,103 @@ import Testing
 private struct Lease { let house = 7 }
 private struct Leader {}
 
-@Suite("Names and defaults", .timeLimit(.minutes(1)))
+@Suite("Names and defaults", .timeLimit(.minutes(1)), .namesSeed)
 struct NamesTests {
     private func fencingToken(_ lease: Redlock.Lease, _ options: Redlock.LeaseOptions = .extending) -> Int64 { lease.fencingToken }
 
     @Test("The shortest lock has a ttl of 30 s, or the longest that is allowed")
     func defaultTTL() async throws {
         #expect(Lease().house == 7)
-        let fleet = try await TestFleet(nodes: 3)
-        for longest: Duration in [.seconds(60), .seconds(5)] {
-            var configuration = fleet.configuration
-            configuration.maxTTL = longest
-            let redlock = try Redlock(configuration: configuration)
-            let limit = min(longest, .seconds(30))
-            @Sendable func expectDefault(_ lease: Redlock.Lease) {
-                #expect(lease.remainingValidity > limit / 2 && lease.remainingValidity < limit)
-            }
-            try await redlock.withLock("stock/42") { lease in
-                expectDefault(lease)
-                #expect(fencingToken(lease) > 0)
-            }
-            try await redlock.withUninterruptedLock("stock/42") { expectDefault($0) }
-            try await redlock.withLock(["a", "b"]) { expectDefault($0) }
-            try await redlock.semaphore("reports", permits: 2).withPermit { permit in
-                expectDefault(permit.lease)
-                #expect(permit.fencingToken == permit.lease.fencingToken)
-            }
-            await #expect(throws: CancellationError.self) {
-                try await redlock.lead("scheduler") { term in
-                    expectDefault(term.lease)
-                    #expect(term.fencingToken == term.lease.fencingToken)
-                    throw CancellationError()
+        try await inEachOrder { fleet in
+            for longest: Duration in [.seconds(60), .seconds(5)] {
+                var configuration = fleet.configuration
+                configuration.maxTTL = longest
+                let redlock = try Redlock(configuration: configuration)
+                let limit = min(longest, .seconds(30))
+                @Sendable func expectDefault(_ lease: Redlock.Lease) {
+                    #expect(lease.remainingValidity > limit * 0.9 && lease.remainingValidity < limit)
                 }
+                try await redlock.withLock("stock/42") { lease in
+                    expectDefault(lease)
+                    #expect(fencingToken(lease) > 0)
+                }
+                try await redlock.withUninterruptedLock("stock/42") { expectDefault($0) }
+                try await redlock.withLock(["a", "b"]) { expectDefault($0) }
+                try await redlock.semaphore("reports", permits: 2).withPermit { permit in
+                    expectDefault(permit.lease)
+                    #expect(permit.fencingToken == permit.lease.fencingToken)
+                }
+                await #expect(throws: CancellationError.self) {
+                    try await redlock.lead("scheduler") { term in
+                        expectDefault(term.lease)
+                        #expect(term.fencingToken == term.lease.fencingToken)
+                        throw CancellationError()
+                    }
+                }
+                await redlock.shutdown()
             }
-            await redlock.shutdown()
         }
     }
 
     @Test("A lease extends itself until it is released, unless the caller gives a ttl")
     func byHand() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        var configuration = fleet.configuration
-        configuration.maxTTL = .seconds(2)
-        let redlock = try Redlock(configuration: configuration)
-        let semaphore = redlock.semaphore("reports", permits: 2)
-        let kept = [
-            try await redlock.acquire("a"), try #require(try await redlock.tryAcquire("b")), try await semaphore.acquire().lease,
-            try #require(try await semaphore.tryAcquire()).lease,
-        ]
-        let timed = [
-            try await redlock.acquire("c", ttl: .seconds(1)), try #require(try await redlock.tryAcquire("d", ttl: .seconds(1))),
-        ]
-        let ends = kept.map(\.validUntil)
-        for lease in timed { #expect(await lease.waitForLoss() == .notExtended) }
-        for (lease, end) in zip(kept, ends) {
-            while lease.validUntil <= end + .milliseconds(100) { try await Task.sleep(for: .milliseconds(10)) }
-            await lease.release()
+        try await inEachOrder { fleet in
+            var configuration = fleet.configuration
+            configuration.maxTTL = .seconds(2)
+            let redlock = try Redlock(configuration: configuration)
+            let semaphore = redlock.semaphore("reports", permits: 2)
+            let kept = [
+                try await redlock.acquire("a"), try #require(try await redlock.tryAcquire("b")), try await semaphore.acquire().lease,
+                try #require(try await semaphore.tryAcquire()).lease,
+            ]
+            let timed = [
+                try await redlock.acquire("c", ttl: .seconds(1)), try #require(try await redlock.tryAcquire("d", ttl: .seconds(1))),
+            ]
+            for lease in timed { #expect(await lease.waitForLoss() == .notExtended) }
+            await fleet.advance(by: configuration.maxTTL * 3)
+            for lease in kept {
+                #expect(lease.isValid)
+                await lease.release()
+            }
+            await redlock.shutdown()
         }
-        await redlock.shutdown()
     }
 
     @available(*, deprecated, message: "it uses the former names")
     @Test("Former names go on working")
     func formerNames() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        var configuration = fleet.configuration
-        configuration.retry = .init(base: .milliseconds(2))
-        configuration.connection.stallTimeout = .seconds(20)
-        configuration.connection.inFlightLimit = 1_000
-        configuration.useKeys(of: .pottery)
-        #expect(configuration.keyPrefix == "redlock:" && configuration.connection.inFlightLimit == 1_000)
-        let redlock = try Redlock(configuration: configuration)
-        try await redlock.withLock("nightly", ttl: .seconds(1), atLeast: .seconds(30)) { _ in }
-        let early = try await redlock.tryAcquire("nightly", ttl: .seconds(1))
-        #expect(early == nil)
-        let value = try await redlock.withLock(uninterrupted: "stock", ttl: .seconds(10)) { _ in 42 }
-        #expect(value == 42)
-        try await redlock.withLock("stock") { lease in
-            #expect(lease.signedFencingToken == lease.fencingToken)
-            try await redlock.withLock("stock", reentrant: true) { #expect($0 === lease) }
-            try await redlock.withUninterruptedLock("stock", reentrant: true) { #expect($0 === lease) }
-            let values = [
-                try await redlock.withLock("stock", reentrant: true) { 42 },
-                try await redlock.withUninterruptedLock("stock", reentrant: true) { 42 },
-            ]
-            #expect(values == [42, 42])
-        }
-        let lease = try await redlock.acquire("stock", ttl: .seconds(1))
-        #expect(await lease.loss == .notExtended)
-        await #expect(throws: CancellationError.self) {
-            try await redlock.lead("scheduler") { term in
-                #expect(term.number == term.fencingToken)
-                throw CancellationError()
+        try await inEachOrder { fleet in
+            var configuration = fleet.configuration
+            configuration.retry = .init(base: .milliseconds(2))
+            configuration.connection.stallTimeout = .seconds(20)
+            configuration.connection.inFlightLimit = 1_000
+            configuration.useKeys(of: .pottery)
+            #expect(configuration.keyPrefix == "redlock:" && configuration.connection.inFlightLimit == 1_000)
+            let redlock = try Redlock(configuration: configuration)
+            try await redlock.withLock("nightly", ttl: .seconds(1), atLeast: .seconds(30)) { _ in }
+            let early = try await redlock.tryAcquire("nightly", ttl: .seconds(1))
+            #expect(early == nil)
+            let value = try await redlock.withLock(uninterrupted: "stock", ttl: .seconds(10)) { _ in 42 }
+            #expect(value == 42)
+            try await redlock.withLock("stock") { lease in
+                #expect(lease.signedFencingToken == lease.fencingToken)
+                try await redlock.withLock("stock", reentrant: true) { #expect($0 === lease) }
+                try await redlock.withUninterruptedLock("stock", reentrant: true) { #expect($0 === lease) }
+                let values = [
+                    try await redlock.withLock("stock", reentrant: true) { 42 },
+                    try await redlock.withUninterruptedLock("stock", reentrant: true) { 42 },
+                ]
+                #expect(values == [42, 42])
             }
+            let lease = try await redlock.acquire("stock", ttl: .seconds(1))
+            #expect(await lease.loss == .notExtended)
+            await #expect(throws: CancellationError.self) {
+                try await redlock.lead("scheduler") { term in
+                    #expect(term.number == term.fencingToken)
+                    throw CancellationError()
+                }
+            }
+            await redlock.shutdown()
         }
-        await redlock.shutdown()
     }
 }

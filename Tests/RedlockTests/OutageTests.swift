@@ -1,43 +1,44 @@
 import Redlock
 import RedlockTesting
-import TestSupport
 import Testing
 
 /// Nodes that are down or do not answer.
-@Suite(.timeLimit(.minutes(1))) struct OutageTests {
+@Suite(.timeLimit(.minutes(1)), .namesSeed) struct OutageTests {
     @Test(arguments: [true, false])
     func `a node that is frozen or down when a client starts is not waited for, and joins later`(isFrozen: Bool) async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        if isFrozen { await fleet.pause(node: 1) } else { await fleet.kill(node: 1) }
-        try await withClient(of: fleet, { $0.quarantinesRestartedNodes = false }) { redlock in
-            try await redlock.withLock("r", ttl: .seconds(30)) { _ in }
-            if isFrozen { await fleet.resume(node: 1) } else { try await fleet.restart(node: 1) }
-            await fleet.kill(node: 2)
-            try await redlock.withLock("r", ttl: .seconds(30), waiting: .seconds(50)) { #expect($0.isValid) }
+        try await inEachOrder { fleet in
+            if isFrozen { await fleet.pause(node: 1) } else { await fleet.kill(node: 1) }
+            try await withClient(of: fleet, { $0.quarantinesRestartedNodes = false }) { redlock in
+                try await redlock.withLock("r", ttl: .seconds(30)) { _ in }
+                #expect(fleet.elapsed < .seconds(1))
+                if isFrozen { await fleet.resume(node: 1) } else { try await fleet.restart(node: 1) }
+                await fleet.kill(node: 2)
+                try await redlock.withLock("r", ttl: .seconds(30), waiting: .seconds(50)) { #expect($0.isValid) }
+            }
         }
     }
 
     @Test func `a readiness check asks the client, and not the nodes`() async throws {
-        try await withClient({ $0.quarantinesRestartedNodes = false }) { fleet, redlock in
-            try await eventually("it is connected") { redlock.outage == nil }
+        try await withVirtualClient({ $0.quarantinesRestartedNodes = false }) { fleet, redlock in
+            try await fleet.advance(until: "it is connected") { redlock.outage == nil }
             for node in 1...2 { await fleet.kill(node: node) }
-            try await eventually("there is an outage") { redlock.outage != nil }
+            try await fleet.advance(until: "there is an outage") { redlock.outage != nil }
             let text = redlock.outage?.description ?? ""
             #expect(
                 text.contains("too few nodes can vote") && fleet.urls[0...1].allSatisfy { text.contains($0) }
                     && !text.contains(fleet.urls[2]))
             try await fleet.restart(node: 1)
-            try await eventually("it is over") { redlock.outage == nil }
+            try await fleet.advance(until: "it is over") { redlock.outage == nil }
             await redlock.shutdown()
             #expect(redlock.outage?.code == .shutDown)
         }
     }
 
     @Test func `three dead nodes of five are an outage and not contention`() async throws {
-        try await withClient(nodes: 5) { fleet, redlock in
+        try await withVirtualClient(nodes: 5) { fleet, redlock in
             let before = try await redlock.acquire("before", ttl: .seconds(60))
             for node in 1...3 { await fleet.kill(node: node) }
-            try await eventually("a try says unreachable") {
+            try await fleet.advance(until: "a try says unreachable") {
                 do {
                     let lease = try await redlock.tryAcquire("r", ttl: .seconds(5))
                     await lease?.release()
@@ -52,14 +53,18 @@ import Testing
                     return true
                 }
             }
-            try await eventually("the minority is cleaned up") { await fleet.nodes(holding: "r") == 0 }
+            #expect(await fleet.nodes(holding: "r") == 0)
             // A granted lease stays valid for its whole time, whatever happens to the nodes.
             #expect(before.isValid)
         }
     }
 
     @Test func `a call can wait for other holders and not for nodes, or for nodes and not for holders`() async throws {
-        try await withClient({ ($0.quarantinesRestartedNodes, $0.waitingForNodes) = (false, .zero) }) { fleet, redlock in
+        @Sendable func configure(_ configuration: inout RedlockConfiguration) {
+            configuration.quarantinesRestartedNodes = false
+            configuration.waitingForNodes = .zero
+        }
+        try await withVirtualClient(configure) { fleet, redlock in
             let held = try await redlock.acquire("held")
             var patient = LeaseOptions.extending
             patient.waitingForNodes = .seconds(50)
@@ -84,9 +89,10 @@ import Testing
     }
 
     @Test func `who waits behind another task of the client is told of an outage too`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(60))
             let first = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(600)) }
+            await fleet.settle()
             func askBehind() async -> RedlockError.Code? {
                 do throws(RedlockError) {
                     try await redlock.acquire("r", ttl: .seconds(60), waiting: .milliseconds(100)).release()
@@ -97,7 +103,7 @@ import Testing
             }
             #expect(await askBehind() == .contended)
             for node in 1...2 { await fleet.kill(node: node) }
-            try await eventually("it is unreachable") { await askBehind() == .unreachable }
+            try await fleet.advance(until: "it is unreachable") { await askBehind() == .unreachable }
             first.cancel()
             _ = await first.result
             await lease.release()

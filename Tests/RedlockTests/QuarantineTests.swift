@@ -3,11 +3,11 @@ import RedlockTesting
 import Testing
 
 /// A node that forgot its locks cannot vote (Protocol.md#votes).
-@Suite(.timeLimit(.minutes(1))) struct QuarantineTests {
+@Suite(.timeLimit(.minutes(1)), .namesSeed) struct QuarantineTests {
     /// The simulator shows that this needs the quarantine: its mutant `noQuarantine` gives the lock to two.
     @Test(arguments: [1, 3])
     func `a majority that restarts gives the lock to nobody before the holder's lease is over`(nodes: Int) async throws {
-        try await withClient(nodes: nodes, { $0.maxTTL = .seconds(3) }) { fleet, mine in
+        try await withVirtualClient(nodes: nodes, { $0.maxTTL = .seconds(3) }) { fleet, mine in
             try await withClient(of: fleet, { $0.maxTTL = .seconds(3) }) { theirs in
                 let lease = try await mine.acquire("r", ttl: .seconds(3), options: .extending)
                 for node in 1...(nodes / 2 + 1) { try await fleet.restartNow(node: node) }
@@ -26,27 +26,28 @@ import Testing
     func `the error names the nodes and the seconds left, and only a client that has not seen the nodes before is told to admit them`()
         async throws
     {
-        let fleet = try await TestFleet(nodes: 3)
-        let redlock = try Redlock(configuration: fleet.configuration)
-        try await redlock.withLock("a") {}
-        for node in 1...3 { try await fleet.restartNow(node: node) }
-        let newcomer = try Redlock(configuration: fleet.configuration)
-        for (client, isTold) in [(redlock, false), (newcomer, true)] {
-            var error: RedlockError?
-            while error?.message.contains("quarantined for") != true {
-                do { try await client.withLockIfAvailable("a") {} } catch let thrown as RedlockError { error = thrown }
-                try await Task.sleep(for: .milliseconds(10))
+        try await inEachOrder { fleet in
+            let redlock = try Redlock(configuration: fleet.configuration)
+            try await redlock.withLock("a") {}
+            for node in 1...3 { try await fleet.restartNow(node: node) }
+            let newcomer = try Redlock(configuration: fleet.configuration)
+            for (client, isTold) in [(redlock, false), (newcomer, true)] {
+                var error: RedlockError?
+                try await fleet.advance(until: "the client knows of the quarantine") {
+                    do { try await client.withLockIfAvailable("a") {} } catch let thrown as RedlockError { error = thrown }
+                    return error?.message.contains("quarantined for") == true
+                }
+                let text = try #require(error?.description)
+                #expect(text.contains("redlock admit") == isTold, "\(text)")
+                let outage = try #require(client.outage)
+                #expect(outage.code == .unreachable && outage.message.contains("to lock anything") && outage.nodes.count == 3)
+                #expect(outage.message.contains("redlock admit") == isTold, "the same words as in the error")
+                #expect(error?.code == .unreachable && error?.nodes.allSatisfy { $0.outcome == .notAsked } == true)
+                #expect(text.firstMatch(of: /^unreachable: quarantined for [56]\d s more: 3 of 3 nodes .* s left/) != nil, "\(text)")
+                await client.shutdown()
             }
-            let text = try #require(error?.description)
-            #expect(text.contains("redlock admit") == isTold, "\(text)")
-            let outage = try #require(client.outage)
-            #expect(outage.code == .unreachable && outage.message.contains("to lock anything") && outage.nodes.count == 3)
-            #expect(outage.message.contains("redlock admit") == isTold, "the same words as in the error")
-            #expect(error?.code == .unreachable && error?.nodes.allSatisfy { $0.outcome == .notAsked } == true)
-            #expect(text.firstMatch(of: /^unreachable: quarantined for [56]\d s more: 3 of 3 nodes .* s left/) != nil, "\(text)")
-            await client.shutdown()
+            #expect(await fleet.nodes(holding: "a") == 0)
         }
-        #expect(await fleet.nodes(holding: "a") == 0)
     }
 }
 

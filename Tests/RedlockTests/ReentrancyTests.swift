@@ -1,13 +1,12 @@
 import Redlock
 import RedlockTesting
 import Synchronization
-import TestSupport
 import Testing
 
 /// Calls inside a body that has the lock already.
-@Suite(.timeLimit(.minutes(2))) struct ReentrancyTests {
+@Suite(.timeLimit(.minutes(2)), .namesSeed) struct ReentrancyTests {
     @Test func `a nested lock goes on with the lease that is held, and the outermost gives it back`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let tokens = try await redlock.withLock("r", ttl: .seconds(10)) { outer in
                 let inner = try await redlock.withLock("r", ttl: .seconds(10), options: .reentrant) { $0.fencingToken }
                 // The inner body has ended, and the lock is held as before.
@@ -15,12 +14,12 @@ import Testing
                 return [outer.fencingToken, inner]
             }
             #expect(tokens[0] == tokens[1])
-            try await eventually("released") { await fleet.nodes(holding: "r") == 0 }
+            #expect(await fleet.nodes(holding: "r") == 0)
         }
     }
 
     @Test func `nesting without saying so is an error instead of a wait for oneself`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("r", ttl: .seconds(10)) { _ in
                     try await redlock.withLock("r", ttl: .seconds(10)) { _ in }
@@ -41,12 +40,11 @@ import Testing
     }
 
     @Test func `a task that the body starts waits for its end, and a call that the body waits for says so`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let task = try await redlock.withLock("r", ttl: .seconds(60)) { lease in
-                try await spread(lease, in: fleet)
                 let before = await fleet.commands()
                 let task = Task { try await redlock.withLock("r", waiting: .seconds(50)) { $0.fencingToken > lease.fencingToken } }
-                try await eventually("the task asks for the lock") { await fleet.commands() > before }
+                #expect(await fleet.commands() > before, "the task asks for the lock")
                 return task
             }
             #expect(try await task.value)
@@ -65,7 +63,7 @@ import Testing
     }
 
     @Test func `the advice for several names is not the option that they have already`() async throws {
-        try await withClient { _, redlock in
+        try await withVirtualClient { _, redlock in
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("a") { try await redlock.withLock(["a", "b"], options: .reentrant) {} }
             }
@@ -74,7 +72,7 @@ import Testing
     }
 
     @Test func `a task that outlives the body does not find itself holding`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let (proceed, go) = AsyncStream.makeStream(of: Void.self)
             let (child, first) = try await redlock.withLock("r", ttl: .seconds(10)) { lease in
                 let child = Task {
@@ -83,7 +81,7 @@ import Testing
                 }
                 return (child, lease.fencingToken)
             }
-            try await eventually("released") { await fleet.nodes(holding: "r") == 0 }
+            #expect(await fleet.nodes(holding: "r") == 0)
             go.finish()
             // It had to ask the nodes, and got a lease of its own.
             #expect(try await child.value > first)
@@ -91,11 +89,10 @@ import Testing
     }
 
     @Test func `a body that is still inside when the outermost ends keeps the lock, also for those inside it`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let (proceed, go) = AsyncStream.makeStream(of: Void.self)
             let (entered, inside) = AsyncStream.makeStream(of: Void.self)
             let child = try await redlock.withLock("r", ttl: .seconds(60)) { lease in
-                try await spread(lease, in: fleet)
                 let child = Task {
                     try await redlock.withLock("r", ttl: .seconds(60), options: .reentrant) { lease in
                         inside.finish()
@@ -112,12 +109,12 @@ import Testing
             #expect(await fleet.nodes(holding: "r") == 3)
             go.finish()
             #expect(try await child.value)
-            try await eventually("released by the last") { await fleet.nodes(holding: "r") == 0 }
+            #expect(await fleet.nodes(holding: "r") == 0)
         }
     }
 
     @Test func `nobody nests on a lease that was given back, even if it is taken by somebody else`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             try await withClient(of: fleet) { other in
                 let entered = Mutex(false)
                 let result = try await redlock.withLock("r", ttl: .seconds(10)) { outer in
@@ -138,7 +135,7 @@ import Testing
     }
 
     @Test func `a nested body gives no result if the lock was released around it`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let result = try await redlock.withLock("r", ttl: .seconds(10)) { outer in
                 let error = await #expect(throws: RedlockError.self) {
                     try await redlock.withLock("r", ttl: .seconds(10), options: .reentrant) { _ in await outer.release() }
@@ -152,13 +149,13 @@ import Testing
     }
 
     @Test func `names are told apart by their bytes, as the nodes do it`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let (one, two) = ("caf\u{E9}", "cafe\u{301}")
             #expect(one == two, "Swift takes them for the same")
             try await redlock.withLock(one, ttl: .seconds(10)) { outer in
                 try await redlock.withLock(two, ttl: .seconds(10), options: .reentrant) { inner in
                     #expect(inner !== outer)
-                    for name in [one, two] { #expect(await fleet.nodes(holding: name) >= 2) }
+                    for name in [one, two] { #expect(await fleet.nodes(holding: name) == 3) }
                 }
             }
         }
@@ -167,14 +164,15 @@ import Testing
     private final class Result: Sendable {}
 
     @Test func `a nested call leaves nothing behind until the outermost ends`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             try await redlock.withLock("r", ttl: .seconds(10)) { _ in
                 weak var left: Result?
                 do {
                     let result = try await redlock.withLock("r", ttl: .seconds(10), options: .reentrant) { _ in Result() }
                     left = result
                 }
-                try await eventually("what the nested task returned is gone") { left == nil }
+                await fleet.settle()
+                #expect(left == nil)
             }
         }
     }

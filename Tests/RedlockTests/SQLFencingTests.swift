@@ -86,29 +86,30 @@ import Testing
     }
 
     @Test func `a lease's token can stand in a query of PostgresNIO`() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        let redlock = try Redlock(configuration: fleet.configuration)
-        try await withShop { path, sql in
-            let (shop, logger) = (try Database(path), Logger(label: "shop"))
-            try shop.run("INSERT INTO fences (resource, token) VALUES ('orders', 1)")
-            let connection = Connection(database: shop)
-            func write(under lease: Lease) async throws {
-                // example: Fencing
-                let fences = try await connection.query(
-                    "UPDATE fences SET token = \(lease.fencingToken) WHERE resource = 'orders' AND token <= \(lease.fencingToken) RETURNING token",
-                    logger: logger)
-                guard try await !fences.collect().isEmpty else {
-                    throw StaleFencingToken(resource: "orders", token: lease.fencingToken, largest: nil)
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let redlock = try Redlock(configuration: fleet.configuration)
+            try await withShop { path, sql in
+                let (shop, logger) = (try Database(path), Logger(label: "shop"))
+                try shop.run("INSERT INTO fences (resource, token) VALUES ('orders', 1)")
+                let connection = Connection(database: shop)
+                func write(under lease: Lease) async throws {
+                    // example: Fencing
+                    let fences = try await connection.query(
+                        "UPDATE fences SET token = \(lease.fencingToken) WHERE resource = 'orders' AND token <= \(lease.fencingToken) RETURNING token",
+                        logger: logger)
+                    guard try await !fences.collect().isEmpty else {
+                        throw StaleFencingToken(resource: "orders", token: lease.fencingToken, largest: nil)
+                    }
+                    // end
                 }
-                // end
+                let early = try await redlock.acquire("orders")
+                try await write(under: early)
+                await early.release()
+                try await redlock.withUninterruptedLock("orders") { try await write(under: $0) }
+                await #expect(throws: StaleFencingToken.self) { try await write(under: early) }
             }
-            let early = try await redlock.acquire("orders")
-            try await write(under: early)
-            await early.release()
-            try await redlock.withUninterruptedLock("orders") { try await write(under: $0) }
-            await #expect(throws: StaleFencingToken.self) { try await write(under: early) }
+            await redlock.shutdown()
         }
-        await redlock.shutdown()
     }
 
     @Test func `a holder may write any number of times, an earlier one never again`() async throws {

@@ -3,33 +3,33 @@ import NIOPosix
 import Redlock
 import RedlockTesting
 import Synchronization
-import TestSupport
 import Testing
 
 /// What becomes of locks when a service ends its client.
-@Suite(.timeLimit(.minutes(2))) struct ShutdownTests {
+@Suite(.timeLimit(.minutes(2)), .namesSeed) struct ShutdownTests {
     @Test func `holders are told to stop, and the next holder comes long before their ttl ends`() async throws {
-        try await withClient { fleet, next in
+        try await withVirtualClient { fleet, next in
             try await withClient(of: fleet, { $0.lanes = 4 }) { redlock in
-                let (ends, end) = AsyncStream.makeStream(of: ContinuousClock.Instant.self)
+                let (ends, end) = AsyncStream.makeStream(of: Duration.self)
                 let holders = (0..<8).map { number in
                     Task {
                         try await redlock.withLock("r\(number)", ttl: .seconds(20)) { lease in
-                            end.yield(lease.validUntil)
-                            try await Task.sleep(for: .seconds(600))
+                            end.yield(fleet.end(of: lease))
+                            try await fleet.clock.sleep(for: .seconds(600))
                         }
                     }
                 }
-                var earliest = ContinuousClock.now + .seconds(600)
+                var earliest = Duration.seconds(600)
                 var iterator = ends.makeAsyncIterator()
                 for _ in holders { if let end = await iterator.next() { earliest = min(earliest, end) } }
                 let waiters = holders.indices.map { number in
                     Task { try await next.acquire("r\(number)", ttl: .seconds(20), waiting: .seconds(60)) }
                 }
+                await fleet.settle()
                 await redlock.shutdown()
                 for waiter in waiters {
                     let lease = try await waiter.value
-                    #expect(ContinuousClock.now < earliest, "it had to wait for the end of a ttl")
+                    #expect(fleet.elapsed < min(earliest, .seconds(1)), "it had to wait for the end of a ttl")
                     await lease.release()
                 }
                 for holder in holders {
@@ -41,30 +41,31 @@ import Testing
     }
 
     @Test func `an extension under way is not accepted after the holder was told`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(20))
             for node in 1...2 { await fleet.pause(node: node) }
             let before = await fleet.commands()
             let extending = Task { try await lease.extend(to: .seconds(60)) }
-            try await eventually("the third node has extended") { await fleet.commands() > before }
+            #expect(await fleet.commands() > before, "the third node has extended")
             let shutdown = Task { await redlock.shutdown() }
             #expect(await lease.waitForLoss() == .shutDown)
-            let end = lease.validUntil
+            let end = fleet.end(of: lease)
             for node in 1...2 { await fleet.resume(node: node) }
             let error = await #expect(throws: RedlockError.self) { try await extending.value }
             #expect(error?.code == .shutDown)
+            #expect(fleet.end(of: lease) <= end)
             await lease.release()
             await shutdown.value
-            #expect(lease.validUntil < end + .seconds(1))
         }
     }
 
     @Test func `a lease keeps its client, so it can be extended and released`() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        let lease = try await Redlock(configuration: fleet.configuration).acquire("r", ttl: .seconds(60))
-        try await lease.extend()
-        await lease.release()
-        #expect(await fleet.nodes(holding: "r") < 2)
+        try await inEachOrder { fleet in
+            let lease = try await Redlock(configuration: fleet.configuration).acquire("r", ttl: .seconds(60))
+            try await lease.extend()
+            await lease.release()
+            #expect(try #require(fleet.nodesRightNow(holding: "r")) < 2)
+        }
     }
 
     @Test func `if the event loop ends before the client, everybody gets an answer`() async throws {
@@ -83,21 +84,21 @@ import Testing
     private final class Flag: Sendable { let isSet = Atomic(false) }
 
     @Test func `a holder has its grace to end, and all have it at the same time`() async throws {
-        try await withClient({ $0.lanes = 4 }) { fleet, redlock in
+        try await withVirtualClient({ $0.lanes = 4 }) { fleet, redlock in
             let (told, tell) = AsyncStream.makeStream(of: Void.self)
             let mayEnd = Flag()
             let holders = (0..<16).map { number in
                 Task {
                     try await redlock.withLock("r\(number)", ttl: .seconds(60)) { lease in
-                        do { try await Task.sleep(for: .seconds(600)) } catch { tell.yield() }
+                        do { try await fleet.clock.sleep(for: .seconds(600)) } catch { tell.yield() }
                         // Nobody ends before everybody was told. One lane after the other would wait for that in vain.
-                        await Task { while !mayEnd.isSet.load(ordering: .relaxed) { try? await Task.sleep(for: .milliseconds(10)) } }
+                        await Task { while !mayEnd.isSet.load(ordering: .relaxed) { try? await fleet.clock.sleep(for: .milliseconds(10)) } }
                             .value
                         return lease.isValid
                     }
                 }
             }
-            try await eventually("all hold") { await fleet.nodes(holding: "r15") >= 2 && redlock.statistics.granted == 16 }
+            try await fleet.advance(until: "all hold") { await fleet.nodes(holding: "r15") >= 2 && redlock.statistics.granted == 16 }
             let shutdown = Task { await redlock.shutdown(grace: .seconds(600)) }
             var count = 0
             for await _ in told {
@@ -109,16 +110,18 @@ import Testing
             mayEnd.isSet.store(true, ordering: .relaxed)
             for holder in holders { #expect(try await holder.value, "a lease ended before its holder") }
             await shutdown.value
-            for number in holders.indices { #expect(await fleet.nodes(holding: "r\(number)") == 0) }
+            for number in holders.indices { #expect(fleet.nodesRightNow(holding: "r\(number)") == 0) }
         }
     }
 
     @Test func `a holder that does not end keeps its lock until its validity ends, and those who wait end at once`() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             let options = LeaseOptions(extendsItself: false, safetyMargin: .seconds(5))
             let lease = try await redlock.acquire("r", ttl: .seconds(60), options: options)
-            let margin = lease.validUntil - lease.mustStopBy
-            #expect(margin > .seconds(4) && margin < .seconds(6))
+            // Both properties read the real clock, which goes on between the calls.
+            let endBefore = lease.validUntil
+            let stop = lease.mustStopBy
+            #expect(endBefore - stop <= .seconds(5) && lease.validUntil - stop >= .seconds(5))
             let waiter = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(600)) }
             let patient = Task { await redlock.shutdown(grace: .seconds(600)) }
             #expect(await lease.waitForLoss() == .shutDown)
@@ -126,8 +129,9 @@ import Testing
             // Of several shutdowns, the shortest grace counts.
             await redlock.shutdown(grace: .milliseconds(100))
             await patient.value
+            #expect(fleet.elapsed >= .milliseconds(100) && fleet.elapsed < .seconds(6))
             #expect(lease.isValid, "it waited for the end of the lease")
-            #expect(await fleet.nodes(holding: "r") >= 2)
+            #expect(await fleet.nodes(holding: "r") == 3)
         }
     }
 }

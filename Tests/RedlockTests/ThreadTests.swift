@@ -54,13 +54,16 @@ import Testing
     }
 
     /// How many threads this process has.
-    private func threads() throws -> Int { try FileManager.default.contentsOfDirectory(atPath: "/proc/self/task").count }
+    private static func threads() throws -> Int { try FileManager.default.contentsOfDirectory(atPath: "/proc/self/task").count }
 
     @Test(.enabled(if: FileManager.default.fileExists(atPath: "/proc/self/task")))
     func `clients that end leave their threads to the next ones`() async throws {
-        let fleet = try await TestFleet(nodes: 1)
-        let before = try threads()
-        for _ in 0..<50 { try await withClient(of: fleet) { try await $0.withLock("job", ttl: .seconds(10)) { _ in } } }
-        #expect(try threads() < before + 40)
+        // In a process of its own, because other tests start threads, too.
+        await #expect(processExitsWith: .success) {
+            let fleet = try await TestFleet(nodes: 1)
+            let before = try ThreadTests.threads()
+            for _ in 0..<50 { try await withClient(of: fleet) { try await $0.withLock("job", ttl: .seconds(10)) { _ in } } }
+            #expect(try ThreadTests.threads() < before + 40)
+        }
     }
 }

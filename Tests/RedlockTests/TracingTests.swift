@@ -7,13 +7,15 @@ import Tracing
 
 @testable import Redlock
 
-@Suite("Traces", .timeLimit(.minutes(1)))
+@Suite("Traces", .timeLimit(.minutes(1)), .namesSeed)
 struct TracingTests {
-    private func withClient(_ body: (TestFleet, Redlock, InMemoryTracer) async throws -> Void) async throws {
-        let (fleet, tracer) = (try await TestFleet(nodes: 3), InMemoryTracer())
-        let redlock = try withTracer(tracer) { try Redlock(configuration: fleet.configuration) }
-        do { try await body(fleet, redlock, tracer) } catch { Issue.record(error) }
-        await redlock.shutdown()
+    private func withClient(_ body: @escaping @Sendable (TestFleet, Redlock, InMemoryTracer) async throws -> Void) async throws {
+        try await inEachOrder { fleet in
+            let tracer = InMemoryTracer()
+            let redlock = try withTracer(tracer) { try Redlock(configuration: fleet.configuration) }
+            try await body(fleet, redlock, tracer)
+            await redlock.shutdown()
+        }
     }
 
     @Test("A clock that was never set has no time before 1970")

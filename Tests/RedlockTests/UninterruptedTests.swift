@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// `withUninterruptedLock`, whose body runs in the caller's task.
-@Suite("Uninterrupted bodies", .timeLimit(.minutes(1)))
+@Suite("Uninterrupted bodies", .timeLimit(.minutes(1)), .namesSeed)
 struct UninterruptedTests {
     /// Not Sendable, so it can only be used where the caller is.
     private final class Stock {
@@ -11,9 +11,14 @@ struct UninterruptedTests {
     }
 
     @Test("The body runs on the caller's actor and in its task, and may use and return what is not Sendable")
-    @MainActor func inPlace() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        let redlock = try Redlock(configuration: fleet.configuration)
+    func inPlace() async throws {
+        try await withVirtualClient { fleet, redlock in
+            try await fleet.withClockStopped { try await lockOnMainActor(redlock) }
+            #expect(await fleet.nodes(holding: "stock") == 0)
+        }
+    }
+
+    @MainActor private func lockOnMainActor(_ redlock: Redlock) async throws {
         let stock = Stock()
         let task = withUnsafeCurrentTask { $0?.hashValue }
         let same = try await redlock.withUninterruptedLock("stock", ttl: .seconds(10)) { lease in
@@ -24,15 +29,21 @@ struct UninterruptedTests {
             return stock
         }
         #expect(same.left == 9)
-        #expect(await fleet.nodes(holding: "stock") < 2)
-        await redlock.shutdown()
+    }
+
+    @Test("The call returns only when a majority has deleted the lock")
+    func release() async throws {
+        try await withVirtualClient { fleet, redlock in
+            try await redlock.withUninterruptedLock("stock") { _ in }
+            #expect(try #require(fleet.nodesRightNow(holding: "stock")) < 2)
+        }
     }
 
     private struct Ticket: ~Copyable { let seat = 7 }
 
     @Test("The body may return what can't be copied")
     func noncopyable() async throws {
-        try await withClient { _, redlock in
+        try await withVirtualClient { _, redlock in
             let ticket = try await redlock.withUninterruptedLock("seats") { Ticket() }
             #expect(ticket.seat == 7)
         }
@@ -40,7 +51,7 @@ struct UninterruptedTests {
 
     @Test("After a loss, the body finishes, and the caller learns of it")
     func lost() async throws {
-        try await withClient { fleet, redlock in
+        try await withVirtualClient { fleet, redlock in
             var isFinished = false
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withUninterruptedLock("job", ttl: .seconds(6)) { lease in
@@ -57,7 +68,7 @@ struct UninterruptedTests {
 
     @Test("Nested calls are refused, or use the same lease")
     func nested() async throws {
-        try await withClient { _, redlock in
+        try await withVirtualClient { _, redlock in
             try await redlock.withUninterruptedLock("job", ttl: .seconds(10)) { outer in
                 let error = await #expect(throws: RedlockError.self) {
                     try await redlock.withUninterruptedLock("job", ttl: .seconds(10)) { _ in }

@@ -2,12 +2,13 @@ import Logging
 import RedlockCore
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// What operators read when servers fail. Each piece of news is told once.
-@Suite("Warnings", .timeLimit(.minutes(1)))
+@Suite("Warnings", .timeLimit(.minutes(1)), .namesSeed)
 struct WarningTests {
     final class Log: Sendable {
         let lines = Mutex<[String]>([])
@@ -15,6 +16,14 @@ struct WarningTests {
 
         func count(_ text: String) -> Int { lines.withLock { $0.count { $0.contains(text) } } }
         func wait(for text: String) async throws { while count(text) == 0 { try await Task.sleep(for: .milliseconds(10)) } }
+
+        /// Waits for a line that was logged already. The handler gets it on a real thread, so the fleet's clock stops meanwhile.
+        func wait(for text: String, in fleet: TestFleet) async throws {
+            // A task of its own also waits if the caller is cancelled.
+            try await fleet.withClockStopped {
+                try await Task { try await eventually(text, within: .seconds(25)) { count(text) > 0 } }.value
+            }
+        }
     }
 
     private struct Handler: LogHandler {
@@ -31,57 +40,67 @@ struct WarningTests {
 
     @Test("servers that fail one after the other give one warning each time that matters, and one line when they are back")
     func outage() async throws {
-        let (fleet, log) = (try await TestFleet(nodes: 5), Log())
-        var configuration = fleet.configuration
-        configuration.connection.timeout = .seconds(2)
-        configuration.quarantinesRestartedNodes = false
-        let redlock = try Redlock(configuration: configuration, logger: log.logger)
-        try await redlock.withLock("job", ttl: .seconds(10)) { _ in }
-        await fleet.kill(node: 1)
-        await fleet.kill(node: 2)
-        try await log.wait(for: "warning no further server may fail")
-        await fleet.kill(node: 3)
-        try await log.wait(for: "warning no locks can be taken")
-        let leader = Task { try await redlock.lead("scheduler", ttl: .seconds(10)) { _ in } }
-        try await log.wait(for: "warning nobody can be elected")
-        for node in 1...3 { try await fleet.restart(node: node) }
-        try await log.wait(for: "notice locks can be taken again")
-        leader.cancel()
-        try await leader.value
-        #expect(
-            log.lines.withLock {
-                $0.contains { $0.contains("no locks can be taken") && $0.contains("to lock anything") && $0.contains(fleet.urls[2]) }
-            })
-        #expect(log.count("warning no further server may fail") == 1)
-        #expect(log.count("warning no locks can be taken") == 1)
-        #expect(log.count("nobody can be elected") == 1)
-        await redlock.shutdown()
+        try await inEachOrder(nodes: 5) { fleet in
+            let log = Log()
+            var configuration = fleet.configuration
+            configuration.connection.timeout = .seconds(2)
+            configuration.quarantinesRestartedNodes = false
+            let redlock = try Redlock(configuration: configuration, logger: log.logger)
+            try await redlock.withLock("job", ttl: .seconds(10)) { _ in }
+            await fleet.kill(node: 1)
+            await fleet.kill(node: 2)
+            await fleet.advance(by: .seconds(15))
+            try await log.wait(for: "warning no further server may fail", in: fleet)
+            await fleet.kill(node: 3)
+            await fleet.advance(by: .seconds(15))
+            try await log.wait(for: "warning no locks can be taken", in: fleet)
+            let leader = Task { try await redlock.lead("scheduler", ttl: .seconds(10)) { _ in } }
+            await fleet.advance(by: .seconds(15))
+            try await log.wait(for: "warning nobody can be elected", in: fleet)
+            for node in 1...3 { try await fleet.restart(node: node) }
+            await fleet.advance(by: .seconds(15))
+            try await log.wait(for: "notice locks can be taken again", in: fleet)
+            leader.cancel()
+            try await leader.value
+            #expect(
+                log.lines.withLock {
+                    $0.contains { $0.contains("no locks can be taken") && $0.contains("to lock anything") && $0.contains(fleet.urls[2]) }
+                })
+            #expect(log.count("warning no further server may fail") == 1)
+            #expect(log.count("warning no locks can be taken") == 1)
+            #expect(log.count("nobody can be elected") == 1)
+            await redlock.shutdown()
+        }
     }
 
     @Test("a lock that is lost under a body that ignores cancellation is told at once")
     func ignored() async throws {
-        let (fleet, log) = (try await TestFleet(nodes: 3), Log())
-        let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
-        let error = await #expect(throws: RedlockError.self) {
-            try await redlock.withLock("job", ttl: .seconds(1)) { _ in
-                await fleet.take("job")
-                // Ends only when the warning is there.
-                while log.count("a lease ended before its holder released it") == 0 { try? await Task.sleep(for: .milliseconds(10)) }
+        try await inEachOrder { fleet in
+            let log = Log()
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("job", ttl: .seconds(1)) { _ in
+                    await fleet.take("job")
+                    await fleet.advance(by: .seconds(1))
+                    try await log.wait(for: "a lease ended before its holder released it", in: fleet)
+                }
             }
+            #expect(error?.code == .lost && error?.underlyingError == nil)
+            await redlock.shutdown()
         }
-        #expect(error?.code == .lost)
-        await redlock.shutdown()
     }
 
     @Test("a lease that is dropped without a release is released, and the warning names it")
     func dropped() async throws {
-        let (fleet, log) = (try await TestFleet(nodes: 3), Log())
-        let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
-        _ = try await redlock.acquire("report", ttl: .seconds(60))
-        while await fleet.nodes(holding: "report") > 0 { try await Task.sleep(for: .milliseconds(10)) }
-        try await log.wait(for: "dropped without a release")
-        #expect(log.lines.withLock { $0.contains { $0.contains("dropped without a release") && $0.contains("report") } })
-        await redlock.shutdown()
+        try await inEachOrder { fleet in
+            let log = Log()
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            _ = try await redlock.acquire("report", ttl: .seconds(60))
+            #expect(await fleet.nodes(holding: "report") == 0)
+            try await log.wait(for: "dropped without a release", in: fleet)
+            #expect(log.lines.withLock { $0.contains { $0.contains("dropped without a release") && $0.contains("report") } })
+            await redlock.shutdown()
+        }
     }
 
     @Test("each change of the number of voters is news once")

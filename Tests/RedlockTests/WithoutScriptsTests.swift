@@ -4,32 +4,35 @@ import RedlockTesting
 import Testing
 
 /// A client that may not run scripts, on nodes that refuse them.
-@Suite("Without scripts", .timeLimit(.minutes(1)))
+@Suite("Without scripts", .timeLimit(.minutes(1)), .namesSeed)
 struct WithoutScriptsTests {
-    private func withClient(_ body: (TestFleet, Redlock) async throws -> Void) async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        await fleet.refuseScripts()
-        var configuration = fleet.configuration
-        (configuration.usesScripts, configuration.fencing) = (false, false)
-        let redlock = try Redlock(configuration: configuration)
-        do { try await body(fleet, redlock) } catch { Issue.record(error) }
-        await redlock.shutdown()
+    private func withClient(_ body: @escaping @Sendable (TestFleet, Redlock) async throws -> Void) async throws {
+        try await inEachOrder { fleet in
+            await fleet.refuseScripts()
+            var configuration = fleet.configuration
+            configuration.usesScripts = false
+            configuration.fencing = false
+            let redlock = try Redlock(configuration: configuration)
+            try await body(fleet, redlock)
+            await redlock.shutdown()
+        }
     }
 
     @Test("A lock is taken, extended and released, and others wait for it")
     func lock() async throws {
         try await withClient { fleet, redlock in
             let lease = try await redlock.acquire("job", ttl: .seconds(10))
-            let end = lease.validUntil
+            let end = fleet.end(of: lease)
+            await fleet.advance(by: .seconds(1))
             try await lease.extend()
-            #expect(lease.validUntil > end && lease.fencingToken == 0)
+            #expect(fleet.end(of: lease) == end + .seconds(1) && lease.fencingToken == 0)
             #expect(try await redlock.tryAcquire("job", ttl: .seconds(10)) == nil)
             let waiting = Task { try await redlock.acquire("job", ttl: .seconds(10), waiting: .seconds(30)) }
             await lease.release()
             let next = try await waiting.value
             #expect(next.isValid)
             await next.release()
-            #expect(await fleet.nodes(holding: "job") < 2, "a majority has deleted it")
+            #expect(try #require(fleet.nodesRightNow(holding: "job")) < 2, "a majority has deleted it")
             // Free at once, and not when an expiry comes.
             let last = try await redlock.tryAcquire("job", ttl: .seconds(10))
             #expect(last != nil)
@@ -86,23 +89,25 @@ struct WithoutScriptsTests {
 
     @Test("A client with scripts and one without exclude each other, and the one in line is served")
     func mixed() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        var configuration = fleet.configuration
-        let scripted = try Redlock(configuration: configuration)
-        (configuration.usesScripts, configuration.fencing) = (false, false)
-        let plain = try Redlock(configuration: configuration)
+        try await inEachOrder { fleet in
+            var configuration = fleet.configuration
+            let scripted = try Redlock(configuration: configuration)
+            configuration.usesScripts = false
+            configuration.fencing = false
+            let plain = try Redlock(configuration: configuration)
 
-        let first = try await scripted.acquire("job", ttl: .seconds(10))
-        #expect(try await plain.tryAcquire("job", ttl: .seconds(10)) == nil)
-        await first.release()
-        let second = try await plain.acquire("job", ttl: .seconds(10), waiting: .seconds(30))
-        let waiting = Task { try await scripted.acquire("job", ttl: .seconds(10), waiting: .seconds(30)) }
-        #expect(try await scripted.tryAcquire("job", .shared, ttl: .seconds(10)) == nil)
-        await second.release()
-        let third = try await waiting.value
-        #expect(third.isValid)
-        await third.release()
-        await plain.shutdown()
-        await scripted.shutdown()
+            let first = try await scripted.acquire("job", ttl: .seconds(10))
+            #expect(try await plain.tryAcquire("job", ttl: .seconds(10)) == nil)
+            await first.release()
+            let second = try await plain.acquire("job", ttl: .seconds(10), waiting: .seconds(30))
+            let waiting = Task { try await scripted.acquire("job", ttl: .seconds(10), waiting: .seconds(30)) }
+            #expect(try await scripted.tryAcquire("job", .shared, ttl: .seconds(10)) == nil)
+            await second.release()
+            let third = try await waiting.value
+            #expect(third.isValid)
+            await third.release()
+            await plain.shutdown()
+            await scripted.shutdown()
+        }
     }
 }

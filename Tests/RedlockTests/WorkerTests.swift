@@ -1,57 +1,77 @@
 #if Services || ServiceLifecycle
 import Logging
 import Redlock
+import RedlockCore
 import RedlockTesting
 import ServiceLifecycle
 import Testing
 
 /// The worker of Family.md, which must survive all that happens in some months.
-@Suite(.timeLimit(.minutes(2))) struct WorkerTests {
-    /// The work, and what goes wrong the first time.
+@Suite(.timeLimit(.minutes(2)), .namesSeed) struct WorkerTests {
+    /// What goes wrong when a job is first tried. Each case is one job.
+    private enum Job: CaseIterable { case plain, lost, outage, failure, deployment }
+
+    /// The jobs that are left. The worker shuffles them by the seed of the test, so that a run can be repeated.
+    private struct OpenJobs {
+        let jobs: [Job]
+
+        func shuffled() -> [Job] {
+            var random = Jitter(seed: UInt64(Seed.current ?? 0))
+            let ranks = Dictionary(uniqueKeysWithValues: Job.allCases.map { ($0, random.next()) })
+            return jobs.sorted { ranks[$0, default: 0] < ranks[$1, default: 0] }
+        }
+    }
+
     private actor Jobs {
-        private enum Trouble: CaseIterable { case none, lost, outage, failure, deployment }
         private struct Broken: Error {}
 
-        private var left = Array(Trouble.allCases.indices)
-        private var troubles = Trouble.allCases
         private let fleet: TestFleet
+        /// The fencing token of each attempt at each job.
+        private(set) var attempts: [Job: [UInt64]] = [:]
+        private(set) var finished: [Job] = []
         /// How many times the worker has looked for work since the nodes froze.
         private var looks: Int?
-        /// Ends the worker.
-        private let deploy: @Sendable () async -> Void
+        /// Begins the graceful shutdown of the worker's process.
+        private var deploy: @Sendable () async -> Void = {}
 
-        init(_ fleet: TestFleet, deploy: @escaping @Sendable () async -> Void) { (self.fleet, self.deploy) = (fleet, deploy) }
+        init(_ fleet: TestFleet) { self.fleet = fleet }
 
-        var isDone: Bool { left.isEmpty }
+        func onDeployment(_ deploy: @escaping @Sendable () async -> Void) { self.deploy = deploy }
 
-        func open() async throws -> [Int] {
+        func open() async throws -> OpenJobs {
             looks = looks.map { $0 + 1 }
             // The worker has tried to take a lock during the outage.
             if looks == 2 {
                 looks = nil
                 for node in 1...2 { await fleet.resume(node: node) }
             }
-            return left
+            return OpenJobs(jobs: Job.allCases.filter { !finished.contains($0) })
         }
 
-        func finish(_ job: Int, fencingToken: UInt64) async throws {
-            let trouble = troubles[job]
-            troubles[job] = .none
-            switch trouble {
-            case .none: break
+        func finish(_ job: Job, fencingToken: UInt64) async throws {
+            let isFirstAttempt = attempts[job] == nil
+            attempts[job, default: []].append(fencingToken)
+            if isFirstAttempt { try await makeTrouble(job) }
+            finished.append(job)
+        }
+
+        private func makeTrouble(_ job: Job) async throws {
+            switch job {
+            case .plain: break
             case .lost:
                 await fleet.take("jobs/\(job)")
                 // Until the worker is told of the loss.
-                do { try await Task.sleep(for: .seconds(100)) } catch { await fleet.free("jobs/\(job)") }
+                do { try await fleet.clock.sleep(for: .seconds(100)) } catch { await fleet.free("jobs/\(job)") }
                 throw CancellationError()
             case .outage:
                 looks = 0
                 for node in 1...2 { await fleet.pause(node: node) }
-                try await Task.sleep(for: .seconds(100))
+                try await fleet.clock.sleep(for: .seconds(100))
             case .failure: throw Broken()
-            case .deployment: await deploy()
+            case .deployment:
+                await deploy()
+                try await fleet.clock.sleep(for: .seconds(1))
             }
-            left.removeAll { $0 == job }
         }
     }
 
@@ -59,6 +79,7 @@ import Testing
         let redlock: Redlock
         let jobs: Jobs
         let logger: Logger
+        let clock: any Clock<Duration>
 
         // example: Family
         func run() async throws {
@@ -68,35 +89,45 @@ import Testing
                         try await redlock.withLockIfAvailable("jobs/\(job)") { try await jobs.finish(job, fencingToken: $0.fencingToken) }
                     }
                 } catch { logger.warning("the jobs must wait: \(error)") }
-                try await Task.sleep(for: .seconds(1))
+                try await clock.sleep(for: .seconds(1))
             }
         }
         // end
     }
 
     @Test func `one process after the other does all jobs, whatever happens`() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        var configuration = fleet.configuration
-        // Losses are noticed sooner, and outages end attempts sooner.
-        (configuration.maxTTL, configuration.attemptTimeout) = (.seconds(3), .milliseconds(500))
-        let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
-        let (deployments, deployment) = AsyncStream.makeStream(of: Void.self)
-        let jobs = Jobs(fleet) { deployment.yield() }
-        let end = Task {
-            while await !jobs.isDone { try await Task.sleep(for: .milliseconds(10)) }
-            deployment.yield()
+        try await inEachOrder { fleet in
+            let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
+            let log = WarningTests.Log()
+            let jobs = Jobs(fleet)
+            func makeProcess() throws -> ServiceGroup {
+                let redlock = try Redlock(configuration: fleet.configuration, logger: quiet)
+                let worker = Worker(redlock: redlock, jobs: jobs, logger: log.logger, clock: fleet.clock)
+                return ServiceGroup(services: [redlock, worker], gracefulShutdownSignals: [], logger: quiet)
+            }
+
+            let old = try makeProcess()
+            await jobs.onDeployment { await old.triggerGracefulShutdown() }
+            try await old.run()
+            #expect(await jobs.finished.last == .deployment, "the job under way is finished, and no other is begun")
+
+            let new = try makeProcess()
+            async let running: Void = new.run()
+            await fleet.settle()
+            try await fleet.advance(until: "all jobs are done", within: .seconds(120)) { await jobs.finished.count >= Job.allCases.count }
+            await new.triggerGracefulShutdown()
+            try await running
+
+            let finished = await jobs.finished
+            #expect(finished.count == Job.allCases.count && Set(finished) == Set(Job.allCases))
+            let attempts = await jobs.attempts
+            #expect(attempts.mapValues(\.count) == [.plain: 1, .lost: 2, .outage: 2, .failure: 2, .deployment: 1])
+            for (job, tokens) in attempts {
+                #expect(zip(tokens, tokens.dropFirst()).allSatisfy { $0 < $1 }, "\(job)")
+                #expect(await fleet.nodes(holding: "jobs/\(job)") == 0, "\(job)")
+            }
+            #expect(log.count("must wait: lost") == 2 && log.count("must wait: Broken") == 1 && log.count("must wait: unreachable") >= 1)
         }
-        var ends = deployments.makeAsyncIterator()
-        for _ in 0..<2 {
-            let redlock = try Redlock(configuration: configuration, logger: logger)
-            let group = ServiceGroup(
-                services: [redlock, Worker(redlock: redlock, jobs: jobs, logger: logger)], gracefulShutdownSignals: [], logger: logger)
-            let running = Task { try await group.run() }
-            await ends.next()
-            await group.triggerGracefulShutdown()
-            try await running.value
-        }
-        try await end.value
     }
 }
 #endif
