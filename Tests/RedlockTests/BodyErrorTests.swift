@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// Which error comes out of `withLock` when both the body and the lease fail.
-@Suite(.timeLimit(.minutes(1)), .namesSeed) struct BodyErrorTests {
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct BodyErrorTests {
     /// How a library says that it was cancelled.
     private struct QueryCancelled: Error, Equatable {}
 

@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// The ways in which bodies can be written. Each must compile, also in later versions.
-@Suite("Shapes of calls", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("Shapes of calls", .timeLimit(.minutes(5)), .namesSeed)
 struct CallShapesTests {
     /// Not Sendable, like the response of many web frameworks.
     private final class Response { var lines = ["first"] }

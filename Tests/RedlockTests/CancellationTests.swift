@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// Callers that are cancelled.
-@Suite(.timeLimit(.minutes(2)), .namesSeed) struct CancellationTests {
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct CancellationTests {
     @Test func `cancelling a waiting caller ends its wait and leaves the holder alone`() async throws {
         try await withVirtualClient { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(60))

@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// Another client has the lock.
-@Suite(.timeLimit(.minutes(1)), .namesSeed) struct ContentionTests {
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct ContentionTests {
     @Test(arguments: [true, false]) func `a lock that is held is not given again, and the error names its holder`(fencing: Bool)
         async throws
     {

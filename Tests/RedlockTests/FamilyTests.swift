@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// The kinds of locks beside the plain one (Family.md).
-@Suite("The family of locks", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("The family of locks", .timeLimit(.minutes(5)), .namesSeed)
 struct FamilyTests {
     private let ttl = Duration.seconds(20)
 

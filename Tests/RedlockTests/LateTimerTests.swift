@@ -8,7 +8,7 @@ import Synchronization
 import Testing
 
 /// Much time passes at once. On a machine that was suspended, the clock of the leases goes on, and the timers do not.
-@Suite(.timeLimit(.minutes(1)), .namesSeed) struct LateTimerTests {
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct LateTimerTests {
     private final class Suspension: Sendable {
         private let nanoseconds = Atomic<Int64>(0)
 

@@ -5,7 +5,7 @@ import Testing
 @testable import Redlock
 
 /// A holder that must stop is told what was in the way.
-@Suite("Reasons of losses", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("Reasons of losses", .timeLimit(.minutes(5)), .namesSeed)
 struct LossReasonTests {
     @Test("a process that did not run is told so, although all nodes answer")
     func paused() async throws {

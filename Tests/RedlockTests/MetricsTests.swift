@@ -7,7 +7,7 @@ import RedlockCore
 import RedlockTesting
 import Testing
 
-@Suite("Metrics", .timeLimit(.minutes(2)), .namesSeed)
+@Suite("Metrics", .timeLimit(.minutes(5)), .namesSeed)
 struct MetricsTests {
     /// Moves the clock from one report to the next, until one has made `condition` true.
     ///

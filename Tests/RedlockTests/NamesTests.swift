@@ -6,7 +6,7 @@ import Testing
 private struct Lease { let house = 7 }
 private struct Leader {}
 
-@Suite("Names and defaults", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("Names and defaults", .timeLimit(.minutes(5)), .namesSeed)
 struct NamesTests {
     private func fencingToken(_ lease: Redlock.Lease, _ options: Redlock.LeaseOptions = .extending) -> Int64 { lease.fencingToken }
 

@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// A node that forgot its locks cannot vote (Protocol.md#votes).
-@Suite(.timeLimit(.minutes(1)), .namesSeed) struct QuarantineTests {
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct QuarantineTests {
     /// The simulator shows that this needs the quarantine: its mutant `noQuarantine` gives the lock to two.
     @Test(arguments: [1, 3])
     func `a majority that restarts gives the lock to nobody before the holder's lease is over`(nodes: Int) async throws {

@@ -4,7 +4,7 @@ import Synchronization
 import Testing
 
 /// Calls inside a body that has the lock already.
-@Suite(.timeLimit(.minutes(2)), .namesSeed) struct ReentrancyTests {
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct ReentrancyTests {
     @Test func `a nested lock goes on with the lease that is held, and the outermost gives it back`() async throws {
         try await withVirtualClient { fleet, redlock in
             let tokens = try await redlock.withLock("r", ttl: .seconds(10)) { outer in

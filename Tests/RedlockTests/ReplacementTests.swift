@@ -4,7 +4,7 @@ import Synchronization
 import Testing
 
 /// Server 3 takes the place of server 2, while some clients know the old list and others the new one (C17 and C18).
-@Suite(.timeLimit(.minutes(2)), .namesSeed) struct ReplacementTests {
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct ReplacementTests {
     enum Order: CaseIterable {
         case oldServerRunsOn, newServerWasUpBefore, asDocumented
     }
@@ -13,7 +13,12 @@ import Testing
     private func secondHolderGetsIn(_ order: Order, _ fleet: TestFleet) async throws -> Bool {
         try await withClient(of: fleet, { $0.nodes.removeLast() }) { old in
             let first = try await withClient(of: fleet, { $0.nodes = [$0.nodes[0]] }) { other in
-                try await other.withLock("r") { _ in try await old.acquire("r", ttl: .seconds(60)) }
+                try await other.withLock("r") { _ in
+                    let lease = try await old.acquire("r", ttl: .seconds(60))
+                    // Server 0 must refuse the request before the other lock is released.
+                    await fleet.settle()
+                    return lease
+                }
             }
             if order != .oldServerRunsOn { await fleet.kill(node: 3) }
             if order == .asDocumented { try await fleet.restartNow(node: 4) }

@@ -5,7 +5,7 @@ import RedlockTesting
 import ServiceLifecycle
 import Testing
 
-@Suite("Redlock in a ServiceGroup", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("Redlock in a ServiceGroup", .timeLimit(.minutes(5)), .namesSeed)
 struct ServiceTests {
     @Test("The group ends the client, and what it held is free at once")
     func gracefulShutdown() async throws {

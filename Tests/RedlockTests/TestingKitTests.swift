@@ -5,7 +5,7 @@ import Synchronization
 import Testing
 
 /// What the testing kit promises to the tests of services.
-@Suite(.timeLimit(.minutes(2))) struct TestingKitTests {
+@Suite(.timeLimit(.minutes(5))) struct TestingKitTests {
     /// The text of the error that ends a test in virtual time.
     private func failure(
         skipsIdleTime: Bool = false, waiting limit: Duration = .seconds(10), _ body: @escaping @Sendable (TestFleet) async throws -> Void

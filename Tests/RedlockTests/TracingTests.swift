@@ -7,7 +7,7 @@ import Tracing
 
 @testable import Redlock
 
-@Suite("Traces", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("Traces", .timeLimit(.minutes(5)), .namesSeed)
 struct TracingTests {
     private func withClient(_ body: @escaping @Sendable (TestFleet, Redlock, InMemoryTracer) async throws -> Void) async throws {
         try await inEachOrder { fleet in

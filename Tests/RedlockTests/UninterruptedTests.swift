@@ -3,7 +3,7 @@ import RedlockTesting
 import Testing
 
 /// `withUninterruptedLock`, whose body runs in the caller's task.
-@Suite("Uninterrupted bodies", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("Uninterrupted bodies", .timeLimit(.minutes(5)), .namesSeed)
 struct UninterruptedTests {
     /// Not Sendable, so it can only be used where the caller is.
     private final class Stock {

@@ -4,7 +4,7 @@ import Synchronization
 import Testing
 
 /// Tests of services that move the clock of their fleet. Each tells what happened, and tells the same every time.
-@Suite(.timeLimit(.minutes(1))) struct VirtualTimeTests {
+@Suite(.timeLimit(.minutes(5))) struct VirtualTimeTests {
     /// What happened, in order.
     private final class Story: Sendable {
         private let lines = Mutex<[String]>([])

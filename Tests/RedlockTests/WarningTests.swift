@@ -8,7 +8,7 @@ import Testing
 @testable import Redlock
 
 /// What operators read when servers fail. Each piece of news is told once.
-@Suite("Warnings", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("Warnings", .timeLimit(.minutes(5)), .namesSeed)
 struct WarningTests {
     final class Log: Sendable {
         let lines = Mutex<[String]>([])

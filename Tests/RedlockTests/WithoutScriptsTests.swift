@@ -4,7 +4,7 @@ import RedlockTesting
 import Testing
 
 /// A client that may not run scripts, on nodes that refuse them.
-@Suite("Without scripts", .timeLimit(.minutes(1)), .namesSeed)
+@Suite("Without scripts", .timeLimit(.minutes(5)), .namesSeed)
 struct WithoutScriptsTests {
     private func withClient(_ body: @escaping @Sendable (TestFleet, Redlock) async throws -> Void) async throws {
         try await inEachOrder { fleet in

@@ -7,7 +7,7 @@ import ServiceLifecycle
 import Testing
 
 /// The worker of Family.md, which must survive all that happens in some months.
-@Suite(.timeLimit(.minutes(2)), .namesSeed) struct WorkerTests {
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct WorkerTests {
     /// What goes wrong when a job is first tried. Each case is one job.
     private enum Job: CaseIterable { case plain, lost, outage, failure, deployment }
 

@@ -26,8 +26,8 @@ final class VirtualThread: @unchecked Sendable {
     /// Nil if everything happens in the order in which it became ready.
     let shuffler: Shuffler?
 
-    /// The calls of `pass` that have not returned.
-    private var passages: [(until: Int64, end: CheckedContinuation<Void, Never>)] = []
+    /// The calls of `pass` that have not returned. Some never do, if the test ends first.
+    private var passages: [(until: Int64, end: UnsafeContinuation<Void, Never>)] = []
 
     private let skipsIdleTime: Bool
     /// How many calls keep the clock from moving by itself.
@@ -222,7 +222,7 @@ final class VirtualThread: @unchecked Sendable {
 
     /// Lets time pass at once. Returns when everything has happened that is due until then.
     func pass(_ span: Duration) async {
-        await withCheckedContinuation { end in
+        await withUnsafeContinuation { end in
             run { self.passages.append((min(self.now + Self.nanoseconds(span), Self.endOfTime), end)) }
         }
     }
