@@ -38,7 +38,7 @@ final class NodePoll: Sendable {
         for node in nodes {
             backlog.withLock { $0[node.id.index] += 1 }
             // Unstructured, because a command cannot be cancelled, and the caller must not wait for the slowest node.
-            Task {
+            Task(executorPreference: lane.surroundings.taskExecutor) { [self] in
                 let replies = try? await node.commands(commands, timeout: timeout)
                 backlog.withLock { $0[node.id.index] -= 1 }
                 arrival.yield(replies)
