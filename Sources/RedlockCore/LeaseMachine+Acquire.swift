@@ -45,6 +45,9 @@ extension LeaseMachine {
     /// The nodes proposed different fencing tokens. A quorum must store the largest before the holder gets it
     /// (Protocol.md#fencing-tokens).
     mutating func raise(_ attempt: Attempt, _ step: inout Step) {
+        var attempt = attempt
+        // Grants that were slow, or delayed after a clock step, must not leave the second round without time.
+        if !attempt.isCutShort { attempt.deadline = max(attempt.deadline, min(step.now + terms.attemptTimeout / 2, attempt.validUntil)) }
         let tally = attempt.round
         let others = tally.mayHold.subtracting(tally.failed).subtracting(tally.fenceHolders).intersection(step.reach.forLeases)
         var round = openRound(asking: others.union(tally.fenceHolders))
