@@ -30,6 +30,9 @@ extension LeaseMachine {
     mutating func decide(_ attempt: Attempt, _ step: inout Step) {
         switch attempt.round.outcome {
         case .pending:
+            var attempt = attempt
+            let breaksTie = !terms.waits && lastFailure == .contended
+            if breaksTie, attempt.round.isAnswered { attempt.deadline = min(attempt.deadline, deadlineForStragglers(at: step.now)) }
             state = .voting(attempt)
         case .lost:
             fail(attempt, because: attempt.round.isOutage ? .unreachable : .contended, &step)
@@ -114,7 +117,10 @@ extension LeaseMachine {
             return
         }
         if failure == .contended, !terms.waits {
-            if attempts == 1 { giveUp(notBefore: attempt.deadline) }
+            if attempts == 1 {
+                giveUp(notBefore: attempt.deadline)
+                leaveTimeToBreakTie(at: step.now)
+            }
             return look(&step)
         }
         // The wait never goes beyond the deadline, and the failure is reported early if no attempt fits in. Broken connections are worth

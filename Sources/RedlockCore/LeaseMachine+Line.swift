@@ -14,7 +14,7 @@ extension LeaseMachine {
 
     mutating func callUp(_ token: LockToken, _ step: inout Step) {
         guard case .queued = state else { return }
-        // The one before it may have given up because of an outage. That has then lasted as long for all behind it.
+        // An outage has lasted as long for this lease as for the one before it.
         lookAhead(&step)
         if outage != nil, let giveUpAt = terms.giveUpAt, step.now >= giveUpAt { return end(.unreachable, &step) }
         isCalledUp = true
@@ -74,7 +74,7 @@ extension LeaseMachine {
             if !attempt.round.granted.isEmpty { place.attempt.deadline = min(attempt.deadline, step.now + patience(with: place)) }
             state = .inLine(place)
         case .lost:
-            guard !attempt.round.failed.isEmpty else { return fail(attempt, because: .unreachable, &step) }
+            guard !attempt.round.failed.isEmpty, !isInOutage(step) else { return fail(attempt, because: .unreachable, &step) }
             // Errors, and not silence: rights are missing, for example, or a node was restarted.
             // The last failure says more, unless it was silence that is over.
             let wereSilent = lastTally?.failed.isEmpty == true && attempt.round.failed.count > terms.quorum.spare

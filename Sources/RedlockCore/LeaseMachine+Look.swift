@@ -6,15 +6,19 @@ extension LeaseMachine {
     /// Whose keys the nodes have.
     package struct Look: Hashable, Sendable {
         let round: RoundID
-        package let deadline: Instant
+        package internal(set) var deadline: Instant
         var outstanding: NodeSet
+        /// How many nodes have said whose key they have, or that they have none.
+        var answers = 0
         /// A hash of the value that each node has; 0 for none. No array, because copying a machine would cost more with one.
         var found = SIMD32<UInt32>()
 
         mutating func record(_ vote: Vote, from node: NodeID) {
             guard outstanding.contains(node) else { return }
             outstanding.remove(node)
-            if case .found(let value) = vote { found[node.index] = UInt32(truncatingIfNeeded: value) }
+            guard case .found(let value) = vote else { return }
+            found[node.index] = UInt32(truncatingIfNeeded: value)
+            answers += 1
         }
 
         /// How many nodes the client with the most nodes has.
@@ -25,10 +29,19 @@ extension LeaseMachine {
 
     /// The wait for the lock is over. That may be in the middle of a tie, or when nodes have just handed the lock over.
     mutating func endWait(_ failure: AcquireFailure, _ step: inout Step) {
+        if failure == .contended, isInOutage(step) { return end(.unreachable, &step) }
         guard terms.waits, terms.giveUpAt != nil, failure == .contended else { return end(failure, &step) }
         stopWaiting()
+        leaveTimeToBreakTie(at: step.now)
         look(&step)
     }
+
+    /// Keeps a call from giving up in a tie because a silent node has used up the time of its attempt.
+    mutating func leaveTimeToBreakTie(at now: Instant) { giveUp(notBefore: now + terms.attemptTimeout / 2) }
+
+    /// When a round of a tie-break ends that a quorum has answered without deciding it. The other nodes may have gone silent, and a quorum
+    /// is enough for the next round.
+    func deadlineForStragglers(at now: Instant) -> Instant { now + terms.attemptTimeout / 8 }
 
     /// Asks behind the releases of the attempt, so its own keys are gone.
     mutating func look(_ step: inout Step) {
@@ -46,6 +59,8 @@ extension LeaseMachine {
             // Nobody has the lock, so one of those who asked must get it: each tries again after a random wait.
             backOff(orEndWith: .contended, &step)
         } else {
+            var look = look
+            if look.answers >= terms.quorum.needed { look.deadline = min(look.deadline, deadlineForStragglers(at: step.now)) }
             state = .looking(look)
         }
     }

@@ -28,12 +28,18 @@ extension LeaseMachine {
         giveUp(at: now + outage.left)
     }
 
-    /// A lease that waits behind another one asks no nodes itself, and learns from that one. Only if it has a limit for outages.
+    /// Lets a lease that waits behind another one follow the nodes' health, because it asks no node itself.
     mutating func lookAhead(_ step: inout Step) {
         guard terms.waitingForNodes != nil else { return }
-        heardAt = step.now
-        if let since = step.reach.cutOffSince { meetOutage(since: since, hadContact: true) } else { endOutage(at: step.now) }
+        defer { heardAt = step.now }
+        guard let since = step.reach.outageSince else { return endOutage(at: step.now) }
+        // The outage that the lease knows has ended if the present one began after its last look.
+        if since > heardAt { endOutage(at: since) }
+        meetOutage(since: since, hadContact: false)
     }
+
+    /// Whether a call that gives up now does so for want of nodes, whatever they said earlier.
+    func isInOutage(_ step: Step) -> Bool { step.reach.outageSince != nil }
 
     var looksAheadAt: Instant { heardAt + terms.attemptTimeout }
 }

@@ -40,9 +40,11 @@ package struct LeaseMachine: Hashable, Sendable {
 
     mutating func giveUp(at instant: Instant) { terms.giveUpAt = instant }
 
-    /// From now on, it is like the lease of a caller that does not wait. It has the time of one attempt.
+    /// Turns the lease into that of a caller that does not wait, with the time of one attempt to break a tie.
     mutating func stopWaiting() {
-        (terms.waits, terms.queues, isCalledUp) = (false, false, false)
+        terms.waits = false
+        terms.queues = false
+        isCalledUp = false
         terms.giveUpAt = terms.giveUpAt.map { $0 + terms.attemptTimeout }
     }
 
@@ -254,7 +256,8 @@ package struct LeaseMachine: Hashable, Sendable {
         case .queued:
             lookAhead(&step)
             guard let giveUpAt = terms.giveUpAt, step.now >= giveUpAt else { return }
-            end(step.reach.forLeases.count < terms.quorum.needed ? .unreachable : .contended, &step)
+            let lacksNodes = isInOutage(step) || step.reach.forLeases.count < terms.quorum.needed
+            end(lacksNodes ? .unreachable : .contended, &step)
         case .inLine(let place) where step.now >= place.attempt.deadline:
             renew(place, fresh, &step)
         case .held(let holding):

@@ -11,8 +11,8 @@ package struct Reach: Hashable, Sendable {
     package var forPlaces: NodeSet
     /// They can tell this client at once that it has the lock. It has to ask the others again and again.
     package var forPushes: NodeSet
-    /// Since when too few nodes can vote, as a lease found out that waited for the same lock; nil if it knows of no outage.
-    package var cutOffSince: Instant?
+    /// Since when too few nodes can vote; nil if there is no outage.
+    package var outageSince: Instant?
 
     /// Every request reaches these nodes, and no request the others.
     package init(_ nodes: NodeSet) {

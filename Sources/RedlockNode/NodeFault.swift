@@ -76,6 +76,11 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether a server that answers a lock request like this is not the master any more that it was in the greeting.
     static func endsMastership(_ errorReply: String) -> Bool { ["READONLY", "MASTERDOWN", "LOADING"].contains(code(of: errorReply)) }
 
+    /// Whether an error concerns the whole server, and not only one key or command.
+    static func stopsAllWrites(_ errorReply: String) -> Bool {
+        endsMastership(errorReply) || ["OOM", "MISCONF", "NOREPLICAS", "BUSY", "CLUSTERDOWN"].contains(code(of: errorReply))
+    }
+
     /// What an error reply means.
     package init(errorReply text: String) {
         let shown = Self.safe(text)

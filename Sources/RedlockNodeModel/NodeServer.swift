@@ -45,6 +45,8 @@ package struct NodeServer {
             guard let script = arguments.last.flatMap({ Self.scripts[String(decoding: $0, as: UTF8.self)] }) else { break }
             node.scripts.insert(script.digest)
             return Self.bulk(Array(script.digest.utf8))
+        // The write probe, whose key never exists.
+        case "SET" where arguments.count == 4: return complaint.map(Self.error) ?? bytes(of: .null)
         case "EXISTS":
             let count = arguments.dropFirst().count { node.entry(Self.key(String(decoding: $0, as: UTF8.self)), at: now) != nil }
             return complaint.map(Self.error) ?? Array(":\(count)\r\n".utf8)

@@ -56,18 +56,11 @@ final class NodePoll: Sendable {
     private func responsiveVoters() async -> [NodeClient] {
         await withUnsafeContinuation { continuation in
             lane.eventLoop.execute {
-                let now = self.lane.surroundings.now()
-                // A client that only polls has nobody else who replaces a connection that the network has forgotten.
-                for node in self.lane.nodes where self.isSilent(node, at: now) { node.check(at: now, due: now) }
-                continuation.resume(returning: self.lane.nodes.filter { self.isResponsiveVoter($0, at: now) })
+                let voters = self.lane.look { $0.fleet.readableNodes(at: $0.surroundings.now()) } ?? .empty
+                continuation.resume(returning: self.lane.nodes.filter { voters.contains($0.id) && self.keepsUp($0) })
             }
         }
     }
 
-    private func isResponsiveVoter(_ node: NodeClient, at now: Instant) -> Bool {
-        guard node.isUp, node.refusal == nil, node.quarantineEnd(at: now) == nil, !isSilent(node, at: now) else { return false }
-        return backlog.withLock { $0[node.id.index] } < Self.longestBacklog
-    }
-
-    private func isSilent(_ node: NodeClient, at now: Instant) -> Bool { node.silentSince.map { now - $0 >= timeout } ?? false }
+    private func keepsUp(_ node: NodeClient) -> Bool { backlog.withLock { $0[node.id.index] } < Self.longestBacklog }
 }

@@ -42,8 +42,8 @@ extension Redlock {
 
 extension NodeReport {
     /// The report on `node` as of the end of the attempt that `tally` counted.
-    init(_ node: NodeClient, in tally: VotingRound?) {
-        let fault = node.fault?.detail
+    init(_ node: NodeClient, fault: NodeFault?, in tally: VotingRound?) {
+        let fault = fault?.detail
         let failure = fault ?? node.complaint?.detail
         let (outcome, reason): (Outcome, String?) =
             switch tally {
@@ -52,8 +52,7 @@ extension NodeReport {
             case .some(let tally) where tally.failed.contains(node.id): (.failed, failure ?? "could not serve the request")
             case .some(let tally) where tally.unknown.contains(node.id): (.unknown, node.isUp ? "did not answer in time" : fault)
             case .some(let tally) where tally.outstanding.contains(node.id): (.unknown, nil)  // the others had decided before it answered
-            case .some: (.notAsked, fault)
-            case nil: (.notAsked, node.isUp ? nil : fault)
+            case .some, nil: (.notAsked, fault)
             }
         self.init(node: node.endpoint.description, outcome: outcome, reason: reason)
     }

@@ -25,13 +25,15 @@ struct ConnectionWait {
 
     /// A node has connected, could not be connected to, or has lost its connection. After a loss it gets another chance.
     ///
-    /// - Parameter voters: how many nodes give votes now.
-    mutating func node(_ node: NodeID, isUp: Bool, voters: Int, at now: Instant) {
+    /// - Parameters:
+    ///   - voters: how many nodes give votes now.
+    ///   - isInOutage: whether an outage is known already, so that calls need not wait to find out.
+    mutating func node(_ node: NodeID, isUp: Bool, voters: Int, isInOutage: Bool = false, at now: Instant) {
         let isLost = !isUp && up.contains(node)
         if isUp { up.insert(node) } else { up.remove(node) }
         guard !isOverForGood else { return }
         if isLost { awaited.insert(node) } else { awaited.remove(node) }
-        if isLost, isOver, voters < quorum.needed { (isOver, deadline) = (false, now + timeout) }
+        if isLost, isOver, !isInOutage, voters < quorum.needed { (isOver, deadline) = (false, now + timeout) }
         if voters >= quorum.needed, let limit = deadline { deadline = min(limit, now + Self.grace) }
         if awaited.isEmpty { isOver = true }
     }

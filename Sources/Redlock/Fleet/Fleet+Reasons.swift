@@ -10,25 +10,25 @@ extension Fleet {
         _ code: RedlockError.Code, _ record: LeaseRecord, heldBy holder: String? = nil, forEver: Bool = false, at now: Instant
     ) -> RedlockError {
         let (tally, attempts) = (record.life.machine.lastTally, record.life.machine.attempts)
+        let namesNodes = attempts > 0 || code == .unreachable
         return RedlockError(
             code,
             code == .unreachable
                 ? unreachable("\"\(NodeFault.safe(record.resource))\"", at: now)
                 : code.sentence(about: record.resource, heldBy: holder, forEver: forEver),
-            resource: record.resource, nodes: attempts == 0 ? [] : nodes.map { NodeReport($0, in: tally) }, attempts: attempts,
-            elapsed: (now - record.startedAt).duration)
+            resource: record.resource, nodes: namesNodes ? nodes.map { NodeReport($0, fault: fault(of: $0), in: tally) } : [],
+            attempts: attempts, elapsed: (now - record.startedAt).duration)
     }
 
     /// Why no lock can be taken at all; nil if one can.
     func outage(at now: Instant) -> RedlockError? {
-        let voters = nodes.count { $0.isUp && $0.refusal == nil && $0.quarantineEnd(at: now) == nil }
-        return voters < configuration.quorum.needed ? report(unreachable("anything", at: now)) : nil
+        health.outageSince == nil ? nil : report(unreachable("anything", at: now))
     }
 
     /// An error that says this, and what is wrong with each node.
     func report(_ message: String) -> RedlockError {
         let nobody = VotingRound(id: RoundID(0), quorum: configuration.quorum, asked: .empty)
-        return RedlockError(.unreachable, message, nodes: nodes.map { NodeReport($0, in: nobody) })
+        return RedlockError(.unreachable, message, nodes: nodes.map { NodeReport($0, fault: fault(of: $0), in: nobody) })
     }
 
     /// In words of its own if nothing but a quarantine, a clock that was set, or too many requests are in the way.
@@ -36,7 +36,7 @@ extension Fleet {
     /// - Parameter name: which lock cannot be taken.
     private func unreachable(_ name: String, at now: Instant) -> String {
         let usual = "too few nodes can vote to lock \(name); `redlock status` shows why"
-        let fit = nodes.filter { $0.isUp && $0.refusal == nil }
+        let fit = nodes.filter(serves)
         let ends = fit.compactMap { $0.quarantineEnd(at: now) }.sorted()
         guard ends.last != .distantFuture else { return usual }
         // The number of votes missing for a quorum.

@@ -43,19 +43,20 @@ extension LaneState {
             beginAttempt(record, at: now, reaching: fleet.takesAttempts(at: now) ? nil : .nobody)
         } else if let wakeAt = record.life.wakeAt, now >= wakeAt {
             if record.life.status.isBackingOff { return attempt(record, at: now) }
-            step(
-                record, .woke(fresh: tokens.next()), at: now,
-                reaching: record.life.status.isQueued ? reachOfFirst(before: record, at: now) : nil)
+            step(record, .woke(fresh: tokens.next()), at: now, reaching: reach(ofQueued: record, at: now))
         } else {
             leases.plan(record)
         }
     }
 
-    /// A lease that waits behind another one asks no node itself. So it uses what the first one found out.
-    private func reachOfFirst(before record: LeaseRecord, at now: Instant) -> Reach {
-        guard let first = leases.first(in: record.key)?.life.machine, first.isCutOff else { return .everyone }
-        record.life.cutOffSince = first.outage?.since ?? now
-        return .nobody
+    /// Nodes may fail for one lock alone, for example if the user may not write its key. A lease that waits behind another one asks no node
+    /// itself, so if it gives up meanwhile, it does so for the same reason.
+    ///
+    /// - Returns: nil if the nodes' health says all.
+    private mutating func reach(ofQueued record: LeaseRecord, at now: Instant) -> Reach? {
+        guard record.life.status.isQueued, leases.first(in: record.key)?.life.machine.isCutOff == true else { return nil }
+        fleet.update(at: now)
+        return fleet.health.outageSince == nil ? .nobody : nil
     }
 
     /// Begins the next extension of leases that want one, and calls up the next ones in line.
@@ -90,7 +91,7 @@ extension LaneState {
         fleet.update(at: now)
         effects.removeAll(keepingCapacity: true)
         var reach = reach ?? fleet.reach
-        if let since = record.life.cutOffSince.take() { reach.cutOffSince = max(since, record.startedAt) }
+        if let since = reach.outageSince { reach.outageSince = max(since, record.requestedAt) }
         record.life.apply(event, at: now, reaching: reach, into: &effects)
         for index in effects.indices { perform(effects[index], of: record, at: now) }
         if record.life.status.isEnded {

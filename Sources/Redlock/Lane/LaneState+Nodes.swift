@@ -5,7 +5,7 @@ import RedlockNode
 extension LaneState {
     mutating func read(_ answers: [NodeAnswer], from id: NodeID) {
         requests.unreadSince = nil
-        fleet.isSilent = false
+        fleet.health.heard(from: id)
         tick { state in
             for answer in answers {
                 if answer.ticket.kind.isRelease {
@@ -86,10 +86,7 @@ extension LaneState {
             if isUp {
                 state.repay(id)
                 state.restore(at: now)
-                // After a loss, the health check does that: a connection that is soon made again is no outage.
-                state.tellOutage()
             }
-            state.planHealthCheck()
         }
     }
 

@@ -40,9 +40,9 @@ struct LaneState {
 
     mutating func begin() {
         fleet.connecting.begin(at: surroundings.now(), timeout: configuration.client.connectTimeout, quorum: configuration.quorum)
-        watchClocks()
+        fleet.planHealthCheck(at: surroundings.now())
+        heartbeat()
         report()
-        planHealthCheck()
     }
 
     // MARK: Requests
@@ -84,6 +84,7 @@ struct LaneState {
         beginPostponedAttempts()
         letFollowersGoOn()
         fleet.write()
+        fleet.reviewHealth(at: now)
         closeIfDrained(at: now)
         setAlarm(at: now)
         fleet.room = 0
@@ -94,8 +95,7 @@ struct LaneState {
     private mutating func setAlarm(at now: Instant) {
         let ring = { @Sendable [lane] in lane.enter { $0.sweep() } }
         guard !alarm.rings(at: now, on: eventLoop, ring) else { return }
-        let checkAt = fleet.checkAt(after: now, attemptsWait: !leases.postponed.isEmpty)
-        let next = min(leases.nextDeadline, checkAt, closing.nextStage, readsClocksAt)
+        let next = min(leases.nextDeadline, closing.isOver ? .distantFuture : fleet.checkAt, closing.nextStage, readsClocksAt)
         // A client with leases notices soon after a suspension which of them are over.
         alarm.set(to: next, at: now, within: leases.openCount > 0 ? .seconds(1) : Nanoseconds(.max), on: eventLoop, ring)
     }
@@ -109,7 +109,9 @@ struct LaneState {
         tick { state in
             let now = state.surroundings.now()
             state.fleet.connecting.check(at: now)
-            if !state.leases.postponed.isEmpty { state.fleet.listen(at: now) }
+            state.fleet.detectSilence(at: now)
+            state.fleet.reviewHealth(at: now)
+            state.fleet.checkHealth(at: now)
             for id in state.leases.takeDue(at: now) {
                 if let record = state.leases[id] { state.wake(record, at: now) }
             }
@@ -120,34 +122,17 @@ struct LaneState {
 
     // MARK: Now and then
 
-    /// Checks the nodes every two seconds. The longer ago a clock was read, the larger a step can pass for slewing.
-    private mutating func watchClocks() {
+    /// Checks the nodes every two seconds. So an idle client notices an outage, and only a small clock step can pass for slewing.
+    private mutating func heartbeat() {
         guard !closing.isOver else { return }
         fleet.verify()
-        tellOutage()
-        let next = eventLoop.scheduleTask(in: .seconds(2)) { [lane] in lane.enter { $0.watchClocks() } }
+        // The message says how much is left of a quarantine.
+        fleet.publishOutage(at: surroundings.now())
+        let next = eventLoop.scheduleTask(in: .seconds(2)) { [lane] in lane.enter { $0.heartbeat() } }
         next.futureResult.whenFailure { [lane] error in
             if case EventLoopError.shutdown = error { lane.enter { $0.loopEnds() } }
         }
         tick()
-    }
-
-    /// Lets any thread know whether locks can be taken.
-    func tellOutage() {
-        guard !closing.hasBegun, fleet.health != nil else { return }
-        let outage = fleet.outage(at: surroundings.now())
-        lane.outage.withLock { $0 = outage }
-    }
-
-    /// Looks how many servers can vote, but not at once: a connection that is soon made again is not news.
-    mutating func planHealthCheck(in span: Nanoseconds? = nil) {
-        guard fleet.health?.isPlanned == false else { return }
-        fleet.health?.isPlanned = true
-        lane.onLoop(in: .nanoseconds((span ?? configuration.client.connectTimeout).count)) { state in
-            state.fleet.health?.isPlanned = false
-            if let span = state.fleet.checkHealth(at: state.surroundings.now()) { state.planHealthCheck(in: span) }
-            state.tellOutage()
-        }
     }
 
     /// Reports to a metrics backend, if there is one: now, and then once a second until the lane is closed.

@@ -22,8 +22,6 @@ struct LeaseLife {
     var waitsSince: Int64?
     /// The name of the client that had the lock when this one was told so.
     var rival: String?
-    /// Since when the one before it in line could reach too few nodes, when that gave up.
-    var cutOffSince: Instant?
     /// Nodes that refused the latest request because the lock's name is the key of another program.
     var blocked = NodeSet.empty
     /// Grants for the open round that do not count yet.

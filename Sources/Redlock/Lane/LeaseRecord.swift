@@ -15,7 +15,9 @@ final class LeaseRecord: Sendable {
     let ttl: Nanoseconds
     /// How long the lock stays taken after it was granted, even if it is released sooner.
     let atLeast: Nanoseconds
+    /// When the call began, and when it made this request, which may be one of several.
     let startedAt: Instant
+    let requestedAt: Instant
     /// One of several requests of the same call, which tells the metrics how it ended.
     let isPartOfCall: Bool
     let firstAttemptBy: Instant
@@ -41,6 +43,7 @@ final class LeaseRecord: Sendable {
         self.ttl = terms.ttl
         self.startedAt = request.callStartedAt ?? startedAt
         isPartOfCall = request.callStartedAt != nil
+        requestedAt = startedAt
         self.firstAttemptBy = firstAttemptBy
         self.journal = journal
         self.life = LeaseLife(machine: LeaseMachine(terms: terms))

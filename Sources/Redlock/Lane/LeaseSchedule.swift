@@ -129,7 +129,6 @@ struct LeaseSchedule {
             (next, together) = (other, together + 1)
         }
         next.life.isInLine = true
-        next.life.cutOffSince = record.life.machine.outage?.since
         lines[record.key]?.atNodes = next
         followers.append(next)
     }

@@ -42,6 +42,8 @@ package final class NodeClient: @unchecked Sendable {
     }
     /// The last error with which the node answered a lock request on this connection.
     @exclusivity(unchecked) package internal(set) var complaint: NodeFault?
+    /// Why the server refuses every write; nil if it accepts them. Kept across connections until a write succeeds.
+    @exclusivity(unchecked) package internal(set) var writeFault: NodeFault?
     @exclusivity(unchecked) var trust: Trust
 
     private let tlsContext: TLSContext?

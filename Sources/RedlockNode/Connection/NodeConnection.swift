@@ -58,6 +58,8 @@ package final class NodeConnection {
 
     /// Whether the latest answer about a lock was a vote, and not an error.
     @exclusivity(unchecked) var givesVotes = true
+    /// False once the server has said that this user may not send the write probe.
+    var mayProbeWrites = true
     /// From when it may be asked for places in line again after it answered with an error.
     @exclusivity(unchecked) private(set) var givesPlacesFrom = Instant.distantPast
     /// The server has not been a replica between its greeting and this instant.
@@ -289,6 +291,7 @@ package final class NodeConnection {
             if ticket.kind == .fencedAcquire || ticket.kind.isStand, tape.head?.value == 0, answer.vote == .refused {
                 client.owner?.node(client.id, refusesForEver: ticket)
             }
+            if ticket.kind.takesLock, case .granted = answer.vote { client.writeFault = nil }
             if answer.needsTrust {
                 if isTooEarly {
                     answer = NodeAnswer(ticket, .ignored)
@@ -300,6 +303,7 @@ package final class NodeConnection {
             answers.append(answer)
             guard let fault else { return }
             client.complaint = fault
+            if let head = tape.head, NodeFault.stopsAllWrites(tape.text(head)) { client.writeFault = fault }
             // It may have lost locks before it becomes a master again. So it has to introduce itself before it votes.
             if let head = tape.head, NodeFault.endsMastership(tape.text(head)) { throw fault }
         case .plain(let commands):

@@ -167,13 +167,13 @@ extension SimulationOptions {
         hostile = maxTTL + Int64(faultCount) * (maxTTL * 2 + quarantine.count * 2 + 2_500_000_000)
     }
 
-    /// Lets all processes start the same job at the same moment while a minority of the nodes may be down.
+    /// Lets all processes start the same job at the same moment while a minority of the nodes may be down or silent.
     mutating func askAtOnce(drawing random: inout PRNG) {
         waitInOrder()
         (processes, asksAtOnce, cancels) = (random.pick([2, 3, 5, 10]), true, 0)
         guard nodes >= 3, !hasAlias else { return }
         faultyNodes = Quorum(nodes: nodes).spare
-        (faults, faultCount) = ([.crash], random.below(4))
+        (faults, faultCount) = ([.crash, .freeze, .isolateNode], random.below(8))
     }
 
     /// Steps the clocks of any number of nodes. No client connects after that, because it could not know.
