@@ -1,4 +1,5 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.2.1
+// SwiftPM 6.2.0 enables a dependency only if all traits of its condition are on, so it cannot build the default configuration.
 
 import Foundation
 import PackageDescription
@@ -40,7 +41,7 @@ let hiredis: Target = .systemLibrary(
     name: "CHiredis", pkgConfig: FileManager.default.fileExists(atPath: homebrew) ? homebrew : "hiredis", providers: [.brew(["hiredis"])])
 let linkHiredis: LinkerSetting = .linkedLibrary("hiredis")
 #else
-let hiredis: Target = .systemLibrary(name: "CHiredis", providers: [.apt(["libhiredis-dev"])])
+let hiredis: Target = .systemLibrary(name: "CHiredis", providers: [.apt(["libhiredis-dev"]), .yum(["hiredis-devel"])])
 // Debian and Ubuntu have a static library, so a service needs nothing where it runs. Fedora has only a shared one.
 let linkHiredis: LinkerSetting = .linkedLibrary(
     FileManager.default.fileExists(atPath: "/etc/debian_version") ? ":libhiredis.a" : "hiredis")
@@ -72,7 +73,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio.git", from: "2.89.0"),  // NIOLoopBoundBox.withValue
         .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.31.0"),  // NIOSSLHandler.peerCertificate
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.1.0"),  // HeapModule
-        .package(url: "https://github.com/apple/swift-log.git", from: "1.5.0"),
+        .package(url: "https://github.com/apple/swift-log.git", from: "1.6.0"),  // Logger.handler
         .package(url: "https://github.com/apple/swift-metrics.git", from: "2.4.1"),  // Meter.decrement
         .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.0.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.6.2"),  // isolation of its handlers
