@@ -37,7 +37,9 @@ package struct Surroundings: Sendable {
         now: { BootClock.now() },
         wallClock: { System.wallClock() / 1_000 },
         entropy: { System.fillWithEntropy($0) },
-        transport: SocketTransport())
+        transport: SocketTransport(),
+        // Starts the standby thread with the first client, before threads can have run out.
+        runUserCode: UserThreads.shared.run)
 
     /// A seed for jitter.
     package func seed() -> UInt64 {

@@ -27,9 +27,10 @@ extension RedlockConfiguration {
         ///
         /// - Parameter provider: fetches the credentials. Errors and logs name the type of its error, but not what is in it.
         public static func provider(_ provider: @escaping @Sendable () async throws -> Credentials) -> Authentication {
-            Authentication(
+            let provider = UserObject(provider)
+            return Authentication(
                 login: .provider {
-                    let credentials = try await provider()
+                    let credentials = try await provider.value()
                     return NodeEndpoint.Credentials(user: credentials.username, password: credentials.password)
                 })
         }

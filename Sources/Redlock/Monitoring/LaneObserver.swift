@@ -1,5 +1,5 @@
-import Dispatch
 import RedlockCore
+import RedlockNode
 import Synchronization
 
 /// Notes what happens in a lane, for metrics. A lane has one only if somebody listens.
@@ -10,14 +10,14 @@ final class LaneObserver: @unchecked Sendable {
     /// When the notes are handed over before the second ends, and when further ones are dropped because the backend blocks.
     private static let (many, tooMany) = (8_192, 65_536)
 
-    private let record: @Sendable (LaneReport) -> Void
-    private let queue = DispatchQueue(label: "redlock.metrics")
+    private let record: UserObject<@Sendable (LaneReport) -> Void>
+    private let queue = SerialUserQueue()
     /// The backend still works on the last report.
     private let isBusy = Atomic(false)
     @exclusivity(unchecked) private var report: LaneReport
 
     init(nodes: Int, record: @escaping @Sendable (LaneReport) -> Void) {
-        self.record = record
+        self.record = UserObject(record)
         let levels = LaneReport.Levels(nodes: Array(repeating: LaneReport.Node(), count: nodes))
         report = LaneReport(levels: levels, before: levels)
     }
@@ -46,8 +46,8 @@ final class LaneObserver: @unchecked Sendable {
         let full = report
         report = LaneReport(levels: full.levels, before: full.levels)
         report.events.reserveCapacity(full.events.count)
-        queue.async {
-            self.record(full)
+        queue.run {
+            self.record.value(full)
             self.isBusy.store(false, ordering: .releasing)
         }
     }

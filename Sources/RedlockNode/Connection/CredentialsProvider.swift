@@ -53,22 +53,29 @@ final class CredentialsProvider: @unchecked Sendable {
             self.finishWaiting(Self.fault("did not answer within \(time)"))
         }
         call = Task.detached(executorPreference: executor) {
-            let result: Result<NodeEndpoint.Credentials, any Error>
-            do { result = .success(try await self.provider()) } catch { result = .failure(error) }
+            let result = await self.callProvider()
             guard !self.isClosed.load(ordering: .acquiring) else { return }
             self.eventLoop.execute { self.end(with: result) }
         }
     }
 
-    private func end(with result: Result<NodeEndpoint.Credentials, any Error>) {
+    /// Runs off the event loop. The provider's error stays here, because it may contain a secret, and its `deinit` is user code.
+    private func callProvider() async -> Result<NodeEndpoint.Credentials, NodeFault> {
+        do {
+            return .success(try await provider())
+        } catch {
+            return .failure(Self.fault("threw \(type(of: error)); log the reason there"))
+        }
+    }
+
+    private func end(with result: Result<NodeEndpoint.Credentials, NodeFault>) {
         call = nil
         limit?.cancel()
         switch result {
         case .success(let credentials):
             (latest, isFreshUntil) = (credentials, waiting == nil ? eventLoop.now + .seconds(10) : .distantPast)
             finishWaiting(nil)
-        // The error itself may contain a secret.
-        case .failure(let error): finishWaiting(Self.fault("threw \(type(of: error)); log the reason there"))
+        case .failure(let fault): finishWaiting(fault)
         }
     }
 

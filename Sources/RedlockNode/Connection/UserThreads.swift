@@ -1,3 +1,4 @@
+import Dispatch
 import NIOCore
 import Synchronization
 
@@ -6,13 +7,19 @@ import Synchronization
 /// Neither of the obvious places would do. An event loop that is blocked extends no lease. Swift's own threads are as many as
 /// there are cores, and so are those of Dispatch's global queues on Linux: one more comes every second. Dispatch also blocks its caller
 /// for as long as the system refuses a thread.
+///
+/// So threads are started as needed, and end when there are no jobs. One standby thread stays, for when the system refuses another.
 final class UserThreads: Sendable {
+    /// Starts a thread, and returns 0 or the number of an error.
+    typealias ThreadStarter = @Sendable (@escaping @Sendable () -> Void) -> Int32
+
     static let shared = UserThreads()
 
     private struct State {
         var jobs = CircularBuffer<@Sendable () -> Void>()
         /// A thread was asked for and has not begun yet.
         var isThreadComing = false
+        var hasStandby = false
 
         /// Whether one more thread has to be asked for, because those that run may all be blocked.
         mutating func needsThread() -> Bool {
@@ -23,8 +30,21 @@ final class UserThreads: Sendable {
     }
 
     private let state = Mutex(State())
+    private let startThread: ThreadStarter
+    private let standbyWakeUp = DispatchSemaphore(value: 0)
 
-    /// Runs `job` soon, whatever became of the jobs before it.
+    init(startThread: @escaping ThreadStarter = SystemThread.start) {
+        self.startThread = startThread
+        let code = startThread {
+            while true {
+                self.standbyWakeUp.wait()
+                self.work()
+            }
+        }
+        state.withLock { $0.hasStandby = code == 0 }
+    }
+
+    /// Runs `job` soon, whatever became of the jobs before it, and never on the caller's thread.
     func run(_ job: @escaping @Sendable () -> Void) {
         let needsThread = state.withLock { state in
             state.jobs.append(job)
@@ -34,19 +54,21 @@ final class UserThreads: Sendable {
     }
 
     private func addThread() {
-        let isRefused =
-            SystemThread.start {
-                self.state.withLock { $0.isThreadComing = false }
-                self.work()
-            } != 0
-        guard isRefused else { return }
-        // The caller's thread is the only one that certainly exists. It may now be blocked for a while, but the code must run.
-        let jobs = state.withLock { state in
-            defer { state.jobs.removeAll() }
-            state.isThreadComing = false
-            return state.jobs
+        let code = startThread {
+            self.state.withLock { $0.isThreadComing = false }
+            self.work()
         }
-        for job in jobs { job() }
+        guard code != 0 else { return }
+        let hasStandby = state.withLock { state in
+            state.isThreadComing = false
+            return state.hasStandby
+        }
+        if hasStandby {
+            standbyWakeUp.signal()
+        } else {
+            // The last resort: Dispatch may have an idle thread, and otherwise waits until the system grants one.
+            DispatchQueue.global().async { self.work() }
+        }
     }
 
     private func work() {
