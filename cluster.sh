@@ -18,7 +18,7 @@ usage: ./cluster.sh [--dir DIR] VERB [...]
 
 A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1.
 
-  setup             install hiredis, redis-server, Z3, sqlite and openssl, if they are missing (apt-get or brew)
+  setup             install hiredis, redis-server, Z3, sqlite, openssl and strace, if they are missing (apt-get or brew)
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
                     If a node restarts later, its votes are ignored for about a minute
       --nodes N             how many (5)
@@ -350,10 +350,11 @@ cmd_setup() {
     [ -f /usr/include/sqlite3.h ] || packages+=(libsqlite3-dev)
     { have redis-server && have redis-cli; } || packages+=(redis-server)
     have openssl || packages+=(openssl)
+    have strace || packages+=(strace)
     [ -d /usr/lib/python3/dist-packages/z3 ] || packages+=(python3-z3)
     { have ps && have pgrep; } || packages+=(procps)
     [ ${#packages[@]} -gt 0 ] || return 0
-    have apt-get || fail "no apt-get here: install ${packages[*]} (or what your system calls them) by hand"
+    have apt-get || fail "no apt-get here: install ${packages[*]} by hand (RPM systems say hiredis-devel and sqlite-devel)"
     [ "$(id -u)" = 0 ] || root=(sudo)
     echo "installing with apt-get: ${packages[*]}"
     # shellcheck disable=SC2016

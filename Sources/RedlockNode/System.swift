@@ -141,21 +141,49 @@ package enum System {
         return !literal.utf8.contains(0) && inet_pton(isIPv6 ? AF_INET6 : AF_INET, literal, &bytes) == 1 ? bytes : nil
     }
 
-    /// What changes when a file is written or replaced.
-    static func stamp(of file: String) -> [Int] {
-        var status = stat()
-        guard stat(file, &status) == 0 else { return [0] }
-        #if canImport(Darwin)
-        let changed = status.st_mtimespec
-        #else
-        let changed = status.st_mtim
-        #endif
-        return [Int(status.st_ino), Int(changed.tv_sec), changed.tv_nsec, Int(status.st_size)]
+    /// The names in a directory; nil if `path` is none, or cannot be read. This may take as long as the file system does.
+    static func names(inDirectory path: String) -> [String]? {
+        guard let directory = opendir(path) else { return nil }
+        defer { closedir(directory) }
+        var names: [String] = []
+        while let entry = readdir(directory) {
+            // An entry can be shorter than its type, so the name is read in place.
+            let offset = MemoryLayout<dirent>.offset(of: \.d_name) ?? 0
+            names.append(String(cString: (UnsafeRawPointer(entry) + offset).assumingMemoryBound(to: CChar.self)))
+        }
+        return names
     }
 
     /// For a socket that drops what it has not sent when it is closed. In a release build, the compiler takes the initializer for one of a C module
     /// of SwiftNIO, which cannot be imported.
     static var noLinger: linger { unsafeBitCast((isOn: Int32(1), seconds: Int32(0)), to: linger.self) }
+}
+
+/// What changes when a file is written or replaced.
+struct FileStamp: Equatable {
+    private let inode: UInt64
+    private let size: Int64
+    private let modifiedSeconds: Int64
+    private let modifiedNanoseconds: Int
+
+    init(_ status: stat) {
+        #if canImport(Darwin)
+        let modified = status.st_mtimespec
+        #else
+        let modified = status.st_mtim
+        #endif
+        inode = UInt64(status.st_ino)
+        size = Int64(status.st_size)
+        modifiedSeconds = Int64(modified.tv_sec)
+        modifiedNanoseconds = modified.tv_nsec
+    }
+
+    /// Nil if there is no such file. This may take as long as the file system does.
+    init?(ofFile path: String) {
+        var status = stat()
+        guard stat(path, &status) == 0 else { return nil }
+        self.init(status)
+    }
 }
 
 extension IOError {

@@ -24,14 +24,25 @@ extension RedlockConfiguration {
 
         /// TLS as NIOSSL has it, for everything that the files cannot say.
         ///
+        /// > Warning: NIOSSL calls `sslContextCallback`, the PSK callbacks and a custom private key on the client's event loop. They must not
+        /// > block, because no lease is extended meanwhile. `keyLogCallback` runs on another thread, and may block.
+        ///
         /// - Parameters:
         ///   - configuration: for example `TLSConfiguration.makeClientConfiguration()`.
         ///   - serverName: the name in the server's certificate; nil for the host.
         public static func configuration(_ configuration: TLSConfiguration, serverName: String? = nil) -> TLS {
             var options = NodeEndpoint.TLSOptions()
             options.base = configuration
+            options.base?.keyLogCallback = configuration.keyLogCallback.map(offEventLoop)
             options.serverName = serverName
             return TLS(options: options)
+        }
+
+        /// A key log callback usually writes to a file.
+        private static func offEventLoop(_ callback: @escaping NIOSSLKeyLogCallback) -> NIOSSLKeyLogCallback {
+            let callback = UserObject(callback)
+            let queue = SerialUserQueue()
+            return { line in queue.run { callback.value(line) } }
         }
     }
 }

@@ -276,7 +276,6 @@ package final class NodeClient: @unchecked Sendable {
 
     private func open() {
         do {
-            let tls = tlsContext?.current()
             let connection = try NodeConnection(client: self)
             if case .replacing(let doubted, _) = link {
                 link = .replacing(doubted, with: connection)
@@ -284,11 +283,18 @@ package final class NodeClient: @unchecked Sendable {
                 link = .connecting(connection)
             }
             limit(connection, since: surroundings.now())
-            // Longer than `limit`, because that timer does not know how late this process runs.
-            surroundings.transport.connect(connection, to: endpoint, tls: tls, within: options.connectTimeout * 4, on: eventLoop)
+            guard let tlsContext else { return dial(connection, tls: nil) }
+            tlsContext.withCurrent(on: eventLoop, within: options.connectTimeout / 4) { tls in
+                if self.isUsing(connection) { self.dial(connection, tls: tls) }
+            }
         } catch {
             ended(nil, because: error)
         }
+    }
+
+    private func dial(_ connection: NodeConnection, tls: NIOSSLContext?) {
+        // Longer than `limit`, because that timer does not know how late this process runs.
+        surroundings.transport.connect(connection, to: endpoint, tls: tls, within: options.connectTimeout * 4, on: eventLoop)
     }
 
     /// What a new connection begins with.

@@ -1,32 +1,79 @@
+import NIOCore
 import NIOSSL
+import RedlockCore
+import Synchronization
 
 /// The TLS context of a node, made anew when one of its certificate files has changed. So a certificate can be replaced
 /// under a running client: the next connection uses the new one.
-final class TLSContext {
-    private let options: NodeEndpoint.TLSOptions
-    private var context: NIOSSLContext
-    private var stamps: [Int]
+///
+/// A file system can stall, so the files are checked and read on another thread, and a connection waits for that only briefly.
+final class TLSContext: Sendable {
+    private struct State {
+        var context: NIOSSLContext
+        /// The state of the files that `context` was made from.
+        var stamps: [FileStamp?]
+        var isReloading = false
+        /// The timers of the connections that wait for the reload. Cancelling one ends its wait.
+        var waiters: [Int: Scheduled<Void>] = [:]
+        var lastWaiterID = 0
+    }
 
+    private let options: NodeEndpoint.TLSOptions
+    private let state: Mutex<State>
+
+    /// Reads the files, so it must not be called on an event loop.
+    ///
     /// - Throws: if a file cannot be used, or no certificate can be checked for this name.
     init(_ options: NodeEndpoint.TLSOptions, for serverName: String?) throws(NodeFault) {
         guard serverName?.contains("_") != true else {
             throw NodeFault(.tls, "cannot be used over TLS: its name has an underscore, which TLS does not allow; add ?servername=NAME")
         }
         self.options = options
-        stamps = Self.stamps(of: options)
-        context = try Self.make(options)
-    }
-
-    /// The context for a new connection.
-    func current() -> NIOSSLContext {
         let stamps = Self.stamps(of: options)
-        // A file that is missing or half written cannot be used. The former ones may still do, and the next connection looks again.
-        if stamps != self.stamps, let fresh = try? Self.make(options) { (context, self.stamps) = (fresh, stamps) }
-        return context
+        let context = try Self.make(options)
+        state = Mutex(State(context: context, stamps: stamps))
     }
 
-    private static func stamps(of options: NodeEndpoint.TLSOptions) -> [Int] {
-        [options.caFile, options.certificateFile, options.keyFile].compactMap { $0 }.flatMap(System.stamp)
+    /// Calls `use` on `eventLoop` with the context for a new connection: with the previous one if the files take longer than `limit`.
+    func withCurrent(on eventLoop: any EventLoop, within limit: Nanoseconds, _ use: @escaping (NIOSSLContext) -> Void) {
+        let timer = eventLoop.scheduleTask(in: .nanoseconds(limit.count)) {}
+        let (id, wasReloading) = state.withLock { state in
+            defer { state.isReloading = true }
+            state.lastWaiterID += 1
+            state.waiters[state.lastWaiterID] = timer
+            return (state.lastWaiterID, state.isReloading)
+        }
+        timer.futureResult.assumeIsolated().whenComplete { result in
+            let context = self.state.withLock { state in
+                state.waiters[id] = nil
+                return state.context
+            }
+            if case .failure(EventLoopError.shutdown) = result { return }
+            use(context)
+        }
+        if !wasReloading { UserThreads.shared.run { self.reload() } }
+    }
+
+    /// Makes a new context if a file has changed, and wakes the waiting connections. May block.
+    private func reload() {
+        let stamps = Self.stamps(of: options)
+        let hasChanged = state.withLock { $0.stamps != stamps }
+        // A file that is missing or half written cannot be used. The former ones may still do, and the next connection looks again.
+        let fresh = hasChanged ? try? Self.make(options) : nil
+        state.withLock { state in
+            if let fresh {
+                state.context = fresh
+                state.stamps = stamps
+            }
+            state.isReloading = false
+            // Under the mutex, because an event loop may shut down as soon as its waiter is removed.
+            for timer in state.waiters.values { timer.cancel() }
+        }
+    }
+
+    private static func stamps(of options: NodeEndpoint.TLSOptions) -> [FileStamp?] {
+        let trustRoots = options.caFile ?? TrustRoots.path(of: options.base?.trustRoots)
+        return [trustRoots, options.certificateFile, options.keyFile].compactMap { $0 }.map { FileStamp(ofFile: $0) }
     }
 
     private static func make(_ options: NodeEndpoint.TLSOptions) throws(NodeFault) -> NIOSSLContext {
@@ -58,6 +105,7 @@ final class TLSContext {
             }
             throw NodeFault(.tls, "cannot be used over TLS: \(file) is missing, unreadable or not PEM")
         }
+        TrustRoots.preload(in: &configuration)
         do {
             return try NIOSSLContext(configuration: configuration)
         } catch {

@@ -10,14 +10,23 @@ public enum NIOSSLError: Error { case noTLS, uncleanShutdown }
 public struct BoringSSLError: Error {}
 public struct NIOSSLExtraError: Error {}
 
+public typealias NIOSSLKeyLogCallback = @Sendable (ByteBuffer) -> Void
+
+public enum NIOSSLTrustRoots: Sendable {
+    case `default`
+    case file(String)
+    case certificates([NIOSSLCertificate])
+}
+
 public struct TLSConfiguration: Sendable {
     public enum Version: Sendable { case tlsv12, tlsv13 }
-    public enum Roots: Sendable { case certificates([NIOSSLCertificate]) }
     public enum Source: Sendable { case certificate(NIOSSLCertificate) }
     public enum KeySource: Sendable { case privateKey(NIOSSLPrivateKey) }
 
     public var minimumTLSVersion = Version.tlsv12
-    public var trustRoots: Roots?
+    public var trustRoots: NIOSSLTrustRoots?
+    public var additionalTrustRoots: [NIOSSLTrustRoots] = []
+    public var keyLogCallback: NIOSSLKeyLogCallback?
     public var certificateChain: [Source] = []
     public var privateKey: KeySource?
 

@@ -8,6 +8,8 @@ enum Machine {
     /// Runs the command behind it as in a plain chroot.
     static let withoutProc = "unshare -rm sh -c 'mount -t tmpfs none /proc && exec \"$@\"' sh"
     static let canHideProc = succeeds("\(withoutProc) true")
+    static let canTrace = succeeds("strace -f true")
+    static let hasPython = succeeds("python3 -c 'import ctypes'")
 
     private static func succeeds(_ script: String) -> Bool {
         let process = Process()
