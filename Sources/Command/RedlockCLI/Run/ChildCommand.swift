@@ -46,9 +46,9 @@ struct ChildCommand: Sendable {
         guard kill(-group, 0) == 0 || errno == EPERM else { return false }
         // Dead processes count for kill(2) until their parent has waited for them. In some containers process 1 never does.
         #if os(Linux)
-        let states = (try? FileManager.default.contentsOfDirectory(atPath: "/proc"))?.compactMap(state(ofMember:)) ?? []
+        let members = (try? FileManager.default.contentsOfDirectory(atPath: "/proc"))?.compactMap(isAlive(member:)) ?? []
         // None at all means that others' processes are hidden from us.
-        return states.isEmpty || !states.allSatisfy { $0 == "Z" || $0 == "X" }
+        return members.isEmpty || members.contains(true)
         #else
         var (question, members) = ([CTL_KERN, KERN_PROC, KERN_PROC_PGRP, group], [kinfo_proc](repeating: kinfo_proc(), count: 64))
         var size = members.count * MemoryLayout<kinfo_proc>.stride
@@ -58,13 +58,19 @@ struct ChildCommand: Sendable {
     }
 
     #if os(Linux)
-    /// The state of a process, as in proc(5); nil if it is not in the group.
-    private func state(ofMember process: String) -> Substring? {
-        guard process.first?.isNumber == true, let stat = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8),
-            let name = stat.lastIndex(of: ")")
+    /// Whether any thread of a process still runs; nil if the process is not in the group.
+    private func isAlive(member process: String) -> Bool? {
+        // Read as bytes, because the name of a process need not be UTF-8.
+        guard process.first?.isNumber == true, let stat = FileManager.default.contents(atPath: "/proc/\(process)/stat"),
+            let nameEnd = stat.lastIndex(of: UInt8(ascii: ")"))
         else { return nil }
-        let fields = stat[name...].dropFirst(2).split(separator: " ", maxSplits: 3)
-        return fields.count > 2 && fields[2] == "\(group)" ? fields[0] : nil
+        // proc(5) numbers these fields from 3 on: the state, the group as 5, and the number of threads as 20.
+        let fields = String(decoding: stat[nameEnd...].dropFirst(), as: UTF8.self).split(separator: " ")
+        guard fields.count > 17, fields[2] == "\(group)" else { return nil }
+        let state = fields[0]
+        let threads = Int(fields[17]) ?? 0
+        // The state is that of the main thread, which is a zombie after pthread_exit while the others go on.
+        return state != "Z" && state != "X" || threads > 1
     }
     #endif
 
