@@ -37,7 +37,7 @@ package struct Terminal: Sendable {
 
     /// Writes all of the text, in one piece if possible.
     ///
-    /// If nobody reads standard output any more, the process ends as by SIGPIPE, which SwiftNIO ignores.
+    /// If nobody reads standard output any more, the process ends as by SIGPIPE, also if that signal is ignored.
     package func write(_ text: String) throws(POSIXError) {
         var bytes = Array(text.utf8)[...]
         while !bytes.isEmpty {

@@ -45,9 +45,10 @@ struct CommandGuard {
 
     func dismiss() { say("") }
 
+    /// Whether nobody reads the pipe any more. Linux reports that as an error, and macOS as a hang-up, but only if an event is asked for.
     var isGone: Bool {
-        var state = pollfd(fd: pipe, events: 0, revents: 0)
-        return poll(&state, 1, 0) > 0
+        var state = pollfd(fd: pipe, events: Int16(POLLOUT), revents: 0)
+        return poll(&state, 1, 0) > 0 && state.revents & Int16(POLLERR | POLLHUP | POLLNVAL) != 0
     }
 
     private func say(_ line: String) { _ = write(pipe, line + "\n", line.utf8.count + 1) }

@@ -8,7 +8,7 @@ struct InheritedState: Sendable {
     /// Open descriptors beyond standard error. They are meant for the command.
     let descriptors: Set<Int32>
 
-    /// Read in the first lines of the program: NIO ignores SIGPIPE as soon as it is used.
+    /// Read in the first lines of the program: `SignalRelay` ignores SIGPIPE later, and so does SwiftNIO on Linux.
     static let atStart = InheritedState(ignoredSignals: Set((1..<32).filter(child_ignores)), descriptors: openDescriptors())
 
     /// Marks every descriptor that was opened since the start, so that a command does not inherit our connections.

@@ -22,6 +22,9 @@ private func relay(_ number: Int32) {
 enum SignalRelay {
     /// Begins to relay these signals. Those that were ignored at the start stay so, except SIGCHLD, without which no child can be
     /// waited for.
+    ///
+    /// SIGPIPE is ignored from now on: a killed guard or a closed standard error must not end this process before its command. SwiftNIO
+    /// does that on Linux only.
     static func start(_ signals: [Int32]) throws(CommandFailure) {
         var ends: [Int32] = [-1, -1]
         guard pipe(&ends) == 0 else { throw CommandFailure(lacking: "a pipe for signals", errno) }
@@ -33,6 +36,7 @@ enum SignalRelay {
         readingEnd.store(ends[0], ordering: .relaxed)
         writingEnd.store(ends[1], ordering: .relaxed)
         for number in signals where number == SIGCHLD || !InheritedState.atStart.ignoredSignals.contains(number) { signal(number, relay) }
+        signal(SIGPIPE, SIG_IGN)
         // Some parents hand down a mask in which signals are blocked.
         var mask = sigset_t()
         sigemptyset(&mask)

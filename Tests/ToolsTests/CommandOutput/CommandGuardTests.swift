@@ -1,0 +1,35 @@
+import Foundation
+import Testing
+
+@testable import RedlockCLI
+
+/// The pipe to the guard of `redlock run`. Linux and macOS differ here, and these tests need no servers, so that both run them.
+@Suite struct CommandGuardTests {
+    @Test func `a guard is gone when its end of the pipe is closed, and not before`() async {
+        // In a process of its own, because children of other tests would inherit the pipe.
+        await #expect(processExitsWith: .success) {
+            let pipe = Pipe()
+            let commandGuard = CommandGuard(pipe: pipe.fileHandleForWriting.fileDescriptor)
+            #expect(!commandGuard.isGone)
+            try pipe.fileHandleForReading.close()
+            #expect(commandGuard.isGone)
+            withExtendedLifetime(pipe) {}
+        }
+    }
+
+    @Test func `a message to a guard that was killed does not end redlock`() async {
+        await #expect(processExitsWith: .success) {
+            // As on macOS, where SwiftNIO leaves the signal alone.
+            signal(SIGPIPE, SIG_DFL)
+            var signals = sigset_t()
+            sigemptyset(&signals)
+            sigaddset(&signals, SIGPIPE)
+            pthread_sigmask(SIG_UNBLOCK, &signals, nil)
+            try SignalRelay.start([SIGCHLD])
+            let pipe = Pipe()
+            try pipe.fileHandleForReading.close()
+            CommandGuard(pipe: pipe.fileHandleForWriting.fileDescriptor).hurry()
+            withExtendedLifetime(pipe) {}
+        }
+    }
+}
