@@ -22,3 +22,11 @@ jobs:
       - run: apt-get install -y --no-install-recommends python3-pip && Fixtures/servers/run
       - run: Fixtures/mutants/run
       - run: swift test --package-path Fixtures/service --disable-xctest
+  # Debian 12 has hiredis 0.14. Ubuntu 24.04 has 1.2, whose reader also parses RESP3.
+  hiredis-1:
+    runs-on: ubuntu-latest
+    container: swift:6.3-noble
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - run: ./cluster.sh test --filter '^RedlockNodeTests\.'

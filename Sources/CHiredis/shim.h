@@ -3,6 +3,20 @@
 #include <hiredis/read.h>
 // redlock-bench measures against hiredis as a whole.
 #include <hiredis/hiredis.h>
+
+/// Sets the callbacks that only hiredis 1.0 and later have. Swift cannot ask whether a C struct has a field.
+static inline void redlock_set_resp3_callbacks(
+    redisReplyObjectFunctions *functions, void *(*createDouble)(const redisReadTask *, double, char *, size_t),
+    void *(*createBool)(const redisReadTask *, int)) {
+#ifdef REDIS_REPLY_BOOL
+    functions->createDouble = createDouble;
+    functions->createBool = createBool;
 #else
-#error "hiredis is missing; install it with: apt-get install libhiredis-dev, or on a Mac: brew install hiredis"
+    (void)functions;
+    (void)createDouble;
+    (void)createBool;
+#endif
+}
+#else
+#error "hiredis is missing for the target of this build. Install it with: apt-get install libhiredis-dev, dnf install hiredis-devel, or brew install hiredis. Cross builds and the Static Linux SDK do not see an installed hiredis: build in a container of the target's system instead, with --static-swift-stdlib."
 #endif

@@ -116,6 +116,20 @@ struct RESPDecoderTests {
         #expect(fault?.detail.unicodeScalars.allSatisfy { $0.value >= 0x20 } == true)
     }
 
+    /// hiredis 0.14 knows none of these types. From 1.0 on, it parses them.
+    @Test(
+        "every type of RESP3 is refused, also inside an array",
+        arguments: [
+            "_\r\n", "#t\r\n", "#f\r\n", ",1.5\r\n", "(1\r\n", "=6\r\ntxt:OK\r\n", "=-1\r\n", "!3\r\nERR\r\n", "%0\r\n", "%-1\r\n",
+            "%1\r\n:1\r\n:1\r\n", "~1\r\n:1\r\n", ">1\r\n:1\r\n", "|1\r\n:1\r\n:1\r\n",
+        ], ["", "*2\r\n:1\r\n"])
+    func resp3(reply: String, prefix: String) {
+        let (values, fault) = Replies.read(prefix + reply)
+        #expect(values.isEmpty)
+        #expect(fault?.kind == .protocolViolation)
+        #expect(fault?.detail.hasPrefix("sent bytes that are not RESP") == true)
+    }
+
     @Test("arrays nest as deep as any reply of Redis")
     func nesting() {
         let text = String(repeating: "*1\r\n", count: 6) + ":1\r\n"

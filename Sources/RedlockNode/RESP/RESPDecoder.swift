@@ -40,6 +40,7 @@ final class RESPDecoder {
     }
 
     private func malformed() -> NodeFault {
+        if tape.hasRESP3 { return NodeFault(.protocolViolation, "sent bytes that are not RESP2, but a type of RESP3") }
         if reader.pointee.err == REDIS_ERR_OOM {
             return NodeFault(.protocolViolation, "sent a reply larger than any that was asked for")
         }
@@ -53,6 +54,14 @@ final class RESPDecoder {
         return Unmanaged<ReplyTape>.fromOpaque(tape)._withUnsafeGuaranteedRef(append) ? UnsafeMutableRawPointer(bitPattern: 1) : nil
     }
 
+    /// Stops the reader at a type of RESP3. hiredis parses those from 1.0 on, but a node is never asked to send them.
+    private static func refuseRESP3(_ task: UnsafePointer<redisReadTask>?) -> UnsafeMutableRawPointer? {
+        note(task) { tape in
+            tape.hasRESP3 = true
+            return false
+        }
+    }
+
     /// Arrays in arrays. No answer needs many, and each costs stack when it is read. Newer readers have no limit of their own.
     private static let deepest = 7
 
@@ -64,23 +73,33 @@ final class RESPDecoder {
 
     nonisolated(unsafe) private static let functions: UnsafeMutablePointer<redisReplyObjectFunctions> = {
         let functions = UnsafeMutablePointer<redisReplyObjectFunctions>.allocate(capacity: 1)
-        functions.initialize(to: redisReplyObjectFunctions())  // newer readers have more of them; nil means RESP2 only
+        functions.initialize(to: redisReplyObjectFunctions())
         functions.pointee.createString = { task, start, length in
-            let kind: ReplyTape.Kind =
-                switch task?.pointee.type {
-                case REDIS_REPLY_STATUS: .status
-                case REDIS_REPLY_ERROR: .error
-                default: .bulk
-                }
+            let kind: ReplyTape.Kind
+            switch task?.pointee.type {
+            case REDIS_REPLY_STATUS: kind = .status
+            case REDIS_REPLY_ERROR: kind = .error
+            case REDIS_REPLY_STRING: kind = .bulk
+            default: return RESPDecoder.refuseRESP3(task)
+            }
             let text = UnsafeRawBufferPointer(start: start, count: Int(length))
             return RESPDecoder.note(task) { $0.append(kind, text: text) }
         }
         functions.pointee.createArray = { task, count in
+            guard task?.pointee.type == REDIS_REPLY_ARRAY else { return RESPDecoder.refuseRESP3(task) }
             guard RESPDecoder.depth(of: task) <= RESPDecoder.deepest else { return nil }
             return RESPDecoder.note(task) { $0.append(.array, value: Int64(count)) }
         }
         functions.pointee.createInteger = { task, value in RESPDecoder.note(task) { $0.append(.integer, value: value) } }
-        functions.pointee.createNil = { task in RESPDecoder.note(task) { $0.append(.null, value: 0) } }
+        functions.pointee.createNil = { task in
+            // RESP2 writes nil as a string or an array of length -1.
+            let type = task?.pointee.type
+            guard type == REDIS_REPLY_STRING || type == REDIS_REPLY_ARRAY else { return RESPDecoder.refuseRESP3(task) }
+            return RESPDecoder.note(task) { $0.append(.null, value: 0) }
+        }
+        // Without these, hiredis would skip doubles and booleans silently.
+        redlock_set_resp3_callbacks(
+            functions, { task, _, _, _ in RESPDecoder.refuseRESP3(task) }, { task, _ in RESPDecoder.refuseRESP3(task) })
         functions.pointee.freeObject = { _ in }
         return functions
     }()

@@ -23,6 +23,8 @@ final class ReplyTape {
 
     @exclusivity(unchecked) private(set) var tokens: ContiguousArray<Token> = []
     @exclusivity(unchecked) private var bytes: ContiguousArray<UInt8> = []
+    /// The reader has stopped at a type that RESP2 does not have.
+    var hasRESP3 = false
 
     func clear() {
         // Most replies are one number. For these, `removeAll` would take longer than reading them.
