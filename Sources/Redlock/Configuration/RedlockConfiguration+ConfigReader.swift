@@ -53,7 +53,7 @@ extension RedlockConfiguration {
         }
         self.init(nodes: nodes)
         for setting in Setting.all {
-            guard let text = configReader.text(setting.name) else { continue }
+            guard let text = configReader.text(of: setting) else { continue }
             do { try setting.read(text, &self) } catch {
                 throw RedlockError(.invalidConfiguration, "\(setting.name) is \"\(NodeFault.safe(text))\" in the configuration; \(error)")
             }
@@ -70,6 +70,14 @@ extension ConfigReader {
         if let number = double(forKey: key, isSecret: isSecret) { return "\(number)" }
         if let flag = bool(forKey: key, isSecret: isSecret) { return "\(flag)" }
         return stringArray(forKey: key, isSecret: isSecret)?.joined(separator: ",")
+    }
+
+    /// The value of a setting as text. The JSON provider converts between booleans and numbers, so only the setting knows which is meant.
+    fileprivate func text(of setting: Setting) -> String? {
+        let key = ConfigKey(setting.name)
+        let text = text(setting.name)
+        guard setting.isFlag, text == "0" || text == "1", let flag = bool(forKey: key) else { return text }
+        return "\(flag)"
     }
 
     fileprivate func login() throws(RedlockError) -> NodeEndpoint.Login? {

@@ -7,6 +7,8 @@ package struct Setting: Sendable {
     package let name: String
     /// Whether a file must have it as a text, because others read `null` as nothing and `007` as 7.
     package let isText: Bool
+    /// Whether the value is true or false.
+    let isFlag: Bool
     /// Takes a value without what surrounds it by accident, or throws what to write instead.
     package let read: @Sendable (String, inout RedlockConfiguration) throws(Remedy) -> Void
 
@@ -37,7 +39,7 @@ package struct Setting: Sendable {
             }
             all.driftFactor = factor
         },
-        Setting("quarantine") { text, all throws(Remedy) in all.quarantinesRestartedNodes = try flag(text) },
+        Setting("quarantine", flag: \.quarantinesRestartedNodes),
         Setting("timeout") { text, all throws(Remedy) in
             all.connection.timeout = try duration(text, .milliseconds(10) ... .seconds(3600), "10ms to 1h")
         },
@@ -50,10 +52,10 @@ package struct Setting: Sendable {
         Setting("waiting-for-nodes") { text, all throws(Remedy) in
             all.waitingForNodes = try duration(text, .zero ... .seconds(365 * 24 * 3600), "0s to a year")
         },
-        Setting("wait-for-release") { text, all throws(Remedy) in all.waitsForRelease = try flag(text) },
-        Setting("wait-through-shutdown") { text, all throws(Remedy) in all.waitsThroughShutdown = try flag(text) },
-        Setting("fencing") { text, all throws(Remedy) in all.fencing = try flag(text) },
-        Setting("scripts") { text, all throws(Remedy) in all.usesScripts = try flag(text) },
+        Setting("wait-for-release", flag: \.waitsForRelease),
+        Setting("wait-through-shutdown", flag: \.waitsThroughShutdown),
+        Setting("fencing", flag: \.fencing),
+        Setting("scripts", flag: \.usesScripts),
         Setting("holder-name", isText: true) { text, all throws(Remedy) in
             if let fault = LockValue.fault(ofName: text) { throw Remedy("it \(fault)") }
             all.holderName = HolderName(text)
@@ -64,11 +66,17 @@ package struct Setting: Sendable {
         },
     ]
 
+    private init(_ name: String, flag property: any WritableKeyPath<RedlockConfiguration, Bool> & Sendable) {
+        self.init(name, isFlag: true) { text, all throws(Remedy) in all[keyPath: property] = try Self.flag(text) }
+    }
+
     private init(
-        _ name: String, isText: Bool = false, read: @escaping @Sendable (String, inout RedlockConfiguration) throws(Remedy) -> Void
+        _ name: String, isText: Bool = false, isFlag: Bool = false,
+        read: @escaping @Sendable (String, inout RedlockConfiguration) throws(Remedy) -> Void
     ) {
         self.name = name
         self.isText = isText
+        self.isFlag = isFlag
         self.read = { text, configuration throws(Remedy) in
             try read(try Self.plain(text, "it"), &configuration)
         }
