@@ -37,7 +37,8 @@ spec:
       containers:
         - name: redis
           image: redis:8.2-alpine
-          command: [redis-server, /etc/redlock/redis.conf]
+          # Not `command`: that would skip the image's entrypoint, and Redis would run as root.
+          args: [redis-server, /etc/redlock/redis.conf]
           ports: [{containerPort: 6379}]
           readinessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 70}
           volumeMounts: [{name: config, mountPath: /etc/redlock}]

@@ -78,7 +78,7 @@ extension EndToEnd {
                             struct Container: Decodable {
                                 struct Probe: Decodable { let initialDelaySeconds: Int }
                                 let readinessProbe: Probe
-                                let command: [String]
+                                let command, args: [String]?
                                 let volumeMounts: [[String: String]]
                             }
                             let containers: [Container]
@@ -103,7 +103,9 @@ extension EndToEnd {
             #expect(container.readinessProbe.initialDelaySeconds >= 68)
             // Clients must find the node before that, for example to release their locks.
             #expect(service.publishNotReadyAddresses == true)
-            #expect(container.command.last?.hasPrefix(try #require(container.volumeMounts.first?["mountPath"])) == true)
+            // `command` would replace the image's entrypoint, which is what stops Redis from running as root.
+            #expect(container.command == nil && container.args?.first == "redis-server")
+            #expect(container.args?.last?.hasPrefix(try #require(container.volumeMounts.first?["mountPath"])) == true)
         }
     }
 }
