@@ -123,7 +123,7 @@ struct DiagnosisTests {
                 check: .role, level: .error, nodes: [2], says: "is Garnet",
                 change: server(2) { ($0.flavour, $0.wasReplica) = ("garnet", true) }),
             Mistake(check: .role, level: .warning, nodes: [2], says: "1 replica,", change: server(2) { $0.replicas = 1 }),
-            Mistake(check: .role, level: .error, nodes: [2], says: "restart it", change: server(2) { $0.wasReplica = true }),
+            Mistake(check: .role, level: .error, nodes: [2], says: "stop the former primary", change: server(2) { $0.wasReplica = true }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "Cluster", change: server(0) { $0.mode = "cluster" }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "Sentinel", change: server(0) { $0.mode = "sentinel" }),
             Mistake(check: .version, level: .error, nodes: [1], says: "Redis 6.2", change: server(1) { $0.version = "4.0.14" }),

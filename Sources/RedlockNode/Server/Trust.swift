@@ -127,7 +127,7 @@ struct Trust {
         guard end < .distantFuture else {
             return NodeFault(
                 .quarantined,
-                "does not vote, because it was a replica and may have lost locks and fencing counters; restart it")
+                "does not vote, because it was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)")
         }
         let left = (end - now).count / 1_000_000_000 + 1
         if now >= remembersFrom {

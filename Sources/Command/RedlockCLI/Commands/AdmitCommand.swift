@@ -18,8 +18,8 @@ struct AdmitCommand: AsyncParsableCommand {
             confirmation if one of them has locks, votes already, or does not answer. Without a \
             terminal, it then admits nothing, unless you add --yes.
 
-            Restart a server that was a replica, and don't admit it. It has lost fencing \
-            counters too, so the next fencing tokens could be smaller.
+            Don't admit a server that was a replica. It has lost fencing counters too, so the \
+            next fencing tokens could be smaller. Instead, \(NodeFault.formerReplicaAdvice).
 
             EXAMPLES
               redlock admit
@@ -81,7 +81,7 @@ struct AdmitCommand: AsyncParsableCommand {
     private func confirm(_ admission: Admission) -> [String]? {
         let wait = admission.patience.map(\.countdown)
         guard Confirmation.isPossible else {
-            let advice = wait.map { "wait \($0)" } ?? "restart those that were replicas"
+            let advice = wait.map { "wait \($0)" } ?? "do what redlock doctor says about those that were replicas"
             return admission.doubts + ["nothing was admitted; \(advice), or add --yes if the servers are new and replace no others"]
         }
         let question =

@@ -10,8 +10,8 @@ extension Diagnosis {
             if server.role == "slave" {
                 return Finding(
                     .role, .error, "is a replica and does not vote",
-                    "`REPLICAOF NO ONE`, remove replicaof from redis.conf, and restart it, because it has forgotten its own locks; "
-                        + "or use another server")
+                    "stop the former primary for good if this node takes its place, and wait for maxTTL; then `REPLICAOF NO ONE`, "
+                        + "remove replicaof from redis.conf, and restart it, because it has forgotten its own locks; or use another server")
             }
             // Sentinels and Clusters are named by their mode.
             if server.mode == "standalone", let refusal = node.refusal {
@@ -19,7 +19,8 @@ extension Diagnosis {
             }
             if server.wasReplica, !server.isAdmitted {
                 return Finding(
-                    .role, .error, "was a replica and may have lost locks and fencing counters, so it does not vote", "restart it")
+                    .role, .error, "was a replica and may have lost locks and fencing counters, so it does not vote",
+                    NodeFault.formerReplicaAdvice)
             }
             guard server.replicas > 0 else { return nil }
             return Finding(

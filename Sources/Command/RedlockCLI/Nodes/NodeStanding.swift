@@ -11,7 +11,7 @@ struct NodeStanding: Sendable, Hashable {
     /// Why the quarantine has no end, if only a restart or an operator can end it.
     var endlessReason: String? {
         guard identity.wasReplica, quarantine != nil else { return nil }
-        return "was a replica and may have lost locks and fencing counters; restart it"
+        return "was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)"
     }
 
     static func read(from node: NodeClient) async throws(NodeFault) -> NodeStanding {

@@ -1,0 +1,79 @@
+import Foundation
+import RedisServers
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    /// After a failover, a node's address leads to the promoted replica, while the former primary still serves a connected holder.
+    @Suite("The advice for a former replica", .timeLimit(.minutes(3)))
+    struct FormerReplicaAdviceTests {
+        private static let maxTTL = 3
+
+        /// What an operator is told to do.
+        private enum Step: String, CaseIterable {
+            case stopPrimary = "stop the former primary"
+            case wait = "wait for maxttl"
+            case restart = "restart"
+        }
+
+        /// The steps that `advice` names, in its order.
+        private func steps(in advice: some StringProtocol) -> [Step] {
+            let text = advice.lowercased().replacing("`", with: "").replacing(/\s+/, with: " ")
+            let found = Step.allCases.compactMap { step in text.firstRange(of: step.rawValue).map { (step: step, at: $0.lowerBound) } }
+            return found.sorted { $0.at < $1.at }.map(\.step)
+        }
+
+        @Test(arguments: [true, false])
+        func `following it gives the lock to no second holder`(quarantine: Bool) async throws {
+            try await withTemporaryFolder { folder in
+                try await withRedisFleet(2) { fleet in
+                    let primary = fleet[0]
+                    let replica = fleet[1]
+                    let address = folder.appending(path: "s").path
+                    try FileManager.default.createSymbolicLink(atPath: address, withDestinationPath: primary.unixSocketPath)
+                    let settings = ["REDLOCK_QUARANTINE": "\(quarantine)", "REDLOCK_MAX_TTL": "\(Self.maxTTL)s"]
+                    let program = Program(nodes: ["redis+unix://\(address)"], variables: settings)
+                    _ = try await replica.cli("REPLICAOF", "127.0.0.1", "\(primary.port)")
+                    try await eventually("a synchronised replica") {
+                        try await replica.cli("INFO", "replication").contains("master_link_status:up")
+                    }
+                    let whileReplica = try await Program(trusting: [replica.url])("doctor").output
+                    #expect(steps(in: try remedy(in: whileReplica)) == Step.allCases)
+                    _ = try await replica.cli("REPLICAOF", "NO", "ONE")
+
+                    let holder = try await Holder(program, "--ttl", "\(Self.maxTTL)s", "--wait", "60s", script: Holder.stubborn)
+                    defer { holder.remove() }
+                    try FileManager.default.removeItem(atPath: address)
+                    try FileManager.default.createSymbolicLink(atPath: address, withDestinationPath: replica.unixSocketPath)
+
+                    let status = try await program("status").output
+                    #expect(steps(in: try remedy(in: try await program("doctor").output)) == Step.allCases)
+                    #expect(steps(in: try await program("run", "x", "--wait", "2s", "--", "true").errors) == Step.allCases)
+                    for step in steps(in: status) {
+                        switch step {
+                        case .stopPrimary: await primary.kill()
+                        case .wait: try await Task.sleep(for: .seconds(Self.maxTTL))
+                        case .restart: try await replica.restart()
+                        }
+                    }
+                    #expect(await (try holder.next(program)).end.status == 0)
+                    #expect(try holder.isGone, "two commands ran at once")
+                    #expect(holder.log.lines.last == "second")
+                    holder.process.signal(SIGKILL)
+                }
+            }
+        }
+
+        /// What `doctor` says about the role.
+        private func remedy(in output: String) throws -> Substring {
+            try #require(output.firstMatch(of: /(?s)error +role .*?\n +do +(.*?)\n\S/), "\(output)").1
+        }
+
+        @Test func `the runbook and the help of admit give the same steps`() async throws {
+            let section = try MarkdownArticle("Runbook.md").text.split(separator: "\n## ").first { $0.hasPrefix("A node was a replica") }
+            #expect(steps(in: try #require(section?.split(separator: "\n1. ").last)) == Step.allCases)
+            let help = try await Program.help(of: "redlock admit").output
+            #expect(steps(in: try #require(help.split(separator: "\n\n").first { $0.contains("replica") })) == Step.allCases)
+        }
+    }
+}
