@@ -37,7 +37,7 @@ import Testing
         let isExtended = (try? await held.extend()) != nil
         let extendedWhileBlocked = isExtended && handlerResult.withLock { $0 == nil }
         gate.signal()
-        withKnownIssue("The event loop resumes the cancelled task itself.", isIntermittent: true) { #expect(extendedWhileBlocked) }
+        #expect(extendedWhileBlocked)
         _ = await waiter.result
         await held.release()
         await redlock.shutdown()

@@ -54,10 +54,11 @@ final class NodePoll: Sendable {
     }
 
     private func responsiveVoters() async -> [NodeClient] {
-        await withUnsafeContinuation { continuation in
+        await withUnsafeContinuation { (continuation: UnsafeContinuation<[NodeClient], Never>) in
+            let call = SuspendedCall(continuation, in: lane.surroundings)
             lane.eventLoop.execute {
                 let voters = self.lane.look { $0.fleet.readableNodes(at: $0.surroundings.now()) } ?? .empty
-                continuation.resume(returning: self.lane.nodes.filter { voters.contains($0.id) && self.keepsUp($0) })
+                call.resume(returning: self.lane.nodes.filter { voters.contains($0.id) && self.keepsUp($0) })
             }
         }
     }

@@ -1,20 +1,20 @@
 import RedlockCore
 
 enum LaneRequest {
-    case acquire(LeaseRecord, UnsafeContinuation<Result<Void, RedlockError>, Never>)
+    case acquire(LeaseRecord, SuspendedCall<Result<Void, RedlockError>>)
     case cancel(LeaseRecord)
     /// A longer ttl, or a larger fencing token.
-    case change(LeaseRecord, LeaseEvent, UnsafeContinuation<Result<Void, RedlockError>, Never>)
+    case change(LeaseRecord, LeaseEvent, SuspendedCall<Result<Void, RedlockError>>)
     /// `isUnused` if nobody has worked under the lease.
-    case release(LeaseRecord, isUnused: Bool, UnsafeContinuation<Void, Never>?)
+    case release(LeaseRecord, isUnused: Bool, SuspendedCall<Void>?)
     /// A lease was dropped without a release.
     case drop(LeaseRecord)
     /// Resumes when the requests before it are written.
-    case whenWritten(UnsafeContinuation<Void, Never>)
+    case whenWritten(SuspendedCall<Void>)
     /// Something for the metrics that no lease can tell.
     case note(LaneReport.Event)
     /// The client shuts down. Holders have this much time to finish.
-    case shutDown(Nanoseconds, UnsafeContinuation<Void, Never>?)
+    case shutDown(Nanoseconds, SuspendedCall<Void>?)
 }
 
 extension LaneRequest {

@@ -24,7 +24,7 @@ extension LaneState {
         }
     }
 
-    private mutating func acquire(_ record: LeaseRecord, _ waiter: UnsafeContinuation<Result<Void, RedlockError>, Never>, at now: Instant) {
+    private mutating func acquire(_ record: LeaseRecord, _ waiter: SuspendedCall<Result<Void, RedlockError>>, at now: Instant) {
         guard !closing.hasBegun else { return waiter.resume(returning: .failure(record.shutDownError)) }
         guard !record.life.isCancelled else { return waiter.resume(returning: .failure(fleet.error(.cancelled, record, at: now))) }
         record.life.acquirer = waiter
@@ -46,7 +46,7 @@ extension LaneState {
     }
 
     private mutating func change(
-        _ record: LeaseRecord, _ change: LeaseEvent, _ waiter: UnsafeContinuation<Result<Void, RedlockError>, Never>, at now: Instant
+        _ record: LeaseRecord, _ change: LeaseEvent, _ waiter: SuspendedCall<Result<Void, RedlockError>>, at now: Instant
     ) {
         guard record.life.isOpen, !closing.hasBegun else {
             let reason = closing.hasBegun ? record.shutDownError : fleet.error(.lost, record, at: now)
@@ -56,7 +56,7 @@ extension LaneState {
         beginExtension(record, at: now)
     }
 
-    private mutating func release(_ record: LeaseRecord, _ waiter: UnsafeContinuation<Void, Never>?, at now: Instant) {
+    private mutating func release(_ record: LeaseRecord, _ waiter: SuspendedCall<Void>?, at now: Instant) {
         // If two tasks release a lease at once, the second finds that it has ended.
         guard record.life.isOpen else {
             waiter?.resume()

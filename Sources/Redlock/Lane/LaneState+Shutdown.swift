@@ -5,7 +5,7 @@ import Synchronization
 /// The end of a client.
 extension LaneState {
     /// Refuses new work, ends all waiting, and tells holders to stop. They get time to finish, and their releases are sent.
-    mutating func shutDown(within grace: Nanoseconds, _ waiter: UnsafeContinuation<Void, Never>?, at now: Instant) {
+    mutating func shutDown(within grace: Nanoseconds, _ waiter: SuspendedCall<Void>?, at now: Instant) {
         guard closing.begin(holdersFinishBy: now + grace, waiter) else { return }
         fleet.end()
         lane.outage.withLock { $0 = RedlockError(.shutDown, "no lock can be taken, because the client was shut down") }
@@ -67,7 +67,7 @@ struct Closing {
     }
 
     var stage = Stage.open
-    var waiters: [UnsafeContinuation<Void, Never>] = []
+    var waiters: [SuspendedCall<Void>] = []
 
     var hasBegun: Bool { if case .open = stage { false } else { true } }
     var isOver: Bool { if case .closed = stage { true } else { false } }
@@ -83,7 +83,7 @@ struct Closing {
     /// Somebody wants the end. The shortest time for holders counts.
     ///
     /// - Returns: whether nobody has wanted it before.
-    mutating func begin(holdersFinishBy end: Instant, _ waiter: UnsafeContinuation<Void, Never>?) -> Bool {
+    mutating func begin(holdersFinishBy end: Instant, _ waiter: SuspendedCall<Void>?) -> Bool {
         if let waiter { waiters.append(waiter) }
         let isFirst = !hasBegun
         switch stage {

@@ -2,8 +2,7 @@ import RedlockCore
 
 /// The life of a lease in its lane: what was decided, who waits for it, and which keys are left to delete.
 ///
-/// The continuations are unsafe ones, because a checked one is allocated, and structs that contain one are slow to move. Each waiter has
-/// one place, and is removed from it before it is resumed.
+/// Each suspended call has one place here, and is removed from it before it is resumed.
 struct LeaseLife {
     var machine: LeaseMachine
     /// The machine's state after its latest event.
@@ -28,10 +27,10 @@ struct LeaseLife {
     var delayedGrants: [DelayedGrant] = []
     /// When the lock was granted.
     var heldSince: Instant?
-    var acquirer: UnsafeContinuation<Result<Void, RedlockError>, Never>?
-    var releaser: UnsafeContinuation<Void, Never>?
+    var acquirer: SuspendedCall<Result<Void, RedlockError>>?
+    var releaser: SuspendedCall<Void>?
     /// Requested extensions, and larger fencing tokens. The first is under way, and the others follow one at a time.
-    var extenders: [(change: LeaseEvent, waiter: UnsafeContinuation<Result<Void, RedlockError>, Never>)] = []
+    var extenders: [(change: LeaseEvent, waiter: SuspendedCall<Result<Void, RedlockError>>)] = []
     /// Why the latest extension failed, to report a loss.
     var lastExtensionFailure: ExtensionFailure?
     /// Keys that nodes still have to delete: of failed attempts, and of the lease after its end.

@@ -106,9 +106,7 @@ extension Lease {
 
     /// Asks the lane for a longer ttl, or for a larger fencing token.
     func change(_ change: LeaseEvent) async throws(RedlockError) {
-        let result = await withUnsafeContinuation { continuation in
-            record.lane.submit(.change(record, change, continuation))
-        }
+        let result = await record.lane.answer { .change(record, change, $0) }
         try result.get()
     }
 
@@ -149,14 +147,14 @@ extension Lease {
             if !lanes.contains(where: { $0 === record.lane }) { lanes.append(record.lane) }
         }
         for lane in lanes {
-            await withUnsafeContinuation { lane.submit(.whenWritten($0)) }
+            await lane.answer { .whenWritten($0) }
         }
         endSpan()
     }
 
     private func release(isUnused: Bool) async {
         if parts.isEmpty {
-            await withUnsafeContinuation { record.lane.submit(.release(record, isUnused: isUnused, $0)) }
+            await record.lane.answer { (call: SuspendedCall<Void>) in .release(record, isUnused: isUnused, call) }
         } else {
             await withTaskGroup { group in
                 for part in parts { group.addTask { await part.release(isUnused: isUnused) } }
