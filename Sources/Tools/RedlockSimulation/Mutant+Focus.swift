@@ -6,10 +6,6 @@ extension Mutant {
         case .extendShortens, .shorterTTLOnTheWire:
             // A key that ends too early is taken at once only by clients that try again and again.
             options.hasNoLine = true
-        case .noDrift:
-            // The same, but only the last hundredth of a lease is wrong. So holders must use it to its end.
-            options.hasNoLine = true
-            (options.extendsItself, options.extendsByHand, options.overstays, options.ignoresStop) = (0, 0, 14, 14)
         case .quarantineShortByASecond, .quarantineOfOwnTTL:
             // A power cut right after a grant, and a holder that uses the lease to its end.
             restartsOften(&options, &random)
@@ -29,7 +25,7 @@ extension Mutant {
             (options.maxTTL, options.shortestTTL) = (4_000_000_000, 4_000_000_000)
             (options.faults, options.faultCount) = ([.suspend], 30)
             (options.overstays, options.ignoresStop) = (14, 14)
-        case .leaseClockCorrected, .noSlewAllowance:
+        case .leaseClockCorrected, .noSlewAllowance, .noDrift:
             // A node expires the key when the lease should be over, and the holder uses it for longer.
             options.letClocksBeCorrected(drawing: &random)
             options.faults = [.correctClock]

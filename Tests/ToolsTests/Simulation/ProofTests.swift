@@ -9,7 +9,8 @@ struct ProofTests {
     @Test(
         "Code without a rule takes steps that are not in the proof",
         arguments: [
-            Mutant.noDrift, .noQuarantine, .tokenReused, .extendShortens, .acquireOverwrites, .releaseWithoutCompare, .counterNotStored,
+            Mutant.shorterTTLOnTheWire, .noQuarantine, .tokenReused, .extendShortens, .acquireOverwrites, .releaseWithoutCompare,
+            .counterNotStored,
         ])
     func mutant(mutant: Mutant) async throws {
         let result = await aside { Simulation(seed: 1, mutant: mutant).run(notingSteps: true) }
