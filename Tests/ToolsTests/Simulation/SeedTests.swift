@@ -65,7 +65,7 @@ struct SeedTests {
 
     @Test("A failing run is made smaller and fails in the same way")
     func shrinking() async {
-        let simulation = Simulation(seed: 103, mutant: .noQuarantine)
+        let simulation = Simulation(seed: 190, mutant: .noQuarantine)
         let before = await simulation.runAside()
         #expect(before.judgement.conclusion == .unsafe)
         let shrunk = await aside { simulation.shrunk(limit: 8) }
