@@ -17,7 +17,10 @@ extension LeaseMachine {
         attempts += 1
         let validUntil = terms.drift.validUntil(start: step.now, ttl: terms.ttl)
         let fullTime = min(step.now + terms.attemptTimeout, validUntil)
-        let deadline = min(fullTime, terms.latestEnd(ofAttempt: attempts) ?? fullTime)
+        var latestEnd = terms.latestEnd(ofAttempt: attempts) ?? fullTime
+        // Other clients may see this attempt's keys on a quorum and give up, so it must have the time to count its votes.
+        if isBreakingTie { latestEnd = max(latestEnd, deadlineForStragglers(at: step.now)) }
+        let deadline = min(fullTime, latestEnd)
         let round = openRound(
             asking: terms.quorum.everyone.intersection(step.reach.forAttempts).intersection(step.reach.voters), fenced: terms.fencing)
         let attempt = Attempt(token: token, validUntil: validUntil, deadline: deadline, isCutShort: deadline < fullTime, round: round)
@@ -31,8 +34,7 @@ extension LeaseMachine {
         switch attempt.round.outcome {
         case .pending:
             var attempt = attempt
-            let breaksTie = !terms.waits && lastFailure == .contended
-            if breaksTie, attempt.round.isAnswered { attempt.deadline = min(attempt.deadline, deadlineForStragglers(at: step.now)) }
+            if isBreakingTie, attempt.round.isAnswered { attempt.deadline = min(attempt.deadline, deadlineForStragglers(at: step.now)) }
             state = .voting(attempt)
         case .lost:
             fail(attempt, because: attempt.round.isOutage ? .unreachable : .contended, &step)

@@ -36,6 +36,9 @@ extension LeaseMachine {
         look(&step)
     }
 
+    /// Whether the call waits no longer for a holder, and only tries again because it has found none.
+    var isBreakingTie: Bool { !terms.waits && lastFailure == .contended }
+
     /// Keeps a call from giving up in a tie because a silent node has used up the time of its attempt.
     mutating func leaveTimeToBreakTie(at now: Instant) { giveUp(notBefore: now + terms.attemptTimeout / 2) }
 
