@@ -54,7 +54,9 @@ extension LaneState {
     ///
     /// - Returns: nil if the nodes' health says all.
     private mutating func reach(ofQueued record: LeaseRecord, at now: Instant) -> Reach? {
-        guard record.life.status.isQueued, leases.first(in: record.key)?.life.machine.isCutOff == true else { return nil }
+        guard record.life.status.isQueued, let first = leases.first(in: record.key)?.life.machine, first.isCutOff else { return nil }
+        // Answers that were only lost say nothing about the nodes now.
+        guard first.lastTally?.failed.isEmpty == false else { return nil }
         fleet.update(at: now)
         return fleet.health.outageSince == nil ? .nobody : nil
     }
