@@ -27,7 +27,7 @@ package enum NodeCommand: Hashable, Sendable {
     case extend(LockKey, token: LockToken, ttl: Int64, keeping: KeptCounter? = nil)
     /// `member` names the place in line that the token had. `rest` is how long the key stays; nil deletes it.
     case release(LockKey, token: LockToken, member: LockToken?, rest: Int64? = nil)
-    case stand(LockKey, LineTurn, insteadOf: LockToken?)
+    case enqueue(LockKey, QueuedRequest, insteadOf: LockToken?)
     case acquireShared(LockKey, token: LockToken, ttl: Int64)
     case extendShared(LockKey, token: LockToken, ttl: Int64)
     case releaseShared(LockKey, token: LockToken, member: LockToken?, rest: Int64? = nil)
@@ -46,7 +46,7 @@ package enum NodeCommand: Hashable, Sendable {
             .raise(let key, let token, _, _), .extend(let key, let token, _, _), .release(let key, let token, _, _),
             .acquireShared(let key, let token, _), .extendShared(let key, let token, _), .releaseShared(let key, let token, _, _):
             (key, token)
-        case .stand(let key, _, let old): (key, old)
+        case .enqueue(let key, _, let old): (key, old)
         default: nil
         }
     }

@@ -138,13 +138,13 @@ package struct NodeServer {
             case LockScripts.extend:
                 let counter = KeptCounter(fence: UInt64(clamping: number(first + 3)), ttl: number(first + 2))
                 return .extend(key, token: token, ttl: number(first + 1), keeping: arguments.count > first + 3 ? counter : nil)
-            case LockScripts.stand:
+            case LockScripts.enqueue:
                 let kind = number(9)
-                let turn = LineTurn(
+                let turn = QueuedRequest(
                     member: self.token(arguments.count > 6 ? arguments[6] : []), since: number(7), listens: kind % 2 == 1,
                     token: token, ttl: number(5), hint: number(10), clamp: number(11), fenceTTL: number(12),
                     isShared: kind == 2 || kind == 3, wantsProof: kind == 5)
-                return .stand(key, turn, insteadOf: text(8).isEmpty ? nil : self.token(arguments[8]))
+                return .enqueue(key, turn, insteadOf: text(8).isEmpty ? nil : self.token(arguments[8]))
             case LockScripts.acquireShared: return .acquireShared(key, token: token, ttl: number(first + 1))
             case LockScripts.extendShared: return .extendShared(key, token: token, ttl: number(first + 1))
             case LockScripts.releaseShared: return .releaseShared(key, token: token, member: member(), rest: rest)

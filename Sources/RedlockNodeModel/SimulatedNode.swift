@@ -24,7 +24,7 @@ package struct SimulatedNode: Sendable {
     /// All keys, also those that have expired.
     package var keys: [NodeKey: Entry] = [:]
     /// Those who wait for each lock, the first one first.
-    var lines: [LockKey: [LineTurn]] = [:]
+    var lines: [LockKey: [QueuedRequest]] = [:]
     /// When each line expires, in milliseconds of the node's wall clock.
     package internal(set) var lineEnds: [LockKey: Int64] = [:]
     /// Those who share each lock.
@@ -32,7 +32,7 @@ package struct SimulatedNode: Sendable {
     /// The inboxes to which somebody listens. A connection belongs to whoever simulates it, so he keeps this up to date.
     package var inboxes: Set<UInt64> = []
     /// Those who must be told that they have a lock, each with its fencing token and the node's time.
-    package var handovers: [(turn: LineTurn, fence: UInt64, at: Instant)] = []
+    package var handovers: [(turn: QueuedRequest, fence: UInt64, at: Instant)] = []
 
     package init(startedAt: Instant) { self.startedAt = startedAt }
 
@@ -69,8 +69,8 @@ package struct SimulatedNode: Sendable {
             return extend(key, token, ttl: ttl, keeping: counter, at: now)
         case .release(let key, let token, let member, let rest):
             return release(key, token, member, keepingFor: rest, at: now)
-        case .stand(let key, let turn, let old):
-            return stand(key, turn, insteadOf: old, at: now)
+        case .enqueue(let key, let turn, let old):
+            return enqueue(key, turn, insteadOf: old, at: now)
         case .acquireShared(let key, let token, let ttl):
             return acquireShared(key, token, ttl: ttl, at: now)
         case .extendShared(let key, let token, let ttl):

@@ -176,7 +176,7 @@ struct ConfigurationFileTests {
 
     /// Files as Windows saves them, and variables as `docker --env-file` leaves them.
     @Test("a file of any encoding that says which, and a variable with quotes or a line end, name the same locks")
-    func surroundings() async throws {
+    func environment() async throws {
         let yaml = "nodes: [redis://127.0.0.1:1]\nprefix: 'locks:'\n"
         try await withTemporaryFolder { directory in
             let file = directory.appendingPathComponent("redlock.yaml")

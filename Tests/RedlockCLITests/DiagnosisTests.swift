@@ -216,15 +216,15 @@ struct DiagnosisTests {
             let endpoints = try (0..<nodes).map { try NodeEndpoint("redis://\(name)\($0)") }
             return Deployment(endpoints: endpoints, configuration: configuration, passwordVariables: [])
         }
-        func terms(_ nodes: Int = 5, _ name: String = "n", maxTTL: Int64 = 60, prefix: String = "") throws -> ClientTerms {
+        func terms(_ nodes: Int = 5, _ name: String = "n", maxTTL: Int64 = 60, prefix: String = "") throws -> SharedSettings {
             try deployment(nodes, name, maxTTL: maxTTL, prefix: prefix).terms
         }
-        func list(_ clients: [(String, ClientTerms)]) -> Set<ConnectedClient> {
+        func list(_ clients: [(String, SharedSettings)]) -> Set<ConnectedClient> {
             let lines = clients.enumerated().map { "addr=10.0.0.\($0.offset):5 name=\($0.element.1.name(behind: $0.element.0))" }
             return ConnectedClient.all(in: lines.joined(separator: "\n"))
         }
         let same = try deployment()
-        func found(_ clients: [(String, ClientTerms)], own: Deployment? = nil, unused: Int? = nil) -> [Finding] {
+        func found(_ clients: [(String, SharedSettings)], own: Deployment? = nil, unused: Int? = nil) -> [Finding] {
             // Each node has some of them.
             troubles(
                 { all in

@@ -13,15 +13,15 @@ import Testing
 struct FaultKindTests {
     /// Injects the fault into three nodes that all have a key, and undoes it afterwards.
     private func under(
-        _ kind: FaultKind, seed: UInt64 = 1, _ body: (Arena, [Int]) async throws -> Void,
-        afterwards: (Arena, [Int]) async throws -> Void = { _, _ in }
+        _ kind: FaultKind, seed: UInt64 = 1, _ body: (ChaosCluster, [Int]) async throws -> Void,
+        afterwards: (ChaosCluster, [Int]) async throws -> Void = { _, _ in }
     ) async throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "redlock-chaos-test-\(UUID())")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
         var plan = RunPlan(folder: folder.path)
         (plan.nodes, plan.clients, plan.faults) = (3, 1, [kind])
-        let arena = try await Arena.start(plan, log: RunLog())
+        let arena = try await ChaosCluster.start(plan, log: RunLog())
         do {
             for server in arena.fleet.servers { _ = try await server.cli("SET", Self.key, "value") }
             var random = PRNG(seed: seed)
@@ -40,9 +40,11 @@ struct FaultKindTests {
     /// As a client stores it that takes a permit.
     private static let key = "\(ClientPlan.keyPrefix)permit#0"
 
-    private func hasKey(_ arena: Arena, _ node: Int) async throws -> Bool { try await arena.fleet[node].cli("EXISTS", Self.key) == "1" }
+    private func hasKey(_ arena: ChaosCluster, _ node: Int) async throws -> Bool {
+        try await arena.fleet[node].cli("EXISTS", Self.key) == "1"
+    }
 
-    private func nodesWithKey(_ arena: Arena) async throws -> [Int] {
+    private func nodesWithKey(_ arena: ChaosCluster) async throws -> [Int] {
         var nodes: [Int] = []
         for node in 0..<arena.nodes where try await hasKey(arena, node) { nodes.append(node) }
         return nodes
@@ -70,7 +72,7 @@ struct FaultKindTests {
 
     @Test("Stopped nodes stand still, and go on", arguments: [FaultKind.pause, .pauseLong])
     func stopped(kind: FaultKind) async throws {
-        func states(_ arena: Arena) throws -> [Int: Bool] {
+        func states(_ arena: ChaosCluster) throws -> [Int: Bool] {
             let states = try ProcessTable.descendants(of: getpid())
             return Dictionary(uniqueKeysWithValues: (0..<arena.nodes).map { ($0, arena.fleet[$0].pid.flatMap { states[$0] } == "T") })
         }
@@ -151,7 +153,7 @@ struct FaultKindTests {
     }
 
     /// How far a node's wall clock is ahead.
-    private func secondsAhead(_ arena: Arena, _ node: Int) async throws -> Double {
+    private func secondsAhead(_ arena: ChaosCluster, _ node: Int) async throws -> Double {
         let time = try await arena.fleet[node].cli("TIME").split(separator: "\n").compactMap { Double($0) }
         return time[0] + time[1] / 1e6 - Date().timeIntervalSince1970
     }

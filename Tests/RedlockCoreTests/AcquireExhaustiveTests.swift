@@ -16,7 +16,7 @@ struct AcquireExhaustiveTests {
         var comparison = Comparison()
         for down in (0..<UInt32(1) << UInt32(nodes)).map({ NodeSet(bits: $0) }) {
             var bench = Bench(.usual(nodes: nodes))
-            bench.reach = .without(down)
+            bench.availability = .without(down)
             let sent = bench.start()
             let reference = ReferenceRound(nodes: nodes, down: down)
             if reference.verdict() == .pending {
@@ -67,10 +67,10 @@ struct AcquireExhaustiveTests {
     private func cancel(_ bench: Bench, _ reference: ReferenceRound, _ comparison: inout Comparison) {
         var bench = bench
         let effects = bench.handle(.cancelled, at: .ms(500))
-        comparison.expect(effects, takeBack(reference) + [.failed(.cancelled)], after: "cancel after \(reference.replies)")
+        comparison.expect(effects, rollBack(reference) + [.failed(.cancelled)], after: "cancel after \(reference.replies)")
     }
 
-    private func takeBack(_ reference: ReferenceRound) -> [LeaseEffect] {
+    private func rollBack(_ reference: ReferenceRound) -> [LeaseEffect] {
         reference.mayHold.isEmpty ? [] : [.release(token: .a, to: reference.mayHold, until: .distantFuture)]
     }
 
@@ -93,7 +93,7 @@ struct AcquireExhaustiveTests {
         case .unreachable: failure = .unreachable
         }
         comparison.saw("\(failure)")
-        comparison.expect(effects, takeBack(reference) + [.failed(failure)], after: "\(reference.replies) at \(now.text)")
+        comparison.expect(effects, rollBack(reference) + [.failed(failure)], after: "\(reference.replies) at \(now.text)")
         comparison.expect(bench.machine.isEnded, "not ended after \(reference.replies)")
         checkFinished(bench, reference, &comparison)
     }
@@ -103,7 +103,7 @@ struct AcquireExhaustiveTests {
         checkFinished(bench, reference, &comparison)
         var bench = bench
         let effects = bench.handle(.releaseRequested, at: Self.justInTime)
-        comparison.expect(effects, takeBack(reference), after: "release after \(reference.replies)")
+        comparison.expect(effects, rollBack(reference), after: "release after \(reference.replies)")
     }
 
     private func checkFinished(_ bench: Bench, _ reference: ReferenceRound, _ comparison: inout Comparison) {

@@ -90,7 +90,7 @@ struct AutoExtensionTests {
     }
 
     /// A lease that extends itself, what its last try needs to succeed, and its shortest wait.
-    private static let retried: [(terms: LeaseTerms, chance: Nanoseconds, floor: Nanoseconds)] = [
+    private static let retried: [(terms: LeaseParameters, chance: Nanoseconds, floor: Nanoseconds)] = [
         (.usual(ttl: .seconds(30), margin: .seconds(3), auto: AutoExtension()), .seconds(1), .seconds(30) / 64),
         (.usual(timeout: .seconds(5), auto: AutoExtension()), .milliseconds(1250), .seconds(10) / 64),
         (.usual(timeout: .milliseconds(50), margin: .seconds(1), auto: AutoExtension()), .milliseconds(50), .seconds(10) / 64),

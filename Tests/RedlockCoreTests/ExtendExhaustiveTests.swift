@@ -44,11 +44,11 @@ struct ExtendExhaustiveTests {
         bench.start()
         var held = NodeSet.all(nodes)
         if refusedFirst {
-            guard bench.machine.terms.quorum.spare > 0 else { return nil }
+            guard bench.machine.parameters.quorum.spare > 0 else { return nil }
             bench.vote(0, .refused, at: .ms(1))
             held.remove(NodeID(0))
         }
-        for node in held.prefix(bench.machine.terms.quorum.needed) { bench.vote(node.index, .granted(fence: fence), at: .ms(1)) }
+        for node in held.prefix(bench.machine.parameters.quorum.needed) { bench.vote(node.index, .granted(fence: fence), at: .ms(1)) }
         return (bench, held)
     }
 
@@ -95,8 +95,8 @@ struct ExtendExhaustiveTests {
     /// the first quorum that kept the key can prove that none did. Nil if the holder must stop.
     private static func verdict(_ round: ReferenceRound, heldBy held: NodeSet, overdue: Bool = false) -> ReferenceRound.Verdict? {
         let verdict = round.extensionVerdict(overdue: overdue)
-        let keepers = NodeSet(held.prefix(round.majority))
-        func answers(_ fate: Fate) -> Int { round.replies.count { $0.fate == fate && keepers.contains(NodeID($0.node)) } }
+        let continuity = NodeSet(held.prefix(round.majority))
+        func answers(_ fate: Fate) -> Int { round.replies.count { $0.fate == fate && continuity.contains(NodeID($0.node)) } }
         guard verdict == .won, answers(.refused) > 0, round.nodes - answers(.granted(0)) >= round.majority else { return verdict }
         if round.replies.count == round.nodes { return nil }
         let answered = round.replies.count { [.granted(0), .refused].contains($0.fate) }
@@ -142,7 +142,7 @@ struct ExtendExhaustiveTests {
         private func checkStopped(_ why: String, _ bench: Bench, _ effects: [LeaseEffect], _ comparison: inout Comparison) {
             comparison.saw(why)
             comparison.expect(effects, [.extensionFailed(.refused, requested: true), .mustStop], after: "\(reference.replies)")
-            comparison.expect(bench.machine.holding?.stopTold == true, "not told to stop after \(reference.replies)")
+            comparison.expect(bench.machine.holding?.isToldToStop == true, "not told to stop after \(reference.replies)")
         }
 
         func checkLost(_ bench: Bench, _ effects: [LeaseEffect], before: ReferenceRound, _ comparison: inout Comparison) {

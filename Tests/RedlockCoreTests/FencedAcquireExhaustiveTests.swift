@@ -14,7 +14,7 @@ struct FencedAcquireExhaustiveTests {
         var comparison = Comparison()
         for down in nodes > 2 ? [NodeSet.empty, NodeSet([NodeID(nodes - 1)])] : [.empty] {
             var bench = Bench(.usual(nodes: nodes, fencing: true))
-            bench.reach = .without(down)
+            bench.availability = .without(down)
             bench.start()
             walk(bench, ReferenceRound(nodes: nodes, fenced: true, down: down), &comparison)
         }
@@ -115,7 +115,7 @@ struct FencedAcquireExhaustiveTests {
     private func checkFailed(
         _ effects: [LeaseEffect], _ first: ReferenceRound, because reason: AcquireFailure, _ comparison: inout Comparison
     ) {
-        let takeBack: [LeaseEffect] = [.release(token: .a, to: first.mayHold, until: .distantFuture)]
-        comparison.expect(effects, takeBack + [.failed(reason)], after: "\(first.replies), raised")
+        let rollBack: [LeaseEffect] = [.release(token: .a, to: first.mayHold, until: .distantFuture)]
+        comparison.expect(effects, rollBack + [.failed(reason)], after: "\(first.replies), raised")
     }
 }

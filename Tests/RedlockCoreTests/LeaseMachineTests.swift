@@ -142,24 +142,24 @@ struct LeaseMachineTests {
     @Test("Without a quorum in reach nobody is asked: an extension fails and leaves the lease, a second round fails the attempt")
     func outOfReach() {
         var held = Bench.held(.usual(auto: AutoExtension()))
-        held.reach = .without(nodes(0, 2))
+        held.availability = .without(nodes(0, 2))
         #expect(held.handle(.extensionRequested(ttl: .seconds(10)), at: .ms(2000)) == [.extensionFailed(.unreachable, requested: true)])
         #expect(held.machine.holding?.validUntil == .ms(9898))
-        held.reach = .everyone
+        held.availability = .everyone
         held.wakeOnTime()
         #expect(held.machine.isExtending, "tried again by itself")
 
         var raising = Bench(.usual(fencing: true))
         raising.start()
         raising.vote(0, .granted(fence: 5), at: .ms(1))
-        raising.reach = .without(nodes(0, 2))
+        raising.availability = .without(nodes(0, 2))
         let effects = raising.vote(1, .granted(fence: 9), at: .ms(2))
         #expect(effects.releases == [.a: nodes(0, 1, 2)] && effects.last == .failed(.unreachable))
     }
 
     @Test("A single try is repeated if connections broke, also when only the fencing token was left to store")
     func brokenWhileRaising() {
-        var terms = LeaseTerms.usual(giveUpAt: .ms(0), fencing: true)
+        var terms = LeaseParameters.usual(giveUpAt: .ms(0), fencing: true)
         terms.waits = false
         var bench = Bench(terms)
         bench.start()

@@ -131,7 +131,7 @@ struct LostKeysTests {
     func back() {
         var bench = held(by: [0, 1, 2], auto: false)
         let end = bench.machine.holding?.validUntil
-        bench.handle(.nodeReturned(storeAt: .ms(500)), at: .ms(400))
+        bench.handle(.nodeReturned(restoreAt: .ms(500)), at: .ms(400))
         #expect(bench.machine.wakeAt == .ms(500))
         guard case .extend(_, let ttl)? = bench.wakeOnTime().requests.first else { return #expect(Bool(false)) }
         bench.votes([0, 1, 2], at: .ms(501))
@@ -142,7 +142,7 @@ struct LostKeysTests {
     @Test("A node whose votes did not count yet gets the key soon, before somebody who waits can have it there")
     func quarantinedAtGrant() {
         var bench = Bench(.usual(auto: AutoExtension()))
-        bench.reach.voters = nodes(1, 2)
+        bench.availability.voters = nodes(1, 2)
         bench.start()
         bench.votes([1, 2], at: .ms(1))
         #expect(bench.machine.wakeAt == .ms(501))

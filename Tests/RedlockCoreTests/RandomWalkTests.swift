@@ -50,7 +50,7 @@ private struct Walk {
         func pick<T>(_ choices: [T]) -> T { choices[Int(random.next() % UInt64(choices.count))] }
         let ttl = pick([Nanoseconds.milliseconds(30), .milliseconds(500), .seconds(10)])
         let giveUpAt = pick([nil, .ms(1_000_000) + ttl, .ms(1_000_000) + ttl * 5])
-        let terms = LeaseTerms.usual(
+        let terms = LeaseParameters.usual(
             nodes: pick([1, 2, 3, 3, 4, 5, 5, 7]), ttl: ttl, timeout: pick([ttl / 20, ttl / 4, ttl / 2, ttl * 2]),
             giveUpAt: giveUpAt, queues: giveUpAt != nil && pick([false, true]),
             retry: RetrySchedule(base: pick([.zero, ttl / 100, ttl / 10]), cap: ttl / 2),
@@ -62,7 +62,7 @@ private struct Walk {
         self.random = random
         switch random.next() % 20 {
         case 0: break
-        case 1 where terms.queues, 2 where terms.queues: handle(.queued(seed: seed))
+        case 1 where terms.queues, 2 where terms.queues: handle(.queuedLocally(seed: seed))
         default: handle(.started(token: fresh(), seed: seed))
         }
     }
@@ -77,7 +77,7 @@ private struct Walk {
     private mutating func handle(_ event: LeaseEvent) {
         ledger.note(event, whileIdle: bench.machine.state == .idle)
         let effects = bench.handle(event, at: now)
-        ledger.check(effects, bench.machine, reaching: bench.reach, at: now)
+        ledger.check(effects, bench.machine, availability: bench.availability, at: now)
         story.append("at \(now.text) \(event) -> \(effects.map(\.text)) = \(bench.machine.text)")
     }
 
@@ -93,19 +93,20 @@ private struct Walk {
         default: break
         }
         if below(20) == 0 {
-            bench.reach = below(2) == 0 ? .everyone : .without(NodeSet(bits: UInt32(truncatingIfNeeded: random.next() & random.next())))
+            bench.availability =
+                below(2) == 0 ? .everyone : .without(NodeSet(bits: UInt32(truncatingIfNeeded: random.next() & random.next())))
         }
         handle(event())
     }
 
     private mutating func event() -> LeaseEvent {
-        if bench.machine.state == .queued, below(3) == 0 { return .calledUp(fresh: fresh()) }
+        if bench.machine.state == .queuedLocally, below(3) == 0 { return .promotedToHead(fresh: fresh()) }
         return switch below(200) {
         case 0..<140: .voted(node(), vote(), bench.round)
         case 140..<148: .voted(node(), vote(), RoundID(bench.round.number &- UInt32(below(4))))
         case 148..<150: .voted(node(), vote(), RoundID(UInt32(truncatingIfNeeded: random.next())))
-        case 150..<154: .calledUp(fresh: fresh())
-        case 154..<164: .handed(node(), token: standing() ?? fresh(), grant([7, 7, 7, 9, 0]))
+        case 150..<154: .promotedToHead(fresh: fresh())
+        case 154..<164: .handedOver(node(), token: standing() ?? fresh(), grant([7, 7, 7, 9, 0]))
         case 164..<182: .woke(fresh: fresh())
         case 182..<192: .extensionRequested(ttl: ledger.terms.ttl / 4 * Int64(below(9)))
         case 192..<193: .releaseRequested
@@ -119,7 +120,7 @@ private struct Walk {
 
     /// The token with which the lease stands in line, or one before it.
     private mutating func standing() -> LockToken? {
-        guard case .inLine(let place) = bench.machine.state else { return nil }
+        guard case .queuedAtNodes(let place) = bench.machine.state else { return nil }
         return below(5) == 0 ? LockToken(high: 1, low: place.attempt.token.low - 1) : place.attempt.token
     }
 
@@ -138,9 +139,9 @@ private struct Walk {
 
     /// Every machine must come to an end if it is only woken when it asks for that.
     mutating func finish() {
-        bench.reach = .everyone
+        bench.availability = .everyone
         if bench.machine.state == .idle { handle(.started(token: fresh(), seed: 1)) }
-        if bench.machine.state == .queued { handle(.calledUp(fresh: fresh())) }
+        if bench.machine.state == .queuedLocally { handle(.promotedToHead(fresh: fresh())) }
         if below(2) == 0 { handle(below(2) == 0 ? .releaseRequested : .cancelled) }
         var wakes = 0
         var inVain = 0

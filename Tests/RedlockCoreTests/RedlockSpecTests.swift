@@ -4,7 +4,7 @@ import Testing
 /// The Redlock specification (redis.io, "Distributed Locks with Redis"), one test a sentence. Each quotes what it tests.
 /// Step 3 is that of `AcquireExhaustiveTests`.
 struct RedlockSpecTests {
-    private let five = LeaseTerms.usual(nodes: 5)
+    private let five = LeaseParameters.usual(nodes: 5)
 
     @Test(#"Safety: "at any given moment, only one client can hold a lock""#, arguments: 1...9)
     func mutualExclusion(nodes: Int) {
@@ -63,7 +63,7 @@ struct RedlockSpecTests {
     @Test(#"Step 2: "if an instance is not available, we should try to talk with the next instance ASAP""#)
     func stepTwoUnavailableInstance() {
         var bench = Bench(five)
-        bench.reach = .without(nodes(0, 1))
+        bench.availability = .without(nodes(0, 1))
         bench.start()
         #expect(bench.votes([2, 3, 4], at: .ms(1)).last == .granted)
     }

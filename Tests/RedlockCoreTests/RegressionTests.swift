@@ -84,7 +84,7 @@ struct RegressionTests {
         bench.votes([0, 1], .refused, at: .ms(1))
         let effects = bench.wake(at: .ms(3000))
         // It was so: the state backingOff does not look at giveUpAt again.
-        #expect(effects.requests == [.look], "\(effects.map(\.text))")
+        #expect(effects.requests == [.probeHolder], "\(effects.map(\.text))")
     }
 
     @Test("Woken late, a lease does not extend itself after its maximum hold")

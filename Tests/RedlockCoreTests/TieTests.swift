@@ -3,8 +3,8 @@ import Testing
 
 /// Several clients that ask at the same moment, and do not wait, or not for long.
 struct TieTests {
-    private static let terms: LeaseTerms = {
-        var terms = LeaseTerms.usual(nodes: 5, giveUpAt: .ms(1_000))
+    private static let terms: LeaseParameters = {
+        var terms = LeaseParameters.usual(nodes: 5, giveUpAt: .ms(1_000))
         terms.waits = false
         return terms
     }()
@@ -15,10 +15,10 @@ struct TieTests {
         bench.start()
         bench.votes([0, 1], at: .ms(1))
         bench.votes([2, 3], .refused, at: .ms(1))
-        bench.reach = .without(nodes(4))
+        bench.availability = .without(nodes(4))
         let effects = bench.vote(4, .refused, at: .ms(2))
         #expect(effects.releases == [.a: nodes(0, 1)])
-        #expect(effects.requests == [.look])
+        #expect(effects.requests == [.probeHolder])
         return bench
     }
 
@@ -37,7 +37,7 @@ struct TieTests {
         bench.vote(2, .found(0), at: .ms(3))
         #expect(bench.vote(3, .found(8), at: .ms(3)).isEmpty)
         #expect(bench.machine.status.isBackingOff)
-        bench.reach = .everyone
+        bench.availability = .everyone
         #expect(bench.wakeOnTime().requests == [.acquire(token: .b, ttl: .seconds(10), fencing: false)])
         #expect(bench.votes([0, 1, 2], at: .ms(5)) == [.granted])
     }
@@ -48,10 +48,10 @@ struct TieTests {
         bench.start()
         bench.votes([0, 1], at: .ms(1))
         bench.votes([2, 3, 4], .refused, at: refusedAt)
-        if bench.machine.status.isQueued {
-            bench.handle(.calledUp(fresh: .b), at: .ms(3))
+        if bench.machine.status.isQueuedLocally {
+            bench.handle(.promotedToHead(fresh: .b), at: .ms(3))
             bench.votes([0, 1, 2, 3, 4], .refused, at: .ms(4))
-            #expect(bench.wakeOnTime().requests == [.look])
+            #expect(bench.wakeOnTime().requests == [.probeHolder])
         }
         var taken = bench
         #expect(taken.votes([0, 1, 2], .found(7), at: .ms(6)) == [.failed(.contended)])
@@ -64,14 +64,14 @@ struct TieTests {
     @Test("However long the wait was, it does not end before a look at who has the lock")
     func longWait() {
         var bench = Bench(.usual(nodes: 5, giveUpAt: .ms(5_000), queues: true))
-        bench.handle(.queued(seed: 1), at: .ms(0))
-        bench.handle(.calledUp(fresh: .a), at: .ms(0))
+        bench.handle(.queuedLocally(seed: 1), at: .ms(0))
+        bench.handle(.promotedToHead(fresh: .a), at: .ms(0))
         while bench.machine.wakeAt.map({ $0 < .ms(5_000) }) ?? false {
             bench.votes([0, 1, 2, 3, 4], .refused, at: bench.machine.wakeAt!)
             bench.wakeOnTime()
         }
         // Nodes may hand the lock over now, and then others are told so.
-        #expect(bench.wakeOnTime().requests == [.look])
+        #expect(bench.wakeOnTime().requests == [.probeHolder])
         var taken = bench
         #expect(taken.votes([0, 1, 2], .found(7), at: .ms(5_001)) == [.failed(.contended)])
         bench.votes([0, 1, 2], .found(0), at: .ms(5_001))
@@ -97,20 +97,20 @@ struct TieTests {
     @Test("A node whose votes do not count is not asked for a lock")
     func voters() {
         var bench = Bench(Self.terms)
-        bench.reach.voters = nodes(0, 1, 2)
+        bench.availability.voters = nodes(0, 1, 2)
         let effects = bench.start()
         #expect(effects == [.send(.acquire(token: .a, ttl: .seconds(10), fencing: false), to: nodes(0, 1, 2), round: bench.round)])
         var line = Bench(.usual(nodes: 5, giveUpAt: .ms(9_000), queues: true))
-        line.reach.voters = nodes(0, 1, 2, 3)
-        line.handle(.queued(seed: 1), at: .ms(0))
-        guard case .send(_, let asked, _)? = line.handle(.calledUp(fresh: .a), at: .ms(0)).first else { return #expect(Bool(false)) }
+        line.availability.voters = nodes(0, 1, 2, 3)
+        line.handle(.queuedLocally(seed: 1), at: .ms(0))
+        guard case .send(_, let asked, _)? = line.handle(.promotedToHead(fresh: .a), at: .ms(0)).first else { return #expect(Bool(false)) }
         #expect(asked == nodes(0, 1, 2, 3))
     }
 
     @Test("Too few votes are an outage, and not another client's lock")
     func quarantined() {
         var bench = Bench(Self.terms)
-        bench.reach.voters = nodes(0, 1)
+        bench.availability.voters = nodes(0, 1)
         #expect(bench.start() == [.failed(.unreachable)])
     }
 }

@@ -83,12 +83,12 @@ import Testing
         try await withRedisFleet(3) { fleet in
             // The lease's clock can be set forward.
             let passed = Atomic<Int64>(0)
-            let real = Surroundings.real
+            let real = ClientEnvironment.real
             var configuration = RedlockConfiguration(nodes: fleet.urls)
             (configuration.quarantinesRestartedNodes, configuration.maxTTL) = (false, .seconds(3600))
             let redlock = try Redlock(
                 configuration, logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }, on: nil,
-                in: Surroundings(
+                in: ClientEnvironment(
                     now: { BootClock.now() + Nanoseconds(passed.load(ordering: .relaxed)) }, wallClock: real.wallClock,
                     entropy: real.entropy, transport: real.transport))
             let lease = try await redlock.acquire("r", ttl: .seconds(3600))

@@ -51,12 +51,12 @@ struct OddServerTests {
     func surplus() async throws {
         let info = "run_id:a\r\nuptime_in_seconds:1\r\n"
         let digests = LockScripts.all.map { "$40\r\n\($0.digest)\r\n" }.joined()
-        let greeting = "+OK\r\n$\(info.utf8.count)\r\n\(info)\r\n-ERR This instance has cluster support disabled\r\n\(digests)$-1\r\n"
-        try await FakeServer.with(.say(greeting)) { server async throws in
+        let handshakeKind = "+OK\r\n$\(info.utf8.count)\r\n\(info)\r\n-ERR This instance has cluster support disabled\r\n\(digests)$-1\r\n"
+        try await FakeServer.with(.say(handshakeKind)) { server async throws in
             try await withNode(server.url) { try await $0.waitUntilUp() }
         }
         // The client asks for the time at once, so the first reply is to that.
-        try await FakeServer.with(.say(greeting + "+OK\r\n+OK\r\n")) { server async throws in
+        try await FakeServer.with(.say(handshakeKind + "+OK\r\n+OK\r\n")) { server async throws in
             try await withNode(server.url) { node async throws in
                 try await node.waitForFault { $0 == NodeFault(.protocolViolation, "sent a reply to nothing") }
                 #expect(node.changes.contains(false))

@@ -92,9 +92,9 @@ struct ReplicaTests {
                 options.stallTimeout = .milliseconds(200)
                 try await withNode(server.url, options: options) { node async throws in
                     try await node.waitUntilUp()
-                    #expect(try await node.onLoop { $0.refusal?.detail.hasPrefix("is a replica") == true && !$0.takesUrgentRequests })
+                    #expect(try await node.onLoop { $0.refusal?.detail.hasPrefix("is a replica") == true && !$0.acceptsLeaseRequests })
                     _ = try await server.cli("REPLICAOF", "NO", "ONE")
-                    try await eventually("a node that takes requests") { try await node.onLoop(\.takesUrgentRequests) }
+                    try await eventually("a node that takes requests") { try await node.onLoop(\.acceptsLeaseRequests) }
                     #expect(!node.changes.contains(false))
                 }
             }

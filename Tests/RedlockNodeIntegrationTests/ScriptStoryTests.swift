@@ -60,10 +60,10 @@ struct ScriptStoryTests {
         _ token: LockToken, as client: LockToken? = nil, since: Int64, insteadOf old: LockToken? = nil, listens: Bool = false,
         shares: Bool = false, hint: Int64 = 0
     ) -> NodeCommand {
-        let turn = LineTurn(
+        let turn = QueuedRequest(
             member: member(client ?? token), since: since, listens: listens, token: token, ttl: 30_000, hint: hint, clamp: 1_000_000,
             fenceTTL: 60_000, isShared: shares)
-        return .stand(k, turn, insteadOf: old)
+        return .enqueue(k, turn, insteadOf: old)
     }
 
     private static func take(_ token: LockToken) -> NodeCommand {

@@ -10,7 +10,7 @@ import Testing
 @Suite("Votes and the node's clock")
 struct ClockReadingTests {
     /// The other end of a connection, answered by hand, at a time that the test sets.
-    private final class Server: NodeTransport, NodeWire, NodeOwner, @unchecked Sendable {
+    private final class Server: NodeTransport, NodeWire, NodeClientDelegate, @unchecked Sendable {
         let loop = EmbeddedEventLoop()
         var now = Instant(nanoseconds: 1_000_000_000)
         /// How far the server's clock is ahead of ours.
@@ -22,14 +22,14 @@ struct ClockReadingTests {
         private var connection: NodeConnection?
 
         init(uptime: Int = 86_400) throws {
-            let real = Surroundings.real
+            let real = ClientEnvironment.real
             var options = NodeClientOptions()
             options.quarantine = .seconds(60)
             let client = try NodeClient(
                 try NodeEndpoint("redis://127.0.0.1"), options: options, on: loop,
-                in: Surroundings(now: { self.now }, wallClock: real.wallClock, entropy: real.entropy, transport: self))
+                in: ClientEnvironment(now: { self.now }, wallClock: real.wallClock, entropy: real.entropy, transport: self))
             made = client
-            client.owner = self
+            client.delegate = self
             client.start()
             loop.run()
             let info = "run_id:a\r\nmaster_replid:a\r\nuptime_in_seconds:\(uptime)\r\n"
@@ -93,12 +93,12 @@ struct ClockReadingTests {
                 let kind: NodeTicket.Kind =
                     switch request {
                     case .extend: .extend
-                    case .stand: .stand
+                    case .enqueue: .enqueue
                     default: .acquire
                     }
                 batch.append(
-                    request, key: LockKey("k"), fences: FenceTerms(quarantine: .seconds(60)), hint: 0,
-                    at: LinePlace(inbox: 1, lease: 0, since: 0), to: NodeSet([NodeID(0)]),
+                    request, key: LockKey("k"), fences: FencingParameters(quarantine: .seconds(60)), hint: 0,
+                    at: QueuePosition(inbox: 1, lease: 0, since: 0), to: NodeSet([NodeID(0)]),
                     NodeTicket(kind, lease: 0, round: 1))
             }
             batch.end()
@@ -159,11 +159,11 @@ struct ClockReadingTests {
     @Test("a node that answers a request for a place in line with an error is not asked for another for a second")
     func placeless() throws {
         let server = try Server()
-        #expect(try server.client.givesPlaces(at: server.now))
-        try server.ask(.stand(token: LockToken(high: 1, low: 2), ttl: .seconds(30), insteadOf: nil, fencing: false))
+        #expect(try server.client.allowsEnqueue(at: server.now))
+        try server.ask(.enqueue(token: LockToken(high: 1, low: 2), ttl: .seconds(30), insteadOf: nil, fencing: false))
         server.answer("-NOPERM this user has no permissions to run the 'zadd' command\r\n")
-        #expect(try !server.client.givesPlaces(at: server.now + .milliseconds(999)))
-        #expect(try server.client.givesPlaces(at: server.now + .seconds(1)))
+        #expect(try !server.client.allowsEnqueue(at: server.now + .milliseconds(999)))
+        #expect(try server.client.allowsEnqueue(at: server.now + .seconds(1)))
     }
 
     @Test("after a jump forward its grants do not count for as long as a lock can last; extensions do, because the key is still there")
@@ -235,7 +235,7 @@ struct ClockReadingTests {
             server.refuseToTell()
         }
         #expect(server.answers == [.ignored, .ignored])
-        #expect(try server.client.complaint?.detail.contains("BUSY") == true)
+        #expect(try server.client.lastLockError?.detail.contains("BUSY") == true)
     }
 
     @Test("an answer that comes after the quarantine does not count if it was asked for before")
@@ -351,7 +351,7 @@ struct ClockReadingTests {
 
     @Test("a clock that is set in many small steps is noticed as well")
     func manySteps() {
-        var watch = ClockWatch(drift: DriftBound())
+        var watch = ClockStepDetector(drift: DriftBound())
         var steps = 0
         for count in 0..<100 {
             let now = Instant(nanoseconds: 0) + .milliseconds(Int64(count) * 10)

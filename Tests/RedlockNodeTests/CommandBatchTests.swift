@@ -9,7 +9,7 @@ import Testing
 struct CommandBatchTests {
     static let token = LockToken(high: 0x0123_4567_89AB_CDEF, low: 0xFEDC_BA98_7654_3210)
     static let digits = "0123456789abcdeffedcba9876543210"
-    static let fences = FenceTerms(quarantine: .seconds(60))
+    static let fences = FencingParameters(quarantine: .seconds(60))
     static let all = NodeSet.all(3)
     static let ticket = NodeTicket(.acquire, lease: 0, round: 0)
 
@@ -140,23 +140,25 @@ struct CommandBatchTests {
         let suffix = holder.map { " \($0)" } ?? ""
         let (old, member) = ("00000000000000010000000000000002", "00000000000000070000000000000009")
         var batch = CommandBatch(allocator: ByteBufferAllocator(), holder: holder)
-        var place = LinePlace(inbox: 7, lease: 9, since: 1_763_700_000_123)
+        var place = QueuePosition(inbox: 7, lease: 9, since: 1_763_700_000_123)
         batch.append(
-            .stand(token: Self.token, ttl: .seconds(1), insteadOf: nil, fencing: false), key: LockKey("k"), fences: Self.fences, hint: 5,
+            .enqueue(token: Self.token, ttl: .seconds(1), insteadOf: nil, fencing: false), key: LockKey("k"), fences: Self.fences, hint: 5,
             at: place, to: Self.all, Self.ticket)
         place.listens = true
         batch.append(
-            .stand(token: Self.token, ttl: .seconds(1), insteadOf: LockToken(high: 1, low: 2), fencing: true), key: LockKey("k"),
+            .enqueue(token: Self.token, ttl: .seconds(1), insteadOf: LockToken(high: 1, low: 2), fencing: true), key: LockKey("k"),
             fences: Self.fences, hint: 5, at: place, to: Self.all, Self.ticket)
         batch.append(releaseOf: Self.token, standingAs: place.member, key: LockKey("k"), to: Self.all, Self.ticket)
         let value = Self.digits + suffix
         #expect(
             String(buffer: batch.buffer)
                 == Self.command(
-                    "EVALSHA", LockScripts.stand.digest, "1", "k", value, "1000", member + suffix, "1763700000123", "", "0", "0", "1000000",
+                    "EVALSHA", LockScripts.enqueue.digest, "1", "k", value, "1000", member + suffix, "1763700000123", "", "0", "0",
+                    "1000000",
                     "600000")
                 + Self.command(
-                    "EVALSHA", LockScripts.stand.digest, "1", "k", value, "1000", member + suffix, "1763700000123", old + suffix, "5", "5",
+                    "EVALSHA", LockScripts.enqueue.digest, "1", "k", value, "1000", member + suffix, "1763700000123", old + suffix, "5",
+                    "5",
                     "1000000", "600000")
                 + Self.command("EVALSHA", LockScripts.release.digest, "1", "k", value, member + suffix))
     }

@@ -226,7 +226,7 @@ struct HandshakeTests {
     func withoutScripts() throws {
         func answer(_ reply: RESPValue) throws -> ServerIdentity? {
             var handshake = Handshake(
-                credentials: nil, database: 0, clientName: "test", greeting: .withoutScripts(prefix: "locks:"))
+                credentials: nil, database: 0, clientName: "test", handshakeKind: .withoutScripts(prefix: "locks:"))
             let texts = handshake.commands.map { $0.joined(separator: " ") }
             #expect(texts[3...] == ["SET locks:redlock.probe probe IFEQ probe PXAT 1", "GET redlock.admitted"])
             var identity: ServerIdentity?

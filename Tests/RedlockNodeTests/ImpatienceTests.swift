@@ -51,13 +51,13 @@ struct ImpatienceTests {
         var answered = -1
 
         func client(reconnect: RetrySchedule = RetrySchedule(base: .milliseconds(1), cap: .milliseconds(1))) throws -> NodeClient {
-            let real = Surroundings.real
+            let real = ClientEnvironment.real
             var options = NodeClientOptions()
-            options.greeting = .bare
+            options.handshakeKind = .bare
             options.reconnect = reconnect
             let client = try NodeClient(
                 try NodeEndpoint("redis://127.0.0.1"), options: options, on: loop,
-                in: Surroundings(now: { self.now }, wallClock: real.wallClock, entropy: real.entropy, transport: self))
+                in: ClientEnvironment(now: { self.now }, wallClock: real.wallClock, entropy: real.entropy, transport: self))
             client.start()
             loop.run()
             return client
@@ -180,7 +180,7 @@ struct ImpatienceTests {
             switch Int.random(in: 0..<8, using: &random) {
             case 0: if let connection { node.end(connection) }
             case 1...3: connection?.received(ByteBuffer(string: "+OK\r\n"))
-            case 4: client.ask(["PING"])
+            case 4: client.send(["PING"])
             case 5: client.replace()
             default: node.pass(.milliseconds(Int64.random(in: 1...40, using: &random) * 5))
             }
@@ -201,7 +201,7 @@ struct ImpatienceTests {
         node.answer(on: 0)
         // It is asked for its clock at once.
         node.answer(on: 0)
-        func ask() { client.ask(["PING"]) }
+        func ask() { client.send(["PING"]) }
         ask()
         #expect(client.checkAt == node.now + .milliseconds(125))
         node.now = node.now + .milliseconds(500)

@@ -11,8 +11,8 @@ struct NodeAnswerTests {
     }
 
     private static let kinds: [String: NodeTicket.Kind] = [
-        "acquire": .acquire, "fenced acquire": .fencedAcquire, "raise": .raise, "extend": .extend, "release": .release, "stand": .stand,
-        "fenced stand": .fencedStand, "plain extend": .plainExtend, "plain release": .plainRelease,
+        "acquire": .acquire, "fenced acquire": .fencedAcquire, "raise": .raise, "extend": .extend, "release": .release, "stand": .enqueue,
+        "fenced stand": .fencedEnqueue, "plain extend": .plainExtend, "plain release": .plainRelease,
     ]
 
     /// An answer in the words of the tables: what it is, and after a colon what it complained of.

@@ -35,10 +35,10 @@ struct NodeChannelHandlerTests {
     @Test("what comes in the middle of a write waits until its end")
     func interrupted() throws {
         let (loop, network) = (EmbeddedEventLoop(), Interrupter())
-        let real = Surroundings.real
+        let real = ClientEnvironment.real
         let client = try NodeClient(
             try NodeEndpoint("redis://127.0.0.1"), on: loop,
-            in: Surroundings(now: real.now, wallClock: real.wallClock, entropy: real.entropy, transport: network))
+            in: ClientEnvironment(now: real.now, wallClock: real.wallClock, entropy: real.entropy, transport: network))
         client.start()
         loop.run()
         #expect(network.wasReady == false)

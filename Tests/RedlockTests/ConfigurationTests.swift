@@ -42,11 +42,11 @@ import Testing
         var configuration = RedlockConfiguration(nodes: Self.nodes)
         (configuration.usesScripts, configuration.fencing, configuration.keyPrefix) = (false, false, "locks:")
         let validated = try ValidatedConfiguration(configuration)
-        #expect(validated.client.greeting == .withoutScripts(prefix: "locks:"))
+        #expect(validated.client.handshakeKind == .withoutScripts(prefix: "locks:"))
 
-        func terms(_ mode: LockMode = .exclusive, _ options: LeaseOptions = .extending) throws(RedlockError) -> LeaseTerms {
+        func terms(_ mode: LockMode = .exclusive, _ options: LeaseOptions = .extending) throws(RedlockError) -> LeaseParameters {
             let request = LockRequest(resource: "a", key: LockKey("locks:a"), mode: mode, ttl: .seconds(10), options: options)
-            return try validated.terms(request, startedAt: Instant(nanoseconds: 0), giveUpAt: Instant(nanoseconds: 1_000_000_000))
+            return try validated.leaseParameters(request, startedAt: Instant(nanoseconds: 0), giveUpAt: Instant(nanoseconds: 1_000_000_000))
         }
         #expect(try terms().waits && !terms().queues && !terms().fencing)
         #expect(throws: RedlockError.self) { try terms(.shared) }
@@ -140,8 +140,8 @@ import Testing
         #expect(try configuration.ttl(.microseconds(10_999)) == .milliseconds(10))
     }
 
-    private func terms(_ ttl: Duration, _ options: LeaseOptions, _ mode: LockMode = .exclusive) throws -> LeaseTerms {
-        try ValidatedConfiguration(RedlockConfiguration(nodes: Self.nodes)).terms(
+    private func terms(_ ttl: Duration, _ options: LeaseOptions, _ mode: LockMode = .exclusive) throws -> LeaseParameters {
+        try ValidatedConfiguration(RedlockConfiguration(nodes: Self.nodes)).leaseParameters(
             LockRequest(resource: "r", key: LockKey("r"), mode: mode, ttl: ttl, options: options), startedAt: Instant(nanoseconds: 0),
             giveUpAt: nil)
     }

@@ -19,8 +19,8 @@ import Testing
     private func withSuspension(_ body: @escaping @Sendable (TestFleet, Suspension, Redlock) async throws -> Void) async throws {
         try await inEachOrder { fleet in
             let suspension = Suspension()
-            let virtual = Surroundings.current
-            let suspended = Surroundings(
+            let virtual = ClientEnvironment.current
+            let suspended = ClientEnvironment(
                 now: { virtual.now() + suspension.total }, wallClock: virtual.wallClock, entropy: virtual.entropy,
                 transport: virtual.transport, runUserCode: virtual.runUserCode, makeEventLoop: virtual.makeEventLoop)
             let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }

@@ -10,22 +10,22 @@ import Testing
 
 /// Who acts next among the leases of a lane, without a network.
 @Suite struct LeaseScheduleTests {
-    private let lane: Lane
+    private let coordinator: QuorumCoordinator
     private let now = Instant(nanoseconds: 1_000_000_000)
     private var leases = LeaseSchedule(startingAt: Instant(nanoseconds: 0))
 
     init() throws {
         var configuration = RedlockConfiguration(nodes: ["redis://a", "redis://b", "redis://c"])
         configuration.fencing = false
-        lane = try Lane(
-            ValidatedConfiguration(configuration), on: LaneThread().eventLoop, in: .real, logger: LaneLog(Logger(label: "test")))
+        coordinator = try QuorumCoordinator(
+            ValidatedConfiguration(configuration), on: CoordinatorThread().eventLoop, in: .real, logger: LogQueue(Logger(label: "test")))
     }
 
     private mutating func insert(_ name: String = "r", _ mode: LockMode = .exclusive) throws -> LeaseRecord {
         let request = LockRequest(
             resource: name, key: LockKey(name), mode: mode, ttl: .seconds(10), waiting: .seconds(10), options: .manual)
-        let terms = try lane.configuration.terms(request, startedAt: now, giveUpAt: now + .seconds(10))
-        let record = LeaseRecord(request, lane: lane, terms: terms, startedAt: now, firstAttemptBy: now + .seconds(10))
+        let terms = try coordinator.configuration.leaseParameters(request, startedAt: now, giveUpAt: now + .seconds(10))
+        let record = LeaseRecord(request, coordinator: coordinator, terms: terms, startedAt: now, firstAttemptBy: now + .seconds(10))
         leases.insert(record)
         return record
     }
@@ -34,32 +34,33 @@ import Testing
     @discardableResult
     private mutating func tell(_ record: LeaseRecord, _ event: LeaseEvent) -> Int? {
         var effects: [LeaseEffect] = []
-        record.life.apply(event, at: now, reaching: .everyone, into: &effects)
+        record.runtime.apply(event, at: now, availability: .everyone, into: &effects)
         return leases.settle(record)
     }
 
     private mutating func grant(_ record: LeaseRecord) throws {
-        let round = try #require(record.life.status.openRound)
+        let round = try #require(record.runtime.status.openRound)
         for node in 0..<2 { tell(record, .voted(NodeID(node), .granted(), round)) }
-        #expect(record.life.status.isHeld)
+        #expect(record.runtime.status.isHeld)
     }
 
     @Test mutating func `an event that another one causes follows it, and finds that nothing which leases want was left behind`() throws {
         let loop = EmbeddedEventLoop()
-        let surroundings = Surroundings(now: { Instant(nanoseconds: 1) }, wallClock: { 1 }, entropy: { _ in }, transport: NoTransport())
-        let lane = try Lane(lane.configuration, on: loop, in: surroundings, logger: lane.logger)
+        let environment = ClientEnvironment(now: { Instant(nanoseconds: 1) }, wallClock: { 1 }, entropy: { _ in }, transport: NoTransport())
+        let coordinator = try QuorumCoordinator(coordinator.configuration, on: loop, in: environment, logger: coordinator.logger)
         let record = LeaseRecord(
-            LockRequest(resource: "r", key: LockKey("r"), ttl: .seconds(10), waiting: .seconds(10), options: .manual), lane: lane,
-            terms: try insert().life.machine.terms, startedAt: now, firstAttemptBy: now + .seconds(10))
-        lane.connect()
+            LockRequest(resource: "r", key: LockKey("r"), ttl: .seconds(10), waiting: .seconds(10), options: .manual),
+            coordinator: coordinator,
+            terms: try insert().runtime.machine.parameters, startedAt: now, firstAttemptBy: now + .seconds(10))
+        coordinator.connect()
         loop.run()
         var wasWritten = false
-        lane.enter { [now] state in
+        coordinator.enter { [now] state in
             state.tick { state in
                 state.leases.insert(record)
-                state.step(record, .queued(seed: 1), at: now)
+                state.step(record, .queuedLocally(seed: 1), at: now)
                 // As from a connection that fails while it is written to.
-                lane.enter { wasWritten = !record.life.status.isQueued && $0.fleet.batch.isEmpty }
+                coordinator.enter { wasWritten = !record.runtime.status.isQueuedLocally && $0.nodeGroup.batch.isEmpty }
             }
         }
         #expect(wasWritten, "it was called up")
@@ -77,26 +78,28 @@ import Testing
 
     @Test mutating func `only the first of those who want a lock stands at the nodes; the next one follows when it has the lock`() throws {
         let (first, second, third) = (try insert(), try insert(), try insert())
-        #expect(tell(first, .queued(seed: 1)) == 1 && tell(second, .queued(seed: 2)) == 2 && tell(third, .queued(seed: 3)) == 3)
+        #expect(
+            tell(first, .queuedLocally(seed: 1)) == 1 && tell(second, .queuedLocally(seed: 2)) == 2
+                && tell(third, .queuedLocally(seed: 3)) == 3)
         #expect(leases.first(in: first.key) === first)
         #expect(leases.nextFollower() === first && leases.nextFollower() == nil)
 
-        tell(first, .calledUp(fresh: token(1)))
+        tell(first, .promotedToHead(fresh: token(1)))
         tell(second, .cancelled)
         #expect(leases.nextFollower() == nil, "nobody has to wait for whoever has given up")
         try grant(first)
         #expect(leases.nextFollower() === third && leases.first(in: first.key) === third)
         tell(third, .cancelled)
-        #expect(leases.lines.isEmpty)
+        #expect(leases.waitQueues.isEmpty)
     }
 
     @Test mutating func `those who share the lock follow together, up to the next one who wants it alone`() throws {
         let first = try insert()
         let readers = [try insert("r", .shared), try insert("r", .shared)]
         let writer = try insert()
-        for record in [first] + readers + [writer] { tell(record, .queued(seed: 1)) }
+        for record in [first] + readers + [writer] { tell(record, .queuedLocally(seed: 1)) }
         _ = leases.nextFollower()
-        tell(first, .calledUp(fresh: token(1)))
+        tell(first, .promotedToHead(fresh: token(1)))
         try grant(first)
         #expect(leases.nextFollower() === readers[0] && leases.nextFollower() === readers[1] && leases.nextFollower() == nil)
         #expect(leases.first(in: first.key) === readers[1])
@@ -112,10 +115,10 @@ import Testing
 
     @Test mutating func `a lease stays until the nodes have deleted its keys`() throws {
         let record = try insert()
-        let id = try #require(record.life.id)
+        let id = try #require(record.runtime.id)
         tell(record, .started(token: token(1), seed: 1))
         try grant(record)
-        record.life.releases = [
+        record.runtime.releases = [
             PendingRelease(
                 token: token(1), number: RoundID(9), to: .all(3), confirmedBy: now + .seconds(1), until: now + .seconds(10),
                 quorum: Quorum(nodes: 3))
@@ -123,7 +126,7 @@ import Testing
         tell(record, .releaseRequested)
         #expect(leases.openCount == 0 && leases[id] === record)
         #expect(!leases.haveBeenReleased(at: .all(3)) && leases.haveBeenReleased(at: .empty))
-        for node in 0..<3 { _ = record.life.answerRelease(0, from: NodeID(node), isDeleted: true) }
+        for node in 0..<3 { _ = record.runtime.answerRelease(0, from: NodeID(node), isDeleted: true) }
         leases.plan(record)
         #expect(leases[id] == nil)
     }
@@ -131,8 +134,8 @@ import Testing
     @Test mutating func `a lease is due when its machine wants to be woken, and not before`() throws {
         let record = try insert()
         tell(record, .started(token: token(1), seed: 1))
-        let wakeAt = try #require(record.life.status.wakeAt)
+        let wakeAt = try #require(record.runtime.status.wakeAt)
         #expect(leases.takeDue(at: wakeAt - .milliseconds(1)).isEmpty)
-        #expect(leases.takeDue(at: wakeAt + .milliseconds(3)) == [try #require(record.life.id)])
+        #expect(leases.takeDue(at: wakeAt + .milliseconds(3)) == [try #require(record.runtime.id)])
     }
 }

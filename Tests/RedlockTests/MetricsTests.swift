@@ -84,8 +84,9 @@ struct MetricsTests {
 
     private func expectAllNames(_ metrics: TestMetrics) throws {
         // Second rounds are rare, so this one is told.
-        let nothing = LaneReport.Levels()
-        withMetricsFactory(metrics) { MetricsRecorder(nodes: []) }?.record(LaneReport(events: [.raised], levels: nothing, before: nothing))
+        let nothing = MetricsReport.Levels()
+        withMetricsFactory(metrics) { MetricsRecorder(nodes: []) }?.record(
+            MetricsReport(events: [.raised], levels: nothing, before: nothing))
         let arrived = Set(
             metrics.timers.filter { !$0.values.isEmpty }.map(\.label) + metrics.counters.filter { $0.totalValue > 0 }.map(\.label)
                 + metrics.meters.filter { !$0.values.isEmpty }.map(\.label) + metrics.recorders.filter { !$0.values.isEmpty }.map(\.label))

@@ -18,9 +18,9 @@ import Testing
             try #require(others > 1)
             for node in 1...3 { await fleet.pause(node: node) }
             let raising = Task { [leases] in try? await Lease(leases).agreeOnFencingToken() }
-            let lane = redlock.lanes[0]
+            let coordinator = redlock.coordinators[0]
             await fleet.settle()
-            let asking = lane.look { $0.leases.all.count { $0.life.status.isExtending } } ?? 0
+            let asking = coordinator.withState { $0.leases.all.count { $0.runtime.status.isExtending } } ?? 0
             #expect(asking >= others, "all ask before the first has an answer")
             for node in 1...3 { await fleet.resume(node: node) }
             await raising.value

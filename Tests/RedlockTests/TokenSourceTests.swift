@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct TokenSourceTests {
     @Test func `tokens do not repeat and use all their bits`() {
-        var source = TokenSource(Surroundings.real.entropy)
+        var source = TokenSource(ClientEnvironment.real.entropy)
         var seen: Set<LockToken> = []
         var ones: (high: UInt64, low: UInt64) = (0, 0)
         for _ in 0..<10_000 {
@@ -24,7 +24,7 @@ import Testing
         let drawn = Mutex(0)
         var source = TokenSource { memory in
             drawn.withLock { $0 += memory.count / 16 }
-            Surroundings.real.entropy(memory)
+            ClientEnvironment.real.entropy(memory)
         }
         for used in [1, 1, 5, 5, 100, 1, 1] {
             var seen: Set<LockToken> = []

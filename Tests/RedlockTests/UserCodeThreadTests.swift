@@ -108,7 +108,7 @@ import Tracing
         arguments: [
             ("import Foundation", ["RedlockError.swift"]), ("import Glibc", ["System.swift"]), ("import Dispatch", ["UserThreads.swift"]),
             (".wait()", ["UserThreads.swift"]),
-            ("logger.logLevel", ["LaneLog.swift"]), ("NIOSSLContext(", ["TLSContext.swift"]),
+            ("logger.logLevel", ["LogQueue.swift"]), ("NIOSSLContext(", ["TLSContext.swift"]),
             ("fromPEMFile", ["TLSContext.swift", "TrustRoots.swift"]), ("System.addresses(", ["HostLookup.swift"]),
         ] as [(String, Set<String>)])
     func `the library uses what can block in known files only`(text: String, allowed: Set<String>) {

@@ -105,11 +105,11 @@ struct WarningTests {
 
     @Test("each change of the number of voters is news once")
     func levels() {
-        var watch = HealthWatch()
+        var watch = HealthReporter()
         let quorum = Quorum(nodes: 3)
         let messages = [3, 2, 2, 1, 0, 2, 3, 3].map { watch.update(voters: $0, of: 3, quorum: quorum)?.0 }
         #expect(messages == [nil, .warning, nil, .warning, nil, .notice, .notice, nil])
-        var single = HealthWatch()
+        var single = HealthReporter()
         #expect(single.update(voters: 1, of: 1, quorum: Quorum(nodes: 1))?.0 == nil, "a single server is a choice")
     }
 }

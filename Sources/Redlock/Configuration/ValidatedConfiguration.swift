@@ -13,9 +13,9 @@ struct ValidatedConfiguration: Sendable {
     let waitingForNodes: Nanoseconds?
     let attemptTimeout: Nanoseconds
     let retry: RetrySchedule
-    let fences: FenceTerms
+    let fences: FencingParameters
     /// What all clients of the same locks must share.
-    let terms: ClientTerms
+    let leaseParameters: SharedSettings
     let client: NodeClientOptions
 
     /// A shorter lock could not protect any work: drift takes 2 ms, and a round trip the rest.
@@ -47,8 +47,8 @@ struct ValidatedConfiguration: Sendable {
         if let fault = settings.holderName.flatMap({ LockValue.fault(ofName: $0.text) }) { throw Self.invalid("holderName \(fault)") }
 
         fences = settings.fences
-        terms = settings.terms(of: endpoints)
-        client = try Self.client(settings, terms)
+        leaseParameters = settings.terms(of: endpoints)
+        client = try Self.client(settings, leaseParameters)
         if settings.fencing { try requireScripts(for: "a fencing token", otherwise: "set fencing to false") }
     }
 
@@ -70,7 +70,7 @@ struct ValidatedConfiguration: Sendable {
         return endpoints
     }
 
-    private static func client(_ settings: RedlockConfiguration, _ terms: ClientTerms) throws(RedlockError) -> NodeClientOptions {
+    private static func client(_ settings: RedlockConfiguration, _ terms: SharedSettings) throws(RedlockError) -> NodeClientOptions {
         let connection = settings.connection
         var client = NodeClientOptions()
         client.connectTimeout = try positive(connection.timeout, "connection.timeout")
@@ -80,7 +80,7 @@ struct ValidatedConfiguration: Sendable {
             (1...1_000_000).contains(connection.requestLimit),
             "connection.inFlightLimit is \(connection.requestLimit); it must be 1 to 1,000,000")
         client.inFlightLimit = connection.requestLimit
-        client.patience = max(Nanoseconds(settings.attemptTimeout) / 4, .milliseconds(20))
+        client.replacementTimeout = max(Nanoseconds(settings.attemptTimeout) / 4, .milliseconds(20))
         let isPlainWord = !connection.clientName.isEmpty && connection.clientName.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
         try require(
             isPlainWord && connection.clientName.utf8.count <= 128, "connection.clientName must be 1 to 128 ASCII characters without spaces"
@@ -88,13 +88,13 @@ struct ValidatedConfiguration: Sendable {
         client.clientName = terms.name(behind: connection.clientName)
         (client.longestLock, client.quarantine) = (settings.longestLock, settings.quarantine)
         client.drift = settings.drift
-        client.greeting = settings.greeting
+        client.handshakeKind = settings.handshakeKind
         return client
     }
 
     /// The terms of one request. Without time to wait there is a single try: it is repeated within its own time, and only if connections
     /// broke under it or nobody got the lock.
-    func terms(_ request: LockRequest, startedAt: Instant, giveUpAt: Instant?) throws(RedlockError) -> LeaseTerms {
+    func leaseParameters(_ request: LockRequest, startedAt: Instant, giveUpAt: Instant?) throws(RedlockError) -> LeaseParameters {
         let options = request.options
         let ttl = max(try self.ttl(request.ttl), try leastTTL(options.atLeast))
         let validity = drift.validity(of: ttl)
@@ -110,7 +110,7 @@ struct ValidatedConfiguration: Sendable {
         if fencing { try requireScripts(for: "a fencing token", otherwise: "set fencing to false") }
         if request.mode == .shared { try requireScripts(for: "a shared lock", otherwise: "take the lock alone") }
         let end = giveUpAt.flatMap { $0 > startedAt ? $0 : nil }
-        var terms = LeaseTerms(quorum: quorum, ttl: ttl, attemptTimeout: timeout)
+        var terms = LeaseParameters(quorum: quorum, ttl: ttl, attemptTimeout: timeout)
         terms.drift = drift
         terms.retry = retry
         terms.safetyMargin = margin
@@ -167,7 +167,7 @@ struct ValidatedConfiguration: Sendable {
     func key(_ resource: String) throws(RedlockError) -> LockKey {
         try Self.require(!resource.isEmpty, "the name of the resource is empty")
         let key = LockKey(settings.keyPrefix.isEmpty ? resource : settings.keyPrefix + resource)
-        try Self.require(!key.isBeside, LockKey.besideFault)
+        try Self.require(!key.isReserved, LockKey.besideFault)
         try Self.require(
             key.name.utf8.count <= LockKey.byteLimit,
             "the resource's key has \(key.name.utf8.count) bytes; at most \(LockKey.byteLimit) are allowed; use a hash of the name")
@@ -204,7 +204,7 @@ struct ValidatedConfiguration: Sendable {
 /// What clients and the `redlock` command make of the same settings.
 extension RedlockConfiguration {
     package var drift: DriftBound { DriftBound(factor: driftFactor) }
-    package var fences: FenceTerms { FenceTerms(quarantine: longestLock) }
+    package var fences: FencingParameters { FencingParameters(quarantine: longestLock) }
 
     /// Q: every lease that was granted before this time is over.
     package var longestLock: Nanoseconds { Nanoseconds(maxTTL) + drift.drift(over: Nanoseconds(maxTTL)) }
@@ -216,11 +216,11 @@ extension RedlockConfiguration {
     package var clockTolerance: Nanoseconds { quarantinesRestartedNodes ? fences.clockTolerance : fences.timeToLive - fences.hintClamp * 2 }
 
     /// How a client greets a node.
-    package var greeting: NodeClientOptions.Greeting { usesScripts ? .full : .withoutScripts(prefix: keyPrefix) }
+    package var handshakeKind: NodeClientOptions.HandshakeKind { usesScripts ? .full : .withoutScripts(prefix: keyPrefix) }
 
     /// What all clients of the same locks must share.
-    package func terms(of nodes: [NodeEndpoint]) -> ClientTerms {
-        ClientTerms(
+    package func terms(of nodes: [NodeEndpoint]) -> SharedSettings {
+        SharedSettings(
             maxTTL: Nanoseconds(maxTTL), drift: drift, nodes: nodes, prefix: keyPrefix, quarantines: quarantinesRestartedNodes)
     }
 }

@@ -5,7 +5,7 @@ import RedlockNode
 /// One call that wants a permit of a semaphore.
 ///
 /// Each permit is a lock, and requesting a thousand locks to find a free one would be too slow. So the calls of a process form a
-/// `PermitLine` and share *surveys*, which read the keys of all permits in one round trip. A call repeats one of three steps:
+/// `PermitQueue` and share *surveys*, which read the keys of all permits in one round trip. A call repeats one of three steps:
 ///
 /// * **Waiting.** The first call in line requests a permit that a survey or a release has shown to be free. If there is none, it stands in
 ///   line at the nodes for two permits, and surveys the others now and then. The calls behind it sleep.
@@ -32,14 +32,14 @@ struct PermitSearch {
     private let options: LeaseOptions
     /// Whether the call waits for a permit that is taken.
     private let waits: Bool
-    private let caller: PermitLine.Caller
+    private let caller: PermitQueue.Caller
     private var limits: CallLimits
 
     private var hasWaited = false
     /// Refusals since the call last stood in line, or began to conclude.
     private var refusals = 0
     /// A survey that began before this is too old for the call; nil until the call first needs one.
-    private var needsSurveySince: PermitLine.Stamp?
+    private var needsSurveySince: PermitQueue.Stamp?
     /// When a concluding call stops waiting for the requests of other calls; nil until it concludes.
     private var overdueAt: Instant?
     /// The call's last request has thrown `unreachable`.
@@ -48,7 +48,7 @@ struct PermitSearch {
     private var trustsNodesUntil = Instant.distantPast
 
     private var redlock: Redlock { semaphore.redlock }
-    private var line: PermitLine { semaphore.line }
+    private var line: PermitQueue { semaphore.line }
     private var attemptTimeout: Nanoseconds { redlock.configuration.attemptTimeout }
 
     /// Takes a permit.
@@ -70,7 +70,7 @@ struct PermitSearch {
     }
 
     private init(
-        _ semaphore: RedlockSemaphore, ttl: Duration?, options: LeaseOptions, waits: Bool, caller: PermitLine.Caller, limits: CallLimits
+        _ semaphore: RedlockSemaphore, ttl: Duration?, options: LeaseOptions, waits: Bool, caller: PermitQueue.Caller, limits: CallLimits
     ) {
         self.semaphore = semaphore
         self.ttl = ttl
@@ -167,7 +167,7 @@ struct PermitSearch {
         } catch {
             let isOutageWithOwnLimit = error.code == .unreachable && limits.outageBudget != nil
             // A call around this one may hold this permit, and others may come free.
-            if error.code == .nested || error.mayPass && !isOutageWithOwnLimit { return .refused }
+            if error.code == .nested || error.isRetryable && !isOutageWithOwnLimit { return .refused }
             return .failed(error.naming(semaphore.name, insteadOf: name(slot)))
         }
     }
@@ -274,7 +274,7 @@ struct PermitSearch {
             guard limits.mayOutlast(error), !redlock.waitsNoLonger else { throw error }
             hasMetOutage = true
         } else {
-            guard error.mayPass, hasTimeToWait, !redlock.waitsNoLonger else { throw error }
+            guard error.isRetryable, hasTimeToWait, !redlock.waitsNoLonger else { throw error }
             // Standing in line retries at the right pace.
             refusals = Self.mostRaces
         }
@@ -290,7 +290,7 @@ struct PermitSearch {
     }
 
     /// Requests a claimed permit once; nil if the call has to go on without it.
-    private mutating func request(_ claim: PermitLine.Claim) async throws(RedlockError) -> Permit? {
+    private mutating func request(_ claim: PermitQueue.Claim) async throws(RedlockError) -> Permit? {
         let askedAt = redlock.now
         do throws(RedlockError) {
             return try await request(claim, waitingForNodes: limits.reportingOutages)
@@ -302,7 +302,7 @@ struct PermitSearch {
     }
 
     /// Requests a claimed permit once, and tells the line the result; nil if the permit is taken.
-    private mutating func request(_ claim: PermitLine.Claim, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
+    private mutating func request(_ claim: PermitQueue.Claim, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
         do throws(RedlockError) {
             if let permit = try await attempt(claim.slot, waitingForNodes: waitingForNodes) { return keep(permit) }
         } catch {
@@ -375,7 +375,7 @@ struct PermitSearch {
 
     private func sleepUnlessServiceEnds(until end: Instant) async {
         guard !redlock.configuration.settings.waitsThroughShutdown else { return await sleep(until: end) }
-        await ServiceEnd.watch {
+        await GracefulShutdown.watch {
             await sleep(until: end)
         } onBegin: { [caller] in
             caller.wake()
@@ -398,7 +398,7 @@ struct PermitSearch {
 
     /// The error of a call that has verified that all permits are taken.
     private var refusal: RedlockError {
-        if hasTimeToWait, redlock.waitsNoLonger { return ServiceEnd.error(semaphore.name) }
+        if hasTimeToWait, redlock.waitsNoLonger { return GracefulShutdown.error(semaphore.name) }
         return error(.contended, "\(allPermits) \(semaphore.permits == 1 ? "is" : "are") taken; try again later")
     }
 

@@ -34,15 +34,15 @@ public final class RedlockSemaphore: Sendable {
 
     let redlock: Redlock
     /// The calls of this process that want a permit.
-    let line: PermitLine
+    let line: PermitQueue
     let poll: NodePoll
 
     init(_ name: String, permits: Int, of redlock: Redlock) {
         self.name = name
         self.permits = permits
         self.redlock = redlock
-        line = PermitLine(permits: permits)
-        poll = NodePoll(on: redlock.lanes[0], timeout: redlock.configuration.attemptTimeout)
+        line = PermitQueue(permits: permits)
+        poll = NodePoll(on: redlock.coordinators[0], timeout: redlock.configuration.attemptTimeout)
     }
 
     deinit { redlock.forget(SemaphoreID(name: name, permits: permits)) }

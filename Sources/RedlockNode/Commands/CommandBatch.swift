@@ -68,8 +68,8 @@ package struct CommandBatch {
     ///   - hint: the client's wall clock in microseconds, for the fencing token. Safety does not depend on it.
     ///   - fence: the fencing token, if an extension must also keep the counter; 0 if not.
     package mutating func append(
-        _ request: NodeRequest, key: LockKey, isShared: Bool = false, fences: FenceTerms, hint: Int64, fence: UInt64 = 0,
-        at place: LinePlace? = nil, as form: ScriptForm = .digest,
+        _ request: NodeRequest, key: LockKey, isShared: Bool = false, fences: FencingParameters, hint: Int64, fence: UInt64 = 0,
+        at place: QueuePosition? = nil, as form: ScriptForm = .digest,
         to nodes: NodeSet, _ ticket: NodeTicket
     ) {
         let suffix = suffix
@@ -96,9 +96,9 @@ package struct CommandBatch {
                 out.bulk(fences.hintClamp.count / 1_000)
                 out.bulk(fences.timeToLive.wholeMilliseconds)
             }
-        case .stand(let token, let ttl, let old, let fencing):
+        case .enqueue(let token, let ttl, let old, let fencing):
             guard let place else { preconditionFailure("nobody stands in line without a place") }
-            call(LockScripts.stand, form, key, arguments: 9, to: nodes, ticket) { out in
+            call(LockScripts.enqueue, form, key, arguments: 9, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds)
                 out.bulk(place.member, suffix)
@@ -115,7 +115,7 @@ package struct CommandBatch {
                 out.bulk(Int64(clamping: fence))
                 out.bulk(fences.timeToLive.wholeMilliseconds)
             }
-        case .look:
+        case .probeHolder:
             write(to: nodes, ticket, capacity: key.name.utf8.count + 40) { out in
                 out.literal("*2\r\n$3\r\nGET\r\n")
                 out.bulk(key.name)

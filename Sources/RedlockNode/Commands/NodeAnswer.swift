@@ -27,7 +27,7 @@ extension NodeAnswer {
     /// Reads the reply on `tape` to the request of `ticket`. Sets `fault` if the node said why it could not serve.
     init(_ ticket: NodeTicket, reply tape: borrowing ReplyTape, fault: inout NodeFault?) {
         self.ticket = ticket
-        if ticket.kind == .look, let value = Self.value(tape) {
+        if ticket.kind == .probeHolder, let value = Self.value(tape) {
             vote = .found(value.isEmpty ? 0 : LockValue.hash(value))
             return
         }
@@ -66,9 +66,9 @@ extension NodeAnswer {
         switch (kind, head.kind) {
         case (.acquire, .status), (.plainExtend, .status): tape.isText(head, "OK") ? .granted() : nil
         case (.acquire, .null), (.plainExtend, .null): .refused
-        case (.fencedAcquire, .integer), (.fencedStand, .integer):
+        case (.fencedAcquire, .integer), (.fencedEnqueue, .integer):
             head.value > 0 ? .granted(fence: UInt64(head.value)) : .refused
-        case (.acquireShared, .integer), (.stand, .integer), (.raise, .integer):
+        case (.acquireShared, .integer), (.enqueue, .integer), (.raise, .integer):
             head.value > 0 ? .granted() : .refused
         case (.extend, .integer): head.value == 2 ? .restored : head.value > 0 ? .granted() : .refused
         case (.release, .integer), (.plainRelease, .null): .granted()

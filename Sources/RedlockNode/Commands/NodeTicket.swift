@@ -3,22 +3,22 @@
 /// `lease` and `round` mean nothing to the node: they are the owner's, handed back with the answer.
 package struct NodeTicket: Hashable, Sendable {
     package enum Kind: UInt8, Sendable {
-        case acquire, fencedAcquire, acquireShared, stand, fencedStand, raise, extend, release
+        case acquire, fencedAcquire, acquireShared, enqueue, fencedEnqueue, raise, extend, release
         /// Without a script.
         case plainExtend, plainRelease
         /// Whose key the lock has.
-        case look
+        case probeHolder
 
         package var isRelease: Bool { self == .release || self == .plainRelease }
         /// Whether the client stands in line because of it.
-        package var isStand: Bool { self == .stand || self == .fencedStand }
+        package var isEnqueue: Bool { self == .enqueue || self == .fencedEnqueue }
         /// Whether the request takes a lock that the client does not have yet.
         package var takesLock: Bool { asksForLock && self != .raise }
         /// Whether a grant is a new lock, or part of one. It is worth nothing if the server ended the lock of somebody else too early.
         var asksForLock: Bool {
             switch self {
-            case .acquire, .fencedAcquire, .acquireShared, .stand, .fencedStand, .raise: true
-            case .extend, .release, .plainExtend, .plainRelease, .look: false
+            case .acquire, .fencedAcquire, .acquireShared, .enqueue, .fencedEnqueue, .raise: true
+            case .extend, .release, .plainExtend, .plainRelease, .probeHolder: false
             }
         }
     }

@@ -13,14 +13,14 @@ struct Handshake {
     private var identity: ServerIdentity?
 
     init(
-        credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, greeting: NodeClientOptions.Greeting = .full
+        credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, handshakeKind: NodeClientOptions.HandshakeKind = .full
     ) {
         self.clientName = clientName
         var steps: [Step] = []
         if let credentials { steps.append(.authenticate(credentials)) }
-        if database != 0, greeting != .bare { steps.append(.select(database)) }
+        if database != 0, handshakeKind != .bare { steps.append(.select(database)) }
         steps.append(.setName)
-        switch greeting {
+        switch handshakeKind {
         case .full: steps += [.info, .slots] + LockScripts.all.map { .load($0) } + [.admission]
         case .withoutScripts(let prefix): steps += [.info, .slots, .compare("\(prefix)redlock.probe"), .admission]
         case .bare: break

@@ -9,7 +9,7 @@ extension NodeClient {
         guard refusal == nil, let connection else { return }
         // Without the permission, only the next lock request can tell.
         guard connection.mayProbeWrites else { return writeFault = nil }
-        ask(["SET", key, "probe", "XX"]) { [weak connection] reply in
+        send(["SET", key, "probe", "XX"]) { [weak connection] reply in
             guard case .error(let text) = reply else { return self.writeFault = nil }
             if text.hasPrefix("NOPERM") { connection?.mayProbeWrites = false }
             self.writeFault = NodeFault.stopsAllWrites(text) ? NodeFault(errorReply: text) : nil

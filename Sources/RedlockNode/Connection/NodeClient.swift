@@ -11,8 +11,8 @@ package final class NodeClient: @unchecked Sendable {
     package let endpoint: NodeEndpoint
     package let options: NodeClientOptions
     package let eventLoop: any EventLoop
-    let surroundings: Surroundings
-    package weak var owner: (any NodeOwner)?
+    let environment: ClientEnvironment
+    package weak var delegate: (any NodeClientDelegate)?
 
     /// How far the connection has come. It is made again forever.
     private enum Link {
@@ -41,17 +41,17 @@ package final class NodeClient: @unchecked Sendable {
         didSet { if oldValue == nil { lookAgainWhileRefused() } }
     }
     /// The last error with which the node answered a lock request on this connection.
-    @exclusivity(unchecked) package internal(set) var complaint: NodeFault?
+    @exclusivity(unchecked) package internal(set) var lastLockError: NodeFault?
     /// Why the server refuses every write; nil if it accepts them. Kept across connections until a write succeeds.
     @exclusivity(unchecked) package internal(set) var writeFault: NodeFault?
-    @exclusivity(unchecked) var trust: Trust
+    @exclusivity(unchecked) var quarantine: NodeQuarantine
 
     private let tlsContext: TLSContext?
     private let provider: CredentialsProvider?
     private var mayDoubtFrom = Instant.distantPast
     /// How long a request may stay unanswered before a second connection is made. The owner lowers it for short leases.
-    @exclusivity(unchecked) package var patience: Nanoseconds
-    private var slowness = Slowness()
+    @exclusivity(unchecked) package var replacementTimeout: Nanoseconds
+    private var adaptiveTimeout = AdaptiveTimeout()
     /// How long the node took to tell its clock the last time. The owner removes what it has read.
     @exclusivity(unchecked) package var roundTrip: Nanoseconds?
     private var upSince = Instant(nanoseconds: .max)
@@ -66,34 +66,34 @@ package final class NodeClient: @unchecked Sendable {
     /// - Throws: if a certificate file of the endpoint cannot be used.
     package convenience init(
         _ endpoint: NodeEndpoint, id: NodeID = NodeID(0), options: NodeClientOptions = NodeClientOptions(), on eventLoop: any EventLoop,
-        in surroundings: Surroundings = .real
+        in environment: ClientEnvironment = .real
     ) throws(NodeFault) {
         let tls = try endpoint.tls.map { options throws(NodeFault) in try TLSContext(options, for: endpoint.tlsServerName) }
-        self.init(endpoint, id: id, options: options, on: eventLoop, in: surroundings, tls: tls)
+        self.init(endpoint, id: id, options: options, on: eventLoop, in: environment, tls: tls)
     }
 
     /// Another client of the same server, which only listens to `inbox`. It reads no certificates, because that takes time on the event loop.
     package convenience init(listeningTo inbox: UInt64, beside node: NodeClient) {
         var options = node.options
-        options.greeting = .listening(to: inbox)
-        self.init(node.endpoint, id: node.id, options: options, on: node.eventLoop, in: node.surroundings, tls: node.tlsContext)
+        options.handshakeKind = .listening(to: inbox)
+        self.init(node.endpoint, id: node.id, options: options, on: node.eventLoop, in: node.environment, tls: node.tlsContext)
     }
 
     private init(
-        _ endpoint: NodeEndpoint, id: NodeID, options: NodeClientOptions, on eventLoop: any EventLoop, in surroundings: Surroundings,
+        _ endpoint: NodeEndpoint, id: NodeID, options: NodeClientOptions, on eventLoop: any EventLoop, in environment: ClientEnvironment,
         tls: TLSContext?
     ) {
         self.id = id
         self.endpoint = endpoint
         self.options = options
         self.eventLoop = eventLoop
-        self.surroundings = surroundings
-        self.patience = options.patience
-        self.trust = Trust(quarantine: options.quarantine, longestLock: options.longestLock, drift: options.drift)
-        self.jitter = Jitter(seed: surroundings.seed())
+        self.environment = environment
+        self.replacementTimeout = options.replacementTimeout
+        self.quarantine = NodeQuarantine(quarantine: options.quarantine, longestLock: options.longestLock, drift: options.drift)
+        self.jitter = Jitter(seed: environment.seed())
         self.provider =
             if case .provider(let ask)? = endpoint.login {
-                CredentialsProvider(ask, on: eventLoop, runUserCode: surroundings.runUserCode)
+                CredentialsProvider(ask, on: eventLoop, runUserCode: environment.runUserCode)
             } else { nil }
         self.tlsContext = tls
     }
@@ -117,11 +117,11 @@ package final class NodeClient: @unchecked Sendable {
     private var replacement: NodeConnection? { if case .replacing(_, let replacement) = link { replacement } else { nil } }
 
     /// The current server process, or the last one.
-    package var identity: ServerIdentity? { trust.server }
+    package var identity: ServerIdentity? { quarantine.server }
 
     /// Why the node cannot be used now, or its votes do not count; nil if all is well.
     package var fault: NodeFault? {
-        if let fault = linkFault ?? refusal ?? trust.fault(at: surroundings.now()) { return fault }
+        if let fault = linkFault ?? refusal ?? quarantine.fault(at: environment.now()) { return fault }
         guard let connection, connection.requests >= options.inFlightLimit else { return nil }
         return NodeFault(.overloaded, "has \(options.inFlightLimit) requests unanswered and gets no more until it answers")
     }
@@ -152,8 +152,8 @@ package final class NodeClient: @unchecked Sendable {
 
     /// How many new attempts the node can take; with 0, `fault` says why. Releases are always taken while the node is up. There are
     /// never more of them than attempts.
-    package var room: Int {
-        guard let connection, takesUrgentRequests else { return 0 }
+    package var capacity: Int {
+        guard let connection, acceptsLeaseRequests else { return 0 }
         return max(options.inFlightLimit - connection.requests, 0)
     }
 
@@ -161,12 +161,12 @@ package final class NodeClient: @unchecked Sendable {
     ///
     /// Requests that have to wait for longer, at the node or until this process reads their answers, would use up their time. A few are always
     /// worth trying.
-    package func allowance(within span: Nanoseconds) -> Int {
-        guard let connection, takesUrgentRequests else { return 0 }
+    package func promptCapacity(within span: Nanoseconds) -> Int {
+        guard let connection, acceptsLeaseRequests else { return 0 }
         var inTime = 64
         if let (answers, time) = connection.pace {
             // The way there and back takes its time also for a node that has nothing to do.
-            let work = max((time - (trust.clock.roundTrip ?? .zero)).count / 1_000, 1)
+            let work = max((time - (quarantine.clock.roundTrip ?? .zero)).count / 1_000, 1)
             inTime = max(Int(clamping: Int64(answers) * (min(span, .seconds(60)).count / 1_000) / work), 16)
         }
         return min(inTime, options.inFlightLimit / 4 + 1) - connection.requests
@@ -175,18 +175,18 @@ package final class NodeClient: @unchecked Sendable {
     /// Whether attempts can count on the node. If not, it may still answer fast.
     package var givesVotes: Bool {
         guard isUp, refusal == nil, connection?.givesVotes == true else { return false }
-        return !trust.isDoubtful || quarantineEnd(at: surroundings.now()) == nil
+        return !quarantine.isDoubtful || quarantineEnd(at: environment.now()) == nil
     }
 
     /// Whether it lets this client stand in line.
-    package func givesPlaces(at now: Instant) -> Bool { connection.map { now >= $0.givesPlacesFrom } ?? false }
+    package func allowsEnqueue(at now: Instant) -> Bool { connection.map { now >= $0.allowsEnqueueFrom } ?? false }
 
     /// Since when the node has answered nothing, although it was asked.
     package var silentSince: Instant? { connection.flatMap { $0.inFlight > 0 ? $0.lastProgress : nil } }
 
     /// Whether the node takes extensions, and second rounds for fencing tokens. They have their own room, so that many new attempts
     /// cannot cost a lease.
-    package var takesUrgentRequests: Bool {
+    package var acceptsLeaseRequests: Bool {
         guard let connection, isUp, refusal == nil else { return false }
         return connection.requests < max(options.inFlightLimit, 64) * 4
     }
@@ -201,12 +201,13 @@ package final class NodeClient: @unchecked Sendable {
         guard let connection, connection.fault == nil, connection.inFlight > 0, isUp else { return nil }
         let end = connection.lastProgress + longestSilence(of: connection)
         guard case .up = link else { return end }
-        return min(end, max(connection.lastProgress + patience * slowness.factor(at: connection.lastProgress), mayDoubtFrom))
+        return min(
+            end, max(connection.lastProgress + replacementTimeout * adaptiveTimeout.factor(at: connection.lastProgress), mayDoubtFrom))
     }
 
     /// Longer while everything is slow. The next connection would only cost both sides more than the answers do.
     private func longestSilence(of connection: NodeConnection) -> Nanoseconds {
-        options.stallTimeout * slowness.factor(at: connection.lastProgress)
+        options.stallTimeout * adaptiveTimeout.factor(at: connection.lastProgress)
     }
 
     /// Checks a connection that leaves requests unanswered. The owner calls this at `checkAt`.
@@ -218,24 +219,24 @@ package final class NodeClient: @unchecked Sendable {
     package func check(at now: Instant, due: Instant? = nil) {
         guard let connection, let checkAt, now >= checkAt else { return }
         let lateness = now - (due ?? checkAt)
-        if slowness.ran(late: lateness, at: now) {
+        if adaptiveTimeout.ran(late: lateness, at: now) {
             // In this time the process did not run. The node's answers may be here, unread, and it may run on the same busy machine.
             connection.lastProgress = connection.lastProgress + lateness
-            mayDoubtFrom = now + patience
+            mayDoubtFrom = now + replacementTimeout
         } else if now - connection.lastProgress >= longestSilence(of: connection) {
             connection.end(NodeFault(.stalled, "has not answered for \(longestSilence(of: connection)); connecting again"))
         } else {
-            mayDoubtFrom = now + options.connectTimeout * slowness.factor(at: now)
+            mayDoubtFrom = now + options.connectTimeout * adaptiveTimeout.factor(at: now)
             replace()
         }
     }
 
     /// How late this process ran in the last seconds; zero if it was punctual.
-    package func lateness(at now: Instant) -> Nanoseconds { slowness.lateness(at: now) }
+    package func lateness(at now: Instant) -> Nanoseconds { adaptiveTimeout.lateness(at: now) }
 
     /// Sends a command that is not about a lock. An answer that does not come, or is an error, changes nothing. Returns false without a connection.
     @discardableResult
-    package func ask(_ command: [String], then read: @escaping (RESPValue) -> Void = { _ in }) -> Bool {
+    package func send(_ command: [String], then read: @escaping (RESPValue) -> Void = { _ in }) -> Bool {
         guard let connection, isUp else { return false }
         connection.writeCommands([command.map { Array($0.utf8) }], as: .question(read))
         return true
@@ -243,13 +244,13 @@ package final class NodeClient: @unchecked Sendable {
 
     /// Asks which other clients are connected. The owner gets the answer.
     package func askForClients() {
-        ask(["CLIENT", "LIST"]) { reply in
-            if let list = reply.text { self.owner?.node(self.id, isUsedBy: ConnectedClient.all(in: list)) }
+        send(["CLIENT", "LIST"]) { reply in
+            if let list = reply.text { self.delegate?.node(self.id, isUsedBy: ConnectedClient.all(in: list)) }
         }
     }
 
     /// How far the server's wall clock is ahead of ours; nil if it never said.
-    package var clockOffset: Nanoseconds? { trust.clock.offset ?? identity?.clock }
+    package var clockOffset: Nanoseconds? { quarantine.clock.offset ?? identity?.clock }
 
     // MARK: Connection
 
@@ -284,7 +285,7 @@ package final class NodeClient: @unchecked Sendable {
             } else {
                 link = .connecting(connection)
             }
-            limit(connection, since: surroundings.now())
+            limit(connection, since: environment.now())
             guard let tlsContext else { return dial(connection, tls: nil) }
             tlsContext.withCurrent(on: eventLoop, within: options.connectTimeout / 4) { tls in
                 if self.isUsing(connection) { self.dial(connection, tls: tls) }
@@ -296,14 +297,14 @@ package final class NodeClient: @unchecked Sendable {
 
     private func dial(_ connection: NodeConnection, tls: NIOSSLContext?) {
         // Longer than `limit`, because that timer does not know how late this process runs.
-        surroundings.transport.connect(connection, to: endpoint, tls: tls, within: options.connectTimeout * 4, on: eventLoop)
+        environment.transport.connect(connection, to: endpoint, tls: tls, within: options.connectTimeout * 4, on: eventLoop)
     }
 
     /// What a new connection begins with.
     var handshake: Handshake {
         Handshake(
             credentials: provider?.latest ?? endpoint.credentials, database: endpoint.database, clientName: options.clientName,
-            greeting: options.greeting)
+            handshakeKind: options.handshakeKind)
     }
 
     /// Gives a connection up that takes too long to make. The time passes in steps, so it is longer if this process runs late.
@@ -311,23 +312,25 @@ package final class NodeClient: @unchecked Sendable {
     /// After a failure, the next connection gets more time, but only to answer. Before it is accepted, a client that waits for long would find
     /// out late that the node is back.
     private func limit(_ connection: NodeConnection, since start: Instant, step: Int64 = 1) {
-        let (pause, planned) = (options.connectTimeout / 8, surroundings.now() + options.connectTimeout / 8)
+        let (pause, planned) = (options.connectTimeout / 8, environment.now() + options.connectTimeout / 8)
         let bound = NIOLoopBound(connection, eventLoop: eventLoop)
         eventLoop.scheduleTask(in: .nanoseconds(pause.count)) {
-            let (connection, now) = (bound.value, self.surroundings.now())
+            let (connection, now) = (bound.value, self.environment.now())
             guard self.isUsing(connection), self.replacement === connection || !self.isUp else { return }
             // One late timer explains no outage. Half of the time that connecting may take does.
-            if self.slowness.ran(late: now - planned, at: now), !self.isUp, now - start - pause * step > self.options.connectTimeout / 2 {
+            if self.adaptiveTimeout.ran(late: now - planned, at: now), !self.isUp,
+                now - start - pause * step > self.options.connectTimeout / 2
+            {
                 self.linkFault = .tooBusy
             }
-            let factor = connection.isAccepted ? self.slowness.factor(at: now) : 1
+            let factor = connection.isAccepted ? self.adaptiveTimeout.factor(at: now) : 1
             guard step >= 8 * factor else { return self.limit(connection, since: start, step: step + 1) }
             self.giveUp(connection, after: self.options.connectTimeout * factor, since: start, at: now)
         }
     }
 
     private func giveUp(_ connection: NodeConnection, after span: Nanoseconds, since start: Instant, at now: Instant) {
-        if connection.isAccepted { slowness.limitWasTooShort(at: now) }
+        if connection.isAccepted { adaptiveTimeout.limitWasTooShort(at: now) }
         let isOurFault = now - start > span * 3 / 2
         let late = NodeFault(.notConnected, "did not finish connecting within \(span)\(connection.missing)")
         connection.end(isOurFault ? .tooBusy : HostLookup.isUnderWay(for: endpoint) ? .slowLookup : late)
@@ -351,7 +354,7 @@ package final class NodeClient: @unchecked Sendable {
     private func use(_ connection: NodeConnection, to server: ServerIdentity?) {
         guard isUsing(connection) else { return }
         if let server {
-            trust.meet(server)
+            quarantine.meet(server)
             watchForAdmission(of: server)
             lookAgainWhileRefused()
         } else {
@@ -364,18 +367,18 @@ package final class NodeClient: @unchecked Sendable {
             awaitingVerification.removeAll()
             former?.end(NodeFault(.stalled, "left requests unanswered on a connection that was replaced"))
         }
-        (linkFault, complaint, upSince) = (nil, nil, surroundings.now())
-        owner?.nodeChanged(id, isUp: true)
+        (linkFault, lastLockError, upSince) = (nil, nil, environment.now())
+        delegate?.nodeChanged(id, isUp: true)
         answerWaiters(nil)
         // Whatever happens to its clock from now on shows.
-        if !options.greeting.isListening { readClock(at: surroundings.now()) }
-        tellNewcomers()
+        if !options.handshakeKind.isListening { readClock(at: environment.now()) }
+        publishAdmissionMark()
     }
 
     /// A reply came in, so a connection that was doubted is a good one.
     func heard(from connection: NodeConnection) {
         guard case .replacing(let doubted, let replacement) = link, doubted === connection else { return }
-        slowness.limitWasTooShort(at: surroundings.now())
+        adaptiveTimeout.limitWasTooShort(at: environment.now())
         link = .up(doubted)
         replacement?.end(NodeFault(.closed, "was not needed"))
     }
@@ -390,7 +393,7 @@ package final class NodeClient: @unchecked Sendable {
             link = .connecting(replacement)
         case .up(let current) where current === connection:
             // Something may accept connections and close each at once. Then the waits must grow, too.
-            if surroundings.now() - upSince >= options.reconnect.cap { failures = 0 }
+            if environment.now() - upSince >= options.reconnect.cap { failures = 0 }
             connectLater()
         case .connecting(let current) where current === connection:
             connectLater()
@@ -399,7 +402,7 @@ package final class NodeClient: @unchecked Sendable {
         awaitingVerification.removeAll()
         linkFault = reason ?? NodeFault(.notConnected, "closed the connection")
         // Also after the first failure to connect, because the node's state is known then.
-        owner?.nodeChanged(id, isUp: false)
+        delegate?.nodeChanged(id, isUp: false)
         answerWaiters(fault)
     }
 

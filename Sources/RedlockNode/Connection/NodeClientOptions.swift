@@ -6,7 +6,7 @@ package struct NodeClientOptions: Sendable {
     /// A connection that leaves requests unanswered for this long is closed, and the client reconnects.
     package var stallTimeout: Nanoseconds = .seconds(5)
     /// A second connection is made beside the first if a request stays unanswered for this long.
-    package var patience: Nanoseconds = .milliseconds(125)
+    package var replacementTimeout: Nanoseconds = .milliseconds(125)
     /// How many requests may wait for an answer before new attempts treat the node as down. What leases depend on may be four times
     /// as many. So a frozen node uses limited memory: with the releases, eight times this many commands of about 150 bytes and the
     /// key's length, 5 MiB by default.
@@ -19,12 +19,12 @@ package struct NodeClientOptions: Sendable {
     /// Votes count only if the server has been up for this long; nil counts every vote (Protocol.md#votes).
     package var quarantine: Nanoseconds?
     package var drift = DriftBound()
-    package var greeting = Greeting.full
+    package var handshakeKind = HandshakeKind.full
 
     package init() {}
 
     /// What the handshake contains.
-    package enum Greeting: Hashable, Sendable {
+    package enum HandshakeKind: Hashable, Sendable {
         /// Everything that locks need.
         case full
         /// The same for a client that runs no scripts. The user may write keys that begin with `prefix`.

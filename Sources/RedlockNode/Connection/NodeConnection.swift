@@ -61,7 +61,7 @@ package final class NodeConnection {
     /// False once the server has said that this user may not send the write probe.
     var mayProbeWrites = true
     /// From when it may be asked for places in line again after it answered with an error.
-    @exclusivity(unchecked) private(set) var givesPlacesFrom = Instant.distantPast
+    @exclusivity(unchecked) private(set) var allowsEnqueueFrom = Instant.distantPast
     /// The server has not been a replica between its greeting and this instant.
     @exclusivity(unchecked) private var masterUntil = Instant.distantPast
     /// What it said about that the last time. It says the same almost always, and then there is nothing to read.
@@ -74,7 +74,7 @@ package final class NodeConnection {
         /// Accepted; with TLS, its handshake is under way.
         case accepted
         /// The commands of the handshake are written.
-        case greeting
+        case handshaking
         case ready
     }
 
@@ -84,7 +84,7 @@ package final class NodeConnection {
         guard let decoder = RESPDecoder() else { throw NodeFault(.notConnected, "cannot be connected to: out of memory") }
         self.client = client
         self.decoder = decoder
-        lastProgress = client.surroundings.now()
+        lastProgress = client.environment.now()
     }
 
     var inFlight: Int { pending.count }
@@ -104,7 +104,7 @@ package final class NodeConnection {
 
     /// Writes this node's part of a batch. If the connection is closing, the requests end as lost.
     func write(_ batch: borrowing CommandBatch, for node: NodeID) {
-        let now = client.surroundings.now()
+        let now = client.environment.now()
         for run in batch.runs where run.nodes.contains(node) {
             if pending.isEmpty { lastProgress = now }
             if watched == nil { watched = (pending.count + run.tickets.count, pending.count + run.tickets.count, now) }
@@ -121,7 +121,7 @@ package final class NodeConnection {
             wire.write(wire.isWritable ? bytes : ByteBuffer(bytes: bytes.readableBytesView))
             if run.isFull { wire.flush() }
         }
-        if now < client.trust.remembersFrom { askedTooEarly = pending.count }
+        if now < client.quarantine.restartQuarantineEnd { askedTooEarly = pending.count }
         wire?.flush()
     }
 
@@ -158,7 +158,7 @@ package final class NodeConnection {
     /// Writes commands at once. Each of their replies is for `request`.
     func writeCommands(_ commands: [[[UInt8]]], as request: Pending) {
         guard let wire else { return }
-        if pending.isEmpty { lastProgress = client.surroundings.now() }
+        if pending.isEmpty { lastProgress = client.environment.now() }
         var buffer = ByteBufferAllocator().buffer(capacity: 256)
         for arguments in commands {
             pending.append(request)
@@ -192,14 +192,14 @@ package final class NodeConnection {
     package func ready() {
         let handshake = client.handshake
         self.handshake = handshake
-        stage = .greeting
-        masterUntil = client.surroundings.now()
+        stage = .handshaking
+        masterUntil = client.environment.now()
         writeCommands(handshake.commands.map { $0.map { Array($0.utf8) } }, as: .handshake)
     }
 
     package func received(_ bytes: ByteBuffer) {
         guard fault == nil else { return }
-        let now = client.surroundings.now()
+        let now = client.environment.now()
         // A node that sends only parts of replies is replaced, like one that sends nothing.
         var hasAnswered = false
         let tape = decoder.tape
@@ -250,9 +250,9 @@ package final class NodeConnection {
                 .tls,
                 "closed the connection during the TLS handshake: it has too many clients (raise maxclients), or \(NodeFault.mayNotSpeakTLS)"
             )
-        case (.greeting, nil, .host):
+        case (.handshaking, nil, .host):
             NodeFault(.notConnected, "closed the connection while it was being set up; if it wants TLS on this port, write rediss://")
-        case (.greeting, _, _): NodeFault(.notConnected, "closed the connection while it was being set up")
+        case (.handshaking, _, _): NodeFault(.notConnected, "closed the connection while it was being set up")
         case (.connecting, nil, _), (.accepted, nil, _), (.ready, _, _): NodeFault(.notConnected, "closed the connection")
         }
     }
@@ -269,7 +269,7 @@ package final class NodeConnection {
     // MARK: Replies
 
     private func receive(_ tape: ReplyTape, at now: Instant) throws(NodeFault) {
-        if stage == .ready, case .listening = client.options.greeting, let handover = Handover(tape) {
+        if stage == .ready, case .listening = client.options.handshakeKind, let handover = Handover(tape) {
             return handovers.append(handover)
         }
         guard let request = pending.popFirst() else {
@@ -282,14 +282,14 @@ package final class NodeConnection {
         case .lock(let ticket):
             var fault: NodeFault?
             var answer = NodeAnswer(ticket, reply: tape, fault: &fault)
-            if ticket.kind == .look, let value = NodeAnswer.value(tape), !value.isEmpty {
-                client.owner?.node(client.id, hasLockOf: LockValue(value).name, ticket)
+            if ticket.kind == .probeHolder, let value = NodeAnswer.value(tape), !value.isEmpty {
+                client.delegate?.node(client.id, hasLockOf: LockValue(value).name, ticket)
             }
             // A node that lets nobody stand in line can still give votes.
-            if answer.vote != nil, !ticket.kind.isRelease { givesVotes = fault == nil || ticket.kind.isStand }
-            if fault != nil, ticket.kind.isStand { givesPlacesFrom = now + .seconds(1) }
-            if ticket.kind == .fencedAcquire || ticket.kind.isStand, tape.head?.value == 0, answer.vote == .refused {
-                client.owner?.node(client.id, refusesForEver: ticket)
+            if answer.vote != nil, !ticket.kind.isRelease { givesVotes = fault == nil || ticket.kind.isEnqueue }
+            if fault != nil, ticket.kind.isEnqueue { allowsEnqueueFrom = now + .seconds(1) }
+            if ticket.kind == .fencedAcquire || ticket.kind.isEnqueue, tape.head?.value == 0, answer.vote == .refused {
+                client.delegate?.node(client.id, refusesForEver: ticket)
             }
             if ticket.kind.takesLock, case .granted = answer.vote { client.writeFault = nil }
             if answer.needsTrust {
@@ -302,7 +302,7 @@ package final class NodeConnection {
             if ticket.kind.asksForLock, answer.vote == .refused { refusals += 1 }
             answers.append(answer)
             guard let fault else { return }
-            client.complaint = fault
+            client.lastLockError = fault
             if let head = tape.head, NodeFault.stopsAllWrites(tape.text(head)) { client.writeFault = fault }
             // It may have lost locks before it becomes a master again. So it has to introduce itself before it votes.
             if let head = tape.head, NodeFault.endsMastership(tape.text(head)) { throw fault }
@@ -320,7 +320,7 @@ package final class NodeConnection {
             questions -= 1
             guard let head = tape.head, head.kind == .bulk else {
                 // An error, such as -BUSY, proves nothing.
-                client.complaint = tape.head.map { NodeFault(errorReply: tape.text($0)) }
+                client.lastLockError = tape.head.map { NodeFault(errorReply: tape.text($0)) }
                 return settle { NodeAnswer($0.ticket, .ignored) }
             }
             if !tape.isText(head, masterReply) { masterReply = try Self.mastership(tape.text(head), of: client.identity) }
@@ -372,13 +372,13 @@ package final class NodeConnection {
 
     private func deliver(evenNothing: Bool = false) {
         if !handovers.isEmpty {
-            client.owner?.node(client.id, handed: handovers)
+            client.delegate?.node(client.id, handed: handovers)
             handovers.removeAll(keepingCapacity: true)
         }
         client.goOnVerified()
         let ready = firstHeld ?? answers.count
         guard ready > 0 || evenNothing && firstHeld == nil else { return }
-        client.owner?.node(client.id, answered: ready == answers.count ? answers : Array(answers[..<ready]))
+        client.delegate?.node(client.id, answered: ready == answers.count ? answers : Array(answers[..<ready]))
         answers.removeFirst(ready)
         if firstHeld != nil { firstHeld = 0 }
     }

@@ -67,11 +67,11 @@ extension NodeClient {
                     return
                 }
                 connection.writeCommands(batch, as: .plain(commands))
-                let end = self.surroundings.now() + timeout
+                let end = self.environment.now() + timeout
                 self.eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {
                     guard commands.fail(NodeFault(.timedOut, "did not answer within \(timeout)")) else { return }
                     // The network may have forgotten the connection, and a client without locks has nobody else who looks at it.
-                    self.check(at: self.surroundings.now(), due: end)
+                    self.check(at: self.environment.now(), due: end)
                 }
             }
         }

@@ -4,7 +4,7 @@ package struct ConnectedClient: Hashable, Sendable {
     package let name: String
     /// Where it runs.
     package let host: String
-    package let terms: ClientTerms
+    package let terms: SharedSettings
 
     /// The clients in an answer to CLIENT LIST, each of them once. Others, such as redis-cli, are left out.
     package static func all(in list: String) -> Set<ConnectedClient> {
@@ -17,7 +17,7 @@ package struct ConnectedClient: Hashable, Sendable {
             if field.hasPrefix("name=") { name = field.dropFirst(5) }
             if field.hasPrefix("addr=") { address = field.dropFirst(5) }
         }
-        guard let name, let address, let (own, terms) = ClientTerms.parse(name) else { return nil }
+        guard let name, let address, let (own, terms) = SharedSettings.parse(name) else { return nil }
         self.name = NodeFault.safe(own)
         host = NodeFault.safe(String(address[..<(address.lastIndex(of: ":") ?? address.endIndex)]))
         self.terms = terms

@@ -35,6 +35,6 @@ struct KeyPrefixes {
     }
 
     private static func hash(of prefix: String) -> String {
-        ClientTerms(maxTTL: .zero, drift: DriftBound(), nodes: [], prefix: prefix, quarantines: true).prefix
+        SharedSettings(maxTTL: .zero, drift: DriftBound(), nodes: [], prefix: prefix, quarantines: true).prefix
     }
 }

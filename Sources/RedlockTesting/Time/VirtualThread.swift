@@ -65,10 +65,10 @@ final class VirtualThread: @unchecked Sendable {
     ) async throws -> Value {
         guard CapturedTasks.isSupported else { throw TestFleetError.unsupported }
         let thread = VirtualThread(skipsIdleTime: skipsIdleTime, seed: seed, limit: limit)
-        let surroundings = thread.surroundings
+        let environment = thread.environment
         let test = Task(executorPreference: thread.tasks) {
             defer { thread.isOver = true }
-            return try await $current.withValue(thread) { try await Surroundings.$current.withValue(surroundings) { try await body() } }
+            return try await $current.withValue(thread) { try await ClientEnvironment.$current.withValue(environment) { try await body() } }
         }
         let failure: TestFleetError? = await withTaskCancellationHandler {
             await thread.supervise { test.cancel() }
@@ -276,15 +276,15 @@ final class VirtualThread: @unchecked Sendable {
     /// Wall time of clients and nodes.
     var wallClock: Instant { Instant(nanoseconds: Self.epoch + now) }
 
-    private var surroundings: Surroundings {
-        var surroundings = Surroundings(
+    private var environment: ClientEnvironment {
+        var environment = ClientEnvironment(
             now: { Instant(nanoseconds: self.now + VirtualProcess.origin) }, wallClock: { self.wallClock.nanoseconds / 1_000 },
             entropy: { memory in
                 for index in memory.indices { memory[index] = UInt8(truncatingIfNeeded: self.random.withLock { $0.next() }) }
             },
             transport: self, runUserCode: { job in self.run { self.plan(at: self.now, job) } },
             makeEventLoop: { VirtualLoop(VirtualProcess(on: self)) })
-        surroundings.taskExecutor = tasks
-        return surroundings
+        environment.taskExecutor = tasks
+        return environment
     }
 }

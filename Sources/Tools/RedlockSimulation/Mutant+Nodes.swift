@@ -83,9 +83,9 @@ extension NodeCommand {
         case .setIfAbsent(let key, let token, let ttl): return .setIfAbsent(key, token: token, ttl: change(ttl))
         case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL):
             return .acquire(key, token: token, ttl: change(ttl), hint: hint, clamp: clamp, fenceTTL: fenceTTL)
-        case .stand(let key, var turn, let old):
+        case .enqueue(let key, var turn, let old):
             turn.ttl = change(turn.ttl)
-            return .stand(key, turn, insteadOf: old)
+            return .enqueue(key, turn, insteadOf: old)
         default: return self
         }
     }

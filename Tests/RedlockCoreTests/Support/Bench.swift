@@ -6,15 +6,15 @@ struct Bench {
     /// The round opened last, which is the one a test usually means.
     private(set) var round = RoundID(0)
     /// The nodes that can be reached.
-    var reach = Reach.everyone
+    var availability = NodeAvailability.everyone
 
-    init(_ terms: LeaseTerms) { machine = LeaseMachine(terms: terms) }
+    init(_ terms: LeaseParameters) { machine = LeaseMachine(terms: terms) }
 
     /// Handles one event and returns what it caused.
     @discardableResult
     mutating func handle(_ event: LeaseEvent, at now: Instant) -> [LeaseEffect] {
         var effects: [LeaseEffect] = []
-        machine.handle(event, at: now, reaching: reach, into: &effects)
+        machine.handle(event, at: now, availability: availability, into: &effects)
         for case .send(_, _, let opened) in effects { round = opened }
         return effects
     }
@@ -48,7 +48,7 @@ struct Bench {
     }
 
     /// A lease held since 1 ms, granted by the first quorum of nodes to an attempt begun at 0.
-    static func held(_ terms: LeaseTerms = .usual(), fence: UInt64 = 0) -> Bench {
+    static func held(_ terms: LeaseParameters = .usual(), fence: UInt64 = 0) -> Bench {
         var bench = Bench(terms)
         bench.start()
         bench.votes(Array(0..<terms.quorum.needed), .granted(fence: fence), at: .ms(1))
@@ -56,15 +56,15 @@ struct Bench {
     }
 }
 
-extension LeaseTerms {
+extension LeaseParameters {
     /// Three nodes and ten seconds. For round figures, clocks are not slewed unless a test says so: the lease is valid for
     /// 10 s - (100 ms + 2 ms) = 9898 ms.
     static func usual(
         nodes: Int = 3, ttl: Nanoseconds = .seconds(10), timeout: Nanoseconds = .seconds(1), giveUpAt: Instant? = nil,
         queues: Bool = false, retry: RetrySchedule = RetrySchedule(), margin: Nanoseconds = .zero, auto: AutoExtension? = nil,
         fencing: Bool = false, slewed: Bool = false
-    ) -> LeaseTerms {
-        var terms = LeaseTerms(quorum: Quorum(nodes: nodes), ttl: ttl, attemptTimeout: timeout)
+    ) -> LeaseParameters {
+        var terms = LeaseParameters(quorum: Quorum(nodes: nodes), ttl: ttl, attemptTimeout: timeout)
         terms.drift.allowsForSlew = slewed
         terms.giveUpAt = giveUpAt
         terms.queues = queues
@@ -90,10 +90,10 @@ extension LockToken {
 
 func nodes(_ indices: Int...) -> NodeSet { NodeSet(indices.map { NodeID($0) }) }
 
-extension Reach {
+extension NodeAvailability {
     /// These nodes cannot be reached by anything.
-    static func without(_ nodes: NodeSet) -> Reach {
-        Reach(.all(NodeSet.capacity).subtracting(nodes))
+    static func without(_ nodes: NodeSet) -> NodeAvailability {
+        NodeAvailability(.all(NodeSet.capacity).subtracting(nodes))
     }
 }
 

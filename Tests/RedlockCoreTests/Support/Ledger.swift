@@ -4,7 +4,7 @@ import RedlockCore
 ///
 /// It knows the promises of Protocol.md, but not how the machine keeps them.
 final class Ledger {
-    let terms: LeaseTerms
+    let terms: LeaseParameters
     private(set) var complaints: [String] = []
     private(set) var stands = 0, grants = 0, raises = 0, extensions = 0, losses = 0, retries = 0, expiries = 0, failures = 0
 
@@ -29,10 +29,10 @@ final class Ledger {
     private var newest: [String: RoundID] = [:]
     private var validUntil: Instant?
     private var started = 0, answered = 0, wishes = 0, wishesAnswered = 0, stops = 0
-    private var ended = false, stopTold = false, hasLostKey = false
-    private var reach = Reach.everyone
+    private var ended = false, isToldToStop = false, hasLostKey = false
+    private var availability = NodeAvailability.everyone
 
-    init(terms: LeaseTerms) { self.terms = terms }
+    init(terms: LeaseParameters) { self.terms = terms }
 
     private var majority: Int { (0...).first { 2 * $0 > terms.quorum.nodes } ?? .max }
 
@@ -50,17 +50,17 @@ final class Ledger {
             given.insert(token)
             if whileIdle { started += 1 }
         case .woke(let token): given.insert(token)
-        case .queued: if whileIdle { started += 1 }
-        case .calledUp(let token): given.insert(token)
+        case .queuedLocally: if whileIdle { started += 1 }
+        case .promotedToHead(let token): given.insert(token)
         case .voted(let node, let vote, let id):
             if validUntil != nil, vote == .refused || vote == .restored { hasLostKey = true }
             // The first answer of a node that was asked is the one that counts. Who stands in line may be served later.
             guard let round = rounds[id], round.asked.contains(node) else { return }
-            if case .stand = round.request, round.votes[node] == .refused, case .granted = vote { rounds[id]?.votes[node] = vote }
+            if case .enqueue = round.request, round.votes[node] == .refused, case .granted = vote { rounds[id]?.votes[node] = vote }
             if round.votes[node] == nil { rounds[id]?.votes[node] = vote }
             chooseFence(id)
-        case .handed(let node, let token, let vote):
-            guard let id = newest["acquire"], let round = rounds[id], case .stand(token, _, _, _) = round.request,
+        case .handedOver(let node, let token, let vote):
+            guard let id = newest["acquire"], let round = rounds[id], case .enqueue(token, _, _, _) = round.request,
                 round.asked.contains(node),
                 round.votes[node] == nil || round.votes[node] == .refused
             else { return }
@@ -82,8 +82,8 @@ final class Ledger {
     }
 
     /// After the machine has handled it.
-    func check(_ effects: [LeaseEffect], _ machine: LeaseMachine, reaching reach: Reach = .everyone, at now: Instant) {
-        self.reach = reach
+    func check(_ effects: [LeaseEffect], _ machine: LeaseMachine, availability: NodeAvailability = .everyone, at now: Instant) {
+        self.availability = availability
         let wasEnded = ended
         for effect in effects {
             if wasEnded { demand(effect == .extensionFailed(.notHeld, requested: true), "after the end: \(effect.text)") }
@@ -138,12 +138,12 @@ final class Ledger {
             demand(failure != .refused || wasTaken, "\(effect.text), and no majority refused")
         case .mustStop:
             stops += 1
-            stopTold = true
+            isToldToStop = true
             demand(stops == 1 && grants == 1, "told to stop \(stops) times")
         case .lost:
             losses += 1
             demand(losses == 1 && grants == 1, "lost \(losses) times")
-            demand(stopTold, "lost without being told to stop")
+            demand(isToldToStop, "lost without being told to stop")
             demand(wasTaken || validUntil.map { now >= $0 } ?? false, "lost while valid")
         }
     }
@@ -154,18 +154,18 @@ final class Ledger {
             demand(keys[token] == nil, "\(token.letter) used for two attempts")
             demand(given.contains(token), "\(token.letter) came from nowhere")
             demand(
-                nodes == terms.quorum.everyone.intersection(reach.forAttempts).intersection(reach.voters) && ttl == terms.ttl
+                nodes == terms.quorum.everyone.intersection(availability.canAttempt).intersection(availability.voters) && ttl == terms.ttl
                     && fencing == terms.fencing,
                 "\(request.text) to \(nodes.text)")
             demand(grants == 0 && validUntil == nil, "acquires again after the grant")
             if newest["acquire"] != nil { retries += 1 }
             newest["acquire"] = round
-        case .stand(let token, let ttl, let old, let fencing):
+        case .enqueue(let token, let ttl, let old, let fencing):
             stands += 1
             demand(terms.queues && keys[token] == nil && given.contains(token), "\(request.text)")
             // It may leave out nodes that it would keep from the holder.
             demand(
-                nodes.isSubset(of: terms.quorum.everyone.intersection(reach.forLeases).intersection(reach.voters))
+                nodes.isSubset(of: terms.quorum.everyone.intersection(availability.reachable).intersection(availability.voters))
                     && nodes.count >= majority
                     && ttl == terms.ttl && fencing == terms.fencing, "\(request.text) to \(nodes.text)")
             demand(grants == 0 && validUntil == nil, "stands in line after the grant")
@@ -173,7 +173,7 @@ final class Ledger {
             newest["acquire"] = round
         case .raise(let token, let fence) where grants > 0:
             // A number that the lease shares with others of its holder.
-            demand(fence > grantedFence && !stopTold && keys[token]?.released.isEmpty == true, "\(request.text)")
+            demand(fence > grantedFence && !isToldToStop && keys[token]?.released.isEmpty == true, "\(request.text)")
             newest["common"] = round
         case .raise(let token, let fence):
             raises += 1
@@ -183,10 +183,10 @@ final class Ledger {
             newest["raise"] = round
         case .extend(let token, _):
             demand(validUntil.map { now < $0 } ?? false, "extends what is not valid")
-            demand(!stopTold, "extends after telling the holder to stop")
+            demand(!isToldToStop, "extends after telling the holder to stop")
             demand(keys[token]?.released.isEmpty == true, "\(request.text)")
             newest["extend"] = round
-        case .look:
+        case .probeHolder:
             return demand(grants == 0 && validUntil == nil, "looks who has its own lock")
         }
         guard let token = request.token else { return }
@@ -247,7 +247,7 @@ final class Ledger {
         let granted = round.votes.values.filter { if case .granted = $0 { true } else { false } }
         demand(granted.count >= majority, "extended by \(granted.count) of \(terms.quorum.nodes)")
         demand(now < old, "extended at \(now.text), valid until \(old.text)")
-        demand(!stopTold, "extended after telling the holder to stop")
+        demand(!isToldToStop, "extended after telling the holder to stop")
         validUntil = max(old, round.startedAt + (ttl - Self.drift(ttl)))
     }
 
@@ -262,7 +262,7 @@ final class Ledger {
         rounds.values.reduce(NodeSet.empty) { found, round in
             switch round.request {
             case .acquire(token, _, _), .extend(token, _): break
-            case .stand(token, _, _, _): return found.union(round.asked)
+            case .enqueue(token, _, _, _): return found.union(round.asked)
             default: return found
             }
             let refused = NodeSet(round.votes.filter { $0.value == .refused }.map(\.key))
@@ -282,8 +282,8 @@ final class Ledger {
 extension NodeRequest {
     var token: LockToken? {
         switch self {
-        case .acquire(let token, _, _), .stand(let token, _, _, _), .raise(let token, _), .extend(let token, _): token
-        case .look: nil
+        case .acquire(let token, _, _), .enqueue(let token, _, _, _), .raise(let token, _), .extend(let token, _): token
+        case .probeHolder: nil
         }
     }
 }

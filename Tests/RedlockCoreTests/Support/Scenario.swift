@@ -55,13 +55,13 @@ struct Scenario {
             let words = line.text.split(separator: " ")
             if words[0] == "down" {
                 let down = try (words.dropFirst().first ?? "").split(separator: ",").map { NodeID(try number($0, line: line.number)) }
-                bench.reach = .without(NodeSet(down))
+                bench.availability = .without(NodeSet(down))
                 continue
             }
             if words[0] == "deaf" || words[0] == "placeless" {
                 let nodes = try (words.dropFirst().first ?? "").split(separator: ",").map { NodeID(try number($0, line: line.number)) }
                 let others = NodeSet.all(NodeSet.capacity).subtracting(NodeSet(nodes))
-                if words[0] == "deaf" { bench.reach.forPushes = others } else { bench.reach.forPlaces = others }
+                if words[0] == "deaf" { bench.availability.subscribed = others } else { bench.availability.canEnqueue = others }
                 continue
             }
             guard words.count >= 3, words[0] == "at" else { throw mistake(line.number, "expected 'at TIME EVENT'") }
@@ -147,12 +147,12 @@ struct Scenario {
             ]
             guard let vote = arguments.dropFirst().first.flatMap({ votes[$0] }) else { throw mistake(line, "no such vote") }
             return .voted(NodeID(try number(arguments.first, line: line)), vote, round)
-        case "queue": return .queued(seed: 1)
-        case "call": return .calledUp(fresh: try token(arguments.last, line: line))
+        case "queue": return .queuedLocally(seed: 1)
+        case "call": return .promotedToHead(fresh: try token(arguments.last, line: line))
         case "hand":
             let fence = try value(after: "fence", in: words).map { UInt64(try number($0, line: line)) } ?? 0
             let node = NodeID(try number(arguments.first, line: line))
-            return .handed(node, token: try token(arguments.dropFirst().first, line: line), .granted(fence: fence))
+            return .handedOver(node, token: try token(arguments.dropFirst().first, line: line), .granted(fence: fence))
         case "woke": return .woke(fresh: try token(arguments.first, line: line))
         case "extend": return .extensionRequested(ttl: try span(arguments.last ?? "", line: line))
         case "release": return .releaseRequested
@@ -162,8 +162,8 @@ struct Scenario {
         }
     }
 
-    private func terms(_ words: ArraySlice<Substring>, line: Int) throws -> LeaseTerms {
-        var terms = LeaseTerms.usual()
+    private func terms(_ words: ArraySlice<Substring>, line: Int) throws -> LeaseParameters {
+        var terms = LeaseParameters.usual()
         for word in words {
             let parts = word.split(separator: "=", maxSplits: 1)
             let value = parts.count > 1 ? parts[1] : ""

@@ -24,11 +24,11 @@ extension NodeRequest {
     var text: String {
         switch self {
         case .acquire(let token, let ttl, let fencing): "acquire \(token.letter) ttl \(ttl.text)\(fencing ? " fenced" : "")"
-        case .stand(let token, let ttl, let old, let fencing):
+        case .enqueue(let token, let ttl, let old, let fencing):
             "stand \(token.letter)\(old.map { " instead of \($0.letter)" } ?? "") ttl \(ttl.text)\(fencing ? " fenced" : "")"
         case .raise(let token, let fence): "raise \(token.letter) fence \(fence)"
         case .extend(let token, let ttl): "extend \(token.letter) ttl \(ttl.text)"
-        case .look: "look"
+        case .probeHolder: "look"
         }
     }
 }
@@ -39,13 +39,13 @@ extension LeaseMachine {
         case .idle: "idle"
         case .voting(let attempt): "voting on \(attempt.token.letter) until \(attempt.deadline.text)"
         case .raising(let attempt, _): "raising \(attempt.token.letter) until \(attempt.deadline.text)"
-        case .looking(let look): "looking until \(look.deadline.text)"
+        case .probingHolders(let look): "looking until \(look.deadline.text)"
         case .backingOff(let until): "backing off until \(until.text)"
-        case .queued: "queued"
-        case .inLine(let place): "in line with \(place.attempt.token.letter) until \(place.attempt.deadline.text)"
+        case .queuedLocally: "queued"
+        case .queuedAtNodes(let place): "in line with \(place.attempt.token.letter) until \(place.attempt.deadline.text)"
         case .held(let holding):
             "held \(holding.token.letter)\(holding.fence == 0 ? "" : " fence \(holding.fence)") valid until \(holding.validUntil.text)"
-                + (isExtending ? ", extending" : "") + (holding.stopTold ? ", told to stop" : "")
+                + (isExtending ? ", extending" : "") + (holding.isToldToStop ? ", told to stop" : "")
                 + ", wake at \(wakeAt?.text ?? "never")"
         case .ended(.released): "ended released"
         case .ended(.lost): "ended lost"

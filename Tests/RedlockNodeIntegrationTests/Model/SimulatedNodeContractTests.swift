@@ -122,11 +122,11 @@ struct SimulatedNodeContractTests {
                 rest: random.chance(1, in: 4) ? ttl : nil)
         case 14...19:
             // Each waits under one name and gives one token for the next. Some listen, and nobody hears them.
-            let turn = LineTurn(
+            let turn = QueuedRequest(
                 member: LockToken(high: 1, low: token.low), since: Int64(random.below(3)), listens: random.chance(1, in: 2),
                 token: token, ttl: ttl, hint: random.chance(1, in: 3) ? 0 : now.nanoseconds / 1_000, clamp: 1_000_000,
                 fenceTTL: 86_400_000, isShared: random.chance(1, in: 2))
-            return .stand(key, turn, insteadOf: random.chance(1, in: 2) ? LockToken(high: 7, low: UInt64(random.below(3))) : nil)
+            return .enqueue(key, turn, insteadOf: random.chance(1, in: 2) ? LockToken(high: 7, low: UInt64(random.below(3))) : nil)
         case 9: return .get(random.pick([.lock(key), .fence(key)]))
         case 10: return .pttl(random.pick([.lock(key), .fence(key)]))
         case 11: return .delete(random.pick([.lock(key), .fence(key)]))
@@ -163,8 +163,8 @@ struct SimulatedNodeContractTests {
         guard let a = Int64(model), let b = Int64(server) else { return false }
         switch command {
         case .pttl: return a > 0 && b > 0 && abs(a - b) < tolerance
-        case .acquire where a > 0 && b > 0, .stand where a > 1 && b > 1: return abs(a - b) < tolerance * 1_000
-        case .acquire where a < 0 && b < 0, .stand where a < 0 && b < 0: return abs(a - b) < tolerance
+        case .acquire where a > 0 && b > 0, .enqueue where a > 1 && b > 1: return abs(a - b) < tolerance * 1_000
+        case .acquire where a < 0 && b < 0, .enqueue where a < 0 && b < 0: return abs(a - b) < tolerance
         default: return false
         }
     }

@@ -35,11 +35,11 @@ extension NodeCommand {
             return eval(LockScripts.extendShared, key, false, [token.wireForm, "\(ttl)"])
         case .releaseShared(let key, let token, let member, let rest):
             return eval(LockScripts.releaseShared, key, false, [token.wireForm, member?.wireForm ?? ""] + (rest.map { ["\($0)"] } ?? []))
-        case .stand(let key, let turn, let old):
+        case .enqueue(let key, let turn, let old):
             let kind = (turn.listens ? 1 : 0) + (turn.isShared ? 2 : 0)
             let fence = ["\(turn.hint)", "\(turn.clamp)", "\(turn.fenceTTL)"]
             return eval(
-                LockScripts.stand, key, false,
+                LockScripts.enqueue, key, false,
                 [turn.token.wireForm, "\(turn.ttl)", turn.member.wireForm, "\(turn.since)", old?.wireForm ?? "", "\(kind)"]
                     + fence)
         case .get(let key): return ["GET", name(key)]

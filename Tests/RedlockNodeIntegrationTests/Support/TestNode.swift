@@ -6,7 +6,7 @@ import Synchronization
 import TestSupport
 
 /// A node client with an owner that writes requests and remembers every answer, as a lane does.
-final class TestNode: NodeOwner, Sendable {
+final class TestNode: NodeClientDelegate, Sendable {
     /// One request or release.
     struct Request: Sendable {
         enum Content: Sendable {
@@ -23,10 +23,10 @@ final class TestNode: NodeOwner, Sendable {
             switch content {
             case .request(.acquire(_, _, fencing: false)): .acquire
             case .request(.acquire(_, _, fencing: true)): .fencedAcquire
-            case .request(.stand(_, _, _, let fencing)): fencing ? .fencedStand : .stand
+            case .request(.enqueue(_, _, _, let fencing)): fencing ? .fencedEnqueue : .enqueue
             case .request(.raise): .raise
             case .request(.extend): .extend
-            case .request(.look): .look
+            case .request(.probeHolder): .probeHolder
             case .release: .release
             }
         }
@@ -38,7 +38,7 @@ final class TestNode: NodeOwner, Sendable {
         var nextSlot: UInt32 = 0
     }
 
-    static let fences = FenceTerms(quarantine: .seconds(60))
+    static let fences = FencingParameters(quarantine: .seconds(60))
 
     let client: NodeClient
     private let state = Mutex(State())
@@ -46,7 +46,7 @@ final class TestNode: NodeOwner, Sendable {
     init(_ url: String, id: NodeID = NodeID(0), options: NodeClientOptions = .test, on loop: (any EventLoop)? = nil) throws {
         let loop = loop ?? MultiThreadedEventLoopGroup.singleton.next()
         client = try NodeClient(try NodeEndpoint(url), id: id, options: options, on: loop)
-        client.owner = self
+        client.delegate = self
     }
 
     // MARK: Called by the client
@@ -69,7 +69,7 @@ final class TestNode: NodeOwner, Sendable {
     }
 
     var fault: NodeFault? {
-        get async throws { try await onLoop { $0.fault ?? $0.complaint } }
+        get async throws { try await onLoop { $0.fault ?? $0.lastLockError } }
     }
 
     var isUp: Bool {
@@ -99,7 +99,7 @@ final class TestNode: NodeOwner, Sendable {
         switch request.content {
         case .request(let content):
             batch.append(
-                content, key: key, fences: Self.fences, hint: request.hint, at: LinePlace(inbox: 7, lease: ticket.lease, since: 0),
+                content, key: key, fences: Self.fences, hint: request.hint, at: QueuePosition(inbox: 7, lease: ticket.lease, since: 0),
                 as: request.form, to: nodes, ticket)
         case .release(let token):
             batch.append(releaseOf: token, key: key, as: request.form, to: nodes, ticket)
@@ -159,7 +159,7 @@ extension TestNode.Request {
     }
 
     static func stand(_ key: String, _ token: LockToken, ttl: Nanoseconds = .seconds(30)) -> Self {
-        Self(content: .request(.stand(token: token, ttl: ttl, insteadOf: nil, fencing: false)), key: key)
+        Self(content: .request(.enqueue(token: token, ttl: ttl, insteadOf: nil, fencing: false)), key: key)
     }
 
     static func raise(_ key: String, _ token: LockToken, fence: UInt64) -> Self {

@@ -124,7 +124,7 @@ struct Status: Report {
             if standing.quarantine == nil, Preflight.refusal(of: standing.identity) == nil {
                 let trial = TrialLock(prefix: deployment.prefix, usesScripts: deployment.usesScripts)
                 do throws(NodeFault) { try await trial.take(on: node) } catch { health.fault = error }
-                health.fault = health.fault ?? deployment.slowness(best)
+                health.fault = health.fault ?? deployment.adaptiveTimeout(best)
             }
             health.clients = await node.connectedClients() ?? []
             return health

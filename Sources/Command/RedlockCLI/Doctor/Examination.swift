@@ -71,12 +71,12 @@ struct Examination: Sendable {
         async let library = OpenNodes(deployment).ask { node throws(NodeFault) in
             try await NodeStanding.read(from: node.client).identity
         }
-        async let listeners = OpenNodes(deployment, greeting: .bare).ask { node throws(NodeFault) in
+        async let listeners = OpenNodes(deployment, handshakeKind: .bare).ask { node throws(NodeFault) in
             let replies = try await node.replies(to: [["INFO", "server"].words] + RightsProbe.listening.attempts.map(\.arguments))
             let runID = ServerInfo(replies[0].text ?? "")["run_id"]
             return (runID: runID, missing: RightsProbe.listening.read(Array(replies.dropFirst())).missing)
         }
-        let visits = await OpenNodes(deployment, greeting: .bare).ask { node throws(NodeFault) in await examine(node) }
+        let visits = await OpenNodes(deployment, handshakeKind: .bare).ask { node throws(NodeFault) in await examine(node) }
         return zip(zip(deployment.nodes, visits), zip(await library, await listeners)).map { visit, others in
             let (library, listener) = (others.0, try? others.1.get())
             var facts = (try? visit.1.get()) ?? NodeFacts(name: visit.0)
@@ -90,7 +90,7 @@ struct Examination: Sendable {
                 facts.server?.mark = identity.mark
             case .failure(let fault): facts.libraryFault = fault
             }
-            facts.libraryFault = facts.libraryFault ?? facts.roundTrips.first.flatMap(deployment.slowness)
+            facts.libraryFault = facts.libraryFault ?? facts.roundTrips.first.flatMap(deployment.adaptiveTimeout)
             return facts
         }
     }
@@ -127,7 +127,7 @@ struct Examination: Sendable {
 
     /// By TIME, which the library is permitted, so that the clock is read on the way.
     private func readRoundTrips(_ node: VisitedNode, _ facts: inout NodeFacts, until end: Instant) async throws(NodeFault) {
-        var watch = ClockWatch(drift: DriftBound())
+        var watch = ClockStepDetector(drift: DriftBound())
         let began = BootClock.now()
         while facts.roundTrips.count < Self.roundTrips {
             // Half of the time is kept for what follows.

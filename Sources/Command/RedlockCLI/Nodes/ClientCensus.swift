@@ -23,7 +23,7 @@ struct ClientCensus: Sendable {
     /// Clients of one name that use several prefixes, and so do not exclude each other.
     let split: [String]
     /// The settings of most clients, by prefix.
-    let usual: [String: ClientTerms]
+    let usual: [String: SharedSettings]
 
     /// - Parameter clients: from all nodes together.
     init(_ clients: Set<ConnectedClient>) {

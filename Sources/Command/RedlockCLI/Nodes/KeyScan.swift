@@ -27,7 +27,7 @@ struct KeyScan: Sendable {
         }
         self.cursor = next == "0" ? nil : next
         if next == "0" { rounds += 1 }
-        return items.compactMap { if case .bulk(let key) = $0, !LockKey.isBeside(key) { key } else { nil } }
+        return items.compactMap { if case .bulk(let key) = $0, !LockKey.isReserved(key) { key } else { nil } }
     }
 }
 

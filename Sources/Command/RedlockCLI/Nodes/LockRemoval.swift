@@ -44,7 +44,7 @@ enum LockRemoval {
         _ key: LockKey, _ deployment: Deployment, _ command: @escaping @Sendable (Int, LockReading) -> [[UInt8]]
     ) async -> [Outcome] {
         // Scripts do this, whatever clients may use.
-        let visits = await OpenNodes(deployment, greeting: .full).visit { node, _ throws(NodeFault) -> Outcome in
+        let visits = await OpenNodes(deployment, handshakeKind: .full).visit { node, _ throws(NodeFault) -> Outcome in
             let seen = try await LockReading.read([key.name].words, .clients, from: node)[0]
             switch try await node.replies(to: [command(node.client.id.index, seen)])[0] {
             case .integer(1): return Outcome(state: seen.state, isReleased: true)

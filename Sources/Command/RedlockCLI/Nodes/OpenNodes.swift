@@ -15,7 +15,7 @@ final class OpenNodes: Sendable {
     /// When people are told what takes so long.
     private static let unexplained = Duration.milliseconds(700)
 
-    init(_ deployment: Deployment, greeting: NodeClientOptions.Greeting? = nil) {
+    init(_ deployment: Deployment, handshakeKind: NodeClientOptions.HandshakeKind? = nil) {
         self.deployment = deployment
         var options = NodeClientOptions()
         options.connectTimeout = deployment.lookTimeout
@@ -24,7 +24,7 @@ final class OpenNodes: Sendable {
         options.clientName = "redlock-cli"
         (options.quarantine, options.drift) = (deployment.quarantine, deployment.drift)
         options.longestLock = deployment.longestLock
-        options.greeting = greeting ?? deployment.greeting
+        options.handshakeKind = handshakeKind ?? deployment.handshakeKind
         clients = deployment.endpoints.enumerated().map { index, endpoint in
             Result { () throws(NodeFault) in
                 try NodeClient(endpoint, id: NodeID(index), options: options, on: MultiThreadedEventLoopGroup.singleton.next())

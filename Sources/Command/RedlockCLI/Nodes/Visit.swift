@@ -64,7 +64,7 @@ struct VisitedNode: Sendable {
 
 extension Deployment {
     /// Why clients would not count the votes of a node that needs this long for an answer; nil if they would.
-    func slowness(_ roundTrip: Nanoseconds) -> NodeFault? {
+    func adaptiveTimeout(_ roundTrip: Nanoseconds) -> NodeFault? {
         guard roundTrip > attemptTimeout else { return nil }
         // A new connection needs several round trips.
         let enough = Nanoseconds.seconds(roundTrip.count * 4 / 1_000_000_000 + 1)

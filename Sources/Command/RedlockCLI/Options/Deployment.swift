@@ -20,10 +20,10 @@ struct Deployment: Sendable {
     var drift: DriftBound { configuration.drift }
     var longestLock: Nanoseconds { configuration.longestLock }
     var quarantine: Nanoseconds? { configuration.quarantine }
-    var fences: FenceTerms { configuration.fences }
+    var fences: FencingParameters { configuration.fences }
     var clockTolerance: Nanoseconds { configuration.clockTolerance }
-    var greeting: NodeClientOptions.Greeting { configuration.greeting }
-    var terms: ClientTerms { configuration.terms(of: endpoints) }
+    var handshakeKind: NodeClientOptions.HandshakeKind { configuration.handshakeKind }
+    var terms: SharedSettings { configuration.terms(of: endpoints) }
     /// How long one node may take to connect, and then for each answer, when nothing but a look at it is wanted. A client tries again and
     /// again, so this must be longer than one of its tries.
     var lookTimeout: Nanoseconds { Nanoseconds(timeout ?? .seconds(3)) }

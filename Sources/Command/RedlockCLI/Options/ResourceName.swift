@@ -23,7 +23,7 @@ enum ResourceName {
         try require(
             key.name.utf8.count <= LockKey.byteLimit,
             "the key has \(key.name.utf8.count) bytes; at most \(LockKey.byteLimit) are allowed; use a hash of the name")
-        try require(!key.isBeside, LockKey.besideFault)
+        try require(!key.isReserved, LockKey.besideFault)
     }
 
     static func validate(pattern: String) throws {

@@ -31,7 +31,7 @@ final class ControllingTerminal {
     }
 
     /// - Parameter restoringModes: after a command that had no chance to tidy up; an editor leaves a terminal without echo.
-    func takeBack(restoringModes: Bool = false) {
+    func rollBack(restoringModes: Bool = false) {
         guard isGiven else { return }
         isGiven = false
         tcsetpgrp(descriptor, getpgrp())

@@ -41,7 +41,7 @@ final class RunSession: @unchecked Sendable {
         takeLock()
         thread.after(.seconds(5)) { self.explainWait() }
         while outcome == nil { thread.turn(take(signal:)) }
-        terminal?.takeBack(restoringModes: outcome != .status(0))
+        terminal?.rollBack(restoringModes: outcome != .status(0))
         childGuard?.dismiss()
         start { await $0.giveLockBack() }
         // Then the ttl ends the lock. The client's thread may hang, and nobody could end this process.
@@ -178,7 +178,7 @@ final class RunSession: @unchecked Sendable {
         case .watchGroup: thread.after(.zero) { self.lookAtGroup(next: .milliseconds(10)) }
         case .giveTerminal: if let terminal, let child, terminal.isOurs { terminal.give(to: child.group) }
         case .stopOurselves(let group):
-            terminal?.takeBack()
+            terminal?.rollBack()
             SignalRelay.stopProcess(group: group)
             // If somebody let us go on just now, SIGCONT is here long before.
             arm(.milliseconds(100)) { $0.handle(.notStopped) }

@@ -42,7 +42,7 @@ final class Client: Sendable {
         logger.logLevel = .debug
         redlock = try Redlock(configuration: configuration, logger: logger)
         vault = try await RedisFencingGuard(plan.vault)
-        Pulse.start(margin: ClientPlan.safetyMargin(plan.ttl), in: file)
+        StallDetector.start(margin: ClientPlan.safetyMargin(plan.ttl), in: file)
     }
 
     /// Reads commands from the harness. When the harness ends, so does this process.

@@ -56,7 +56,7 @@ extension FaultKind {
         freeze(arena.minority == 0 ? 0 : 1 + random.below(arena.minority), of: arena, &random)
     }
 
-    private static func freeze(_ count: Int, of arena: Arena, _ random: inout PRNG) -> Injection {
+    private static func freeze(_ count: Int, of arena: ChaosCluster, _ random: inout PRNG) -> Injection {
         let nodes = arena.someNodes(count, &random)
         for node in nodes { arena.fleet[node].pause() }
         return Injection(nodes.isEmpty ? "no node can be spared" : "stopped", nodes: nodes) {

@@ -108,7 +108,7 @@ extension FaultKind {
 }
 
 /// Two clients of the harness itself, with connections of their own: one holds locks, and the other wants them.
-extension Arena {
+extension ChaosCluster {
     private static let (keyPrefix, patience) = ("rivals:", Duration.seconds(20))
 
     /// Both are connected before `body` runs, and gone after it.

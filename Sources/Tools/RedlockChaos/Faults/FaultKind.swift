@@ -24,11 +24,12 @@ struct FaultKind: Sendable {
     /// Whether it watches a lock of its own. No other fault may disturb that, and it lasts as long as it takes.
     let isWatched: Bool
     /// Begins it. Throws only if the harness could not do it.
-    let inject: @Sendable (Arena, inout PRNG) async throws -> Injection
+    let inject: @Sendable (ChaosCluster, inout PRNG) async throws -> Injection
 
     init(
         _ name: String, _ summary: String, breaks: Assumption? = nil, needs: Set<Need> = [], span: ClosedRange<Int64> = 50...200,
-        emptiesMajority: Bool = false, isWatched: Bool = false, inject: @escaping @Sendable (Arena, inout PRNG) async throws -> Injection
+        emptiesMajority: Bool = false, isWatched: Bool = false,
+        inject: @escaping @Sendable (ChaosCluster, inout PRNG) async throws -> Injection
     ) {
         (self.name, self.summary, self.breaks, self.needs, self.span) = (name, summary, breaks, needs, span)
         (self.emptiesMajority, self.isWatched, self.inject) = (emptiesMajority, isWatched, inject)

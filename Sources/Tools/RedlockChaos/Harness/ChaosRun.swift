@@ -33,7 +33,7 @@ final class ChaosRun: Sendable {
         Interruption.watch()
         try prepareFolder()
         screen.say("starting \(plan.nodes) nodes and \(plan.clients) clients, seed \(plan.seed): \(plan.settings)")
-        let arena = try await Arena.start(plan, log: log)
+        let arena = try await ChaosCluster.start(plan, log: log)
         do {
             for client in 0..<plan.clients { try await arena.crew.start(client) }
         } catch {
@@ -73,7 +73,7 @@ final class ChaosRun: Sendable {
         }
     }
 
-    private func judge(_ crashes: [Crew.Crash], isComplete: Bool) -> RunResult {
+    private func judge(_ crashes: [ClientProcesses.Crash], isComplete: Bool) -> RunResult {
         screen.say("checking \(log.clients.operations) operations")
         let now = BootClock.now()
         log.note(.note("end"), at: now)
@@ -87,7 +87,7 @@ final class ChaosRun: Sendable {
     }
 
     /// Whether the run got to its end.
-    private func phases(_ arena: Arena) async -> Bool {
+    private func phases(_ arena: ChaosCluster) async -> Bool {
         screen.phase("healthy")
         guard await wait(.seconds(1)) else { return false }
         screen.phase("faults")
@@ -110,7 +110,7 @@ final class ChaosRun: Sendable {
         return await waitForClients(.settle, "get every lock")
     }
 
-    private func makeFaults(in arena: Arena) async {
+    private func makeFaults(in arena: ChaosCluster) async {
         let schedule = FaultSchedule(
             plan.faults, milliseconds: plan.duration.milliseconds, ttl: plan.ttl.milliseconds,
             quarantine: Int64(plan.quarantineSeconds * 1_000), seed: plan.seed)
@@ -127,7 +127,7 @@ final class ChaosRun: Sendable {
     }
 
     /// One fault after the other, each at least once, however long that takes.
-    private func makeFaultsInTurn(in arena: Arena) async {
+    private func makeFaultsInTurn(in arena: ChaosCluster) async {
         let end = ContinuousClock.now + plan.duration
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
@@ -147,7 +147,7 @@ final class ChaosRun: Sendable {
         }
     }
 
-    private func make(_ kind: FaultKind, seed: UInt64, for duration: Duration, in arena: Arena) async {
+    private func make(_ kind: FaultKind, seed: UInt64, for duration: Duration, in arena: ChaosCluster) async {
         var random = PRNG(seed: seed)
         let number = log.begin(kind)
         do {
@@ -166,7 +166,7 @@ final class ChaosRun: Sendable {
     }
 
     /// Nobody holds or wants a lock, and no key is due to expire. So every key that is still there was left behind.
-    private func lookForOrphans(in arena: Arena) async {
+    private func lookForOrphans(in arena: ChaosCluster) async {
         var remaining: [(node: Int, token: UInt64)] = []
         // Some locks stay taken for a quarter of the ttl after their release.
         _ = await eventually(within: .milliseconds(700) + plan.ttl / 4, every: .milliseconds(50)) {
@@ -196,7 +196,7 @@ final class ChaosRun: Sendable {
     }
 
     /// Reads along, checks again and again, and shows where the run is.
-    private func watch(_ arena: Arena) async {
+    private func watch(_ arena: ChaosCluster) async {
         var (violations, nextCheck) = ([RunResult.Violation](), ContinuousClock.now + .seconds(2))
         while !Task.isCancelled {
             log.collect(arena.crew.histories)

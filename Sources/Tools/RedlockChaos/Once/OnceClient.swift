@@ -58,7 +58,7 @@ struct OnceClients {
     init(_ count: Int, _ arguments: [String]) throws {
         ends = try (0..<count).map { _ in
             let (process, input, output) = (Process(), Pipe(), Pipe())
-            process.executableURL = URL(filePath: Crew.ownPath)
+            process.executableURL = URL(filePath: ClientProcesses.ownPath)
             process.arguments = ["once-client"] + arguments
             (process.standardInput, process.standardOutput) = (input, output)
             try process.run()

@@ -21,7 +21,8 @@ struct ExplorerClient {
     /// What makes two clients different. Old tallies and the random state change nothing any more.
     var identity: [AnyHashable] {
         [
-            extends ? machine?.state : machine?.state.withoutKeepers, machine?.nextNumber, shares, writes, attemptsLeft, extensionsLeft,
+            extends ? machine?.state : machine?.state.withoutKeyContinuity, machine?.nextNumber, shares, writes, attemptsLeft,
+            extensionsLeft,
             intrusion, sentAt,
         ]
     }
@@ -56,7 +57,7 @@ struct ExplorerClient {
 
 extension ExplorerClient {
     /// Does it, with the machine that ships.
-    mutating func take(_ action: Action, at tick: Int, _ scope: ExplorerScope, _ terms: LeaseTerms) -> Step {
+    mutating func take(_ action: Action, at tick: Int, _ scope: ExplorerScope, _ terms: LeaseParameters) -> Step {
         var step = Step()
         switch action {
         case .asks(let hint):
@@ -65,13 +66,13 @@ extension ExplorerClient {
             handle(.started(token: token, seed: 0), at: tick, scope, hint: hint, &step)
         case .follows:
             machine = LeaseMachine(terms: terms, firstRound: RoundID(UInt32(10 * attemptsLeft)))
-            handle(.queued(seed: 0), at: tick, scope, &step)
+            handle(.queuedLocally(seed: 0), at: tick, scope, &step)
         case .wakes:
             // Each attempt and each renewal needs a token of its own.
             switch machine?.state {
-            case .inLine where attemptsLeft == 0: break
+            case .queuedAtNodes where attemptsLeft == 0: break
             case .backingOff where attemptsLeft == 0: handle(.cancelled, at: tick, scope, &step)
-            case .inLine, .backingOff: handle(.woke(fresh: fresh(scope)), at: tick, scope, &step)
+            case .queuedAtNodes, .backingOff: handle(.woke(fresh: fresh(scope)), at: tick, scope, &step)
             default: handle(.woke(fresh: LockToken(high: 0, low: 0)), at: tick, scope, &step)
             }
         case .extends:
@@ -89,11 +90,11 @@ extension ExplorerClient {
             handle(.voted(NodeID(node), vote, RoundID(round)), at: tick, scope, &step)
         case .takesOver(let attempt, let fence, let node):
             var token = LockToken(high: 0, low: attempt)
-            if scope.mutant == .formerTokenCounts, case .inLine(let place)? = machine?.state { token = place.attempt.token }
-            handle(.handed(NodeID(node), token: token, .granted(fence: fence)), at: tick, scope, &step)
+            if scope.mutant == .formerTokenCounts, case .queuedAtNodes(let place)? = machine?.state { token = place.attempt.token }
+            handle(.handedOver(NodeID(node), token: token, .granted(fence: fence)), at: tick, scope, &step)
         }
-        if machine?.status.isQueued == true {
-            handle(attemptsLeft > 0 ? .calledUp(fresh: fresh(scope)) : .cancelled, at: tick, scope, &step)
+        if machine?.status.isQueuedLocally == true {
+            handle(attemptsLeft > 0 ? .promotedToHead(fresh: fresh(scope)) : .cancelled, at: tick, scope, &step)
         }
         if machine?.isEnded == true { machine = nil }
         if machine == nil || !scope.usesStaleInstants { sentAt = 0 }
@@ -155,8 +156,8 @@ extension ExplorerClient {
 
     private static func stands(_ event: LeaseEvent, _ machine: LeaseMachine) -> Bool {
         switch event {
-        case .calledUp: true
-        case .woke: if case .inLine = machine.state { true } else { false }
+        case .promotedToHead: true
+        case .woke: if case .queuedAtNodes = machine.state { true } else { false }
         default: false
         }
     }
@@ -168,14 +169,14 @@ extension ExplorerMessage {
         switch request {
         case .acquire(let token, _, _):
             self.init(kind: .acquire, node: node, round: round.number, attempt: token.low, fence: hint)
-        case .stand(let token, _, let old, _):
+        case .enqueue(let token, _, let old, _):
             self.init(kind: .stand, node: node, round: round.number, attempt: token.low, fence: hint)
             former = old?.low
         case .raise(let token, let fence):
             self.init(kind: .raise, node: node, round: round.number, attempt: token.low, fence: fence)
         case .extend(let token, _):
             self.init(kind: .extend, node: node, round: round.number, attempt: token.low)
-        case .look: preconditionFailure("the clients here wait for the lock, so they do not look who has it")
+        case .probeHolder: preconditionFailure("the clients here wait for the lock, so they do not look who has it")
         }
     }
 }

@@ -50,11 +50,11 @@ struct ExplorerMessage: Hashable {
         case .raise: return .raise(Explorer.key, token: token, fence: fence, fenceTTL: fenceTTL)
         case .extend: return .extend(Explorer.key, token: token, ttl: Int64(scope.extensionTTL ?? scope.ttl) * 1_000)
         case .stand:
-            let turn = LineTurn(
+            let turn = QueuedRequest(
                 member: member, since: 0, listens: true, token: token, ttl: Int64(scope.ttl) * 1_000,
                 hint: scope.fencing ? max(Int64(fence), 1) : 0, clamp: Int64(scope.hintClamp) * 1_000_000, fenceTTL: fenceTTL,
                 isShared: isShared)
-            return .stand(Explorer.key, turn, insteadOf: former.map { token(of: $0) })
+            return .enqueue(Explorer.key, turn, insteadOf: former.map { token(of: $0) })
         default: return .release(Explorer.key, token: token, member: scope.queues ? member : nil)
         }
     }

@@ -26,7 +26,7 @@ extension ExplorerTables {
         clientNumbers[client.identity] = number
         let machine = client.machine
         var standing: UInt64?
-        if case .inLine(let place)? = machine?.state { standing = place.attempt.token.low }
+        if case .queuedAtNodes(let place)? = machine?.state { standing = place.attempt.token.low }
         clients.append(
             ClientEntry(
                 client: client, openRound: machine?.status.openRound?.number, wakeAt: machine?.wakeAt ?? .distantFuture,

@@ -20,7 +20,7 @@ struct ExplorerState {
 struct ExplorerTables {
     let scope: ExplorerScope
     let symmetry: ExplorerSymmetry
-    let terms: LeaseTerms
+    let terms: LeaseParameters
 
     struct ClientEntry {
         let client: ExplorerClient
@@ -85,7 +85,7 @@ struct ExplorerTables {
         let drift = DriftBound(
             partsPerMillion: 0, constant: scope.mutant == .noDrift ? .zero : .seconds(Int64(scope.drift)), allowsForSlew: false)
         let ttl = Nanoseconds.seconds(Int64(scope.ttl))
-        var terms = LeaseTerms(quorum: Quorum(nodes: scope.nodes), ttl: ttl, attemptTimeout: ttl)
+        var terms = LeaseParameters(quorum: Quorum(nodes: scope.nodes), ttl: ttl, attemptTimeout: ttl)
         terms.drift = drift
         terms.giveUpAt = scope.queues ? Explorer.instant(1_000) : nil
         terms.queues = scope.queues

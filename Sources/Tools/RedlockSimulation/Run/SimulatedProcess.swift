@@ -51,7 +51,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
 
     /// Makes its client.
     func start() {
-        let surroundings = Surroundings(
+        let environment = ClientEnvironment(
             now: { self.now }, wallClock: { (self.simulator.now + self.wallOffset) / 1_000 },
             entropy: { memory in
                 if self.simulator.mutant == .tokenReused {
@@ -64,7 +64,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
             runUserCode: { job in self.plan(in: 10_000, job) })
         let logger = Logger(label: "simulation", factory: { _ in SwiftLogNoOpLogHandler() })
         do {
-            redlock = try Redlock(simulator.configuration(of: index), logger: logger, on: VirtualLoop(self), in: surroundings)
+            redlock = try Redlock(simulator.configuration(of: index), logger: logger, on: VirtualLoop(self), in: environment)
         } catch {
             preconditionFailure("the simulator made a configuration that cannot be: \(error)")
         }

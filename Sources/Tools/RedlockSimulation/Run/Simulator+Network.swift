@@ -123,7 +123,7 @@ extension Simulator {
         }
         defer { deliver(from: server) }
         let wall = server.clock.reading(at: now)
-        if options.hasNoLine, arguments.count > 1, arguments[1].elementsEqual(LockScripts.stand.digest.utf8) {
+        if options.hasNoLine, arguments.count > 1, arguments[1].elementsEqual(LockScripts.enqueue.digest.utf8) {
             return Array("-NOPERM this user has no permissions to run the 'zadd' command\r\n".utf8)
         }
         let reply = server.server.reply(to: arguments, at: wall) { command, node in
@@ -176,7 +176,7 @@ extension Simulator {
         var (new, old): (LockToken?, LockToken?)
         switch command {
         case .setIfAbsent(_, let token, _), .acquire(_, let token, _, _, _, _), .acquireShared(_, let token, _): new = token
-        case .stand(_, let turn, let former): (new, old) = (turn.token, former)
+        case .enqueue(_, let turn, let former): (new, old) = (turn.token, former)
         // With a time, the key stays on purpose.
         default: if let release = command.release, release.rest == nil { old = release.token }
         }
@@ -229,7 +229,7 @@ extension NodeCommand {
         case .raise(let key, let token, let fence, _): "RAISE \(key.name) #\(token.low) \(fence)"
         case .extend(let key, let token, let ttl, _): "EXTEND \(key.name) #\(token.low) \(ttl)"
         case .release(let key, let token, _, let rest): "RELEASE \(key.name) #\(token.low)\(rest.map { " in \($0) ms" } ?? "")"
-        case .stand(let key, let turn, let old):
+        case .enqueue(let key, let turn, let old):
             "STAND \(key.name) #\(turn.token.low) \(turn.ttl) since \(turn.since)\(old.map { " instead of #\($0.low)" } ?? "")"
         case .acquireShared(let key, let token, let ttl): "ACQUIRE SHARED \(key.name) #\(token.low) \(ttl)"
         case .extendShared(let key, let token, let ttl): "EXTEND SHARED \(key.name) #\(token.low) \(ttl)"

@@ -1,0 +1,32 @@
+import RedlockCore
+import RedlockNode
+
+/// A node's grant that counts only from `dueAt`, because the node's clock was stepped forward.
+struct DelayedGrant {
+    let event: LeaseEvent
+    let round: RoundID
+    let dueAt: Instant
+}
+
+/// Holds back the grants of a node whose clock was stepped forward, until the lease that the step may have cut short is over (C4).
+///
+/// To the `LeaseMachine`, such a node is merely slow, and its own timer is late: the round does not time out while a grant for it is held
+/// back. If the other nodes decide the round first, the grant is dropped.
+extension CoordinatorState {
+    /// Passes a grant for a new lock to its lease, at once or after the node's delay.
+    mutating func deliver(grant event: LeaseEvent, of node: NodeID, to record: LeaseRecord, at now: Instant) {
+        let delay = nodeGroup.nodes[node.index].grantDelay(at: now)
+        guard delay > .zero, !record.runtime.status.isHeld, let round = record.runtime.status.openRound else {
+            return step(record, event, at: now)
+        }
+        record.runtime.delayedGrants.append(DelayedGrant(event: event, round: round, dueAt: now + delay))
+        leases.plan(record)
+    }
+
+    mutating func deliverDueGrants(to record: LeaseRecord, at now: Instant) {
+        while let index = record.runtime.delayedGrants.firstIndex(where: { $0.dueAt <= now }) {
+            let grant = record.runtime.delayedGrants.remove(at: index)
+            step(record, grant.event, at: now)
+        }
+    }
+}

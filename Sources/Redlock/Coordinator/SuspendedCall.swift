@@ -1,0 +1,35 @@
+import RedlockNode
+
+/// A caller's task that waits for an answer from a lane.
+///
+/// Swift holds a task's status lock while its cancellation handlers run, and resuming the task takes the same lock. A handler is user code
+/// and may block, so a cancelled task is resumed on another thread than the event loop. Swift sets the task's flag before it runs any handler.
+///
+/// The continuation is an unsafe one, because a checked one is allocated. The task stays valid because it is suspended until `resume`, and
+/// `isCancelled` may be read from any thread.
+struct SuspendedCall<Value: Sendable>: @unchecked Sendable {
+    private let continuation: UnsafeContinuation<Value, Never>
+    private let task: UnsafeCurrentTask?
+    private let runUserCode: @Sendable (@escaping @Sendable () -> Void) -> Void
+
+    /// Called by the task that `continuation` belongs to.
+    init(_ continuation: UnsafeContinuation<Value, Never>, in environment: ClientEnvironment) {
+        self.continuation = continuation
+        task = withUnsafeCurrentTask { $0 }
+        runUserCode = environment.runUserCode
+    }
+
+    func resume(returning value: Value) {
+        guard task?.isCancelled == true else { return continuation.resume(returning: value) }
+        runUserCode { [continuation] in continuation.resume(returning: value) }
+    }
+
+    func resume() where Value == Void { resume(returning: ()) }
+}
+
+extension QuorumCoordinator {
+    /// Submits a request, and waits for its answer.
+    func answer<Value: Sendable>(to request: (SuspendedCall<Value>) -> CoordinatorRequest) async -> Value {
+        await withUnsafeContinuation { submit(request(SuspendedCall($0, in: environment))) }
+    }
+}

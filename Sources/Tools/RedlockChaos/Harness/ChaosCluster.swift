@@ -1,0 +1,137 @@
+import CommandOutput
+import FaultyLinks
+import Foundation
+import RedisServers
+import RedlockCore
+import RedlockNode
+import RedlockSimulation
+
+/// Everything that a fault can affect: nodes, links and clients.
+struct ChaosCluster: Sendable {
+    let plan: RunPlan
+    let log: RunLog
+    let fleet: RedisFleet
+    /// Of the first nodes, a majority, if a fault needs them.
+    let replicas: [RedisServer]
+    /// The protected resource; no fault touches it.
+    let vault: RedisServer
+    let proxy: FaultProxy
+    let crew: ClientProcesses
+    private let nodeClocks: NodeClocks?
+
+    /// Starts all servers and the proxy; the clients come later.
+    static func start(_ plan: RunPlan, log: RunLog) async throws -> ChaosCluster {
+        let needs = plan.faults.reduce(into: Set<FaultKind.Need>()) { $0.formUnion($1.needs) }
+        let clocks = needs.contains(.clocks) ? try await NodeClocks(folder: "\(plan.folder)/clocks", nodes: plan.nodes) : nil
+        // Replicas would need certificates too.
+        let isEncrypted = plan.settings.usesTLS && needs.isDisjoint(with: [.replicas, .unencryptedLinks])
+        let certificate = isEncrypted ? try await CertificateAuthority().certificate(hosts: ["localhost"]) : nil
+        let firstDurable = needs.contains(.durability) ? plan.nodes - max(plan.nodes / 2, 1) : plan.nodes
+        let fleet = try await RedisFleet.start(
+            (0..<plan.nodes).map { .init(tls: certificate, appendonly: $0 >= firstDurable, variables: clocks?.variables($0) ?? [:]) })
+        for server in fleet.servers { try await server.admit() }
+        let copied = needs.contains(.replicas) ? fleet.servers.prefix(plan.nodes / 2 + 1) : []
+        let replicas = try await RedisFleet.start(copied.map { .init(extra: ["replicaof 127.0.0.1 \($0.port)"]) }).servers
+        let vault = try await RedisServer.start()
+        let proxy = try await FaultProxy(clients: plan.clients, nodePorts: fleet.servers.map(\.port))
+        var random = PRNG(seed: plan.seed)
+        let plans = (0..<plan.clients).map { client in
+            ClientPlan(
+                process: client + 1, firstLease: 0, seed: random.next(),
+                nodes: proxy.urls(for: client, trusting: certificate?.authorityPath), vault: vault.url, resources: plan.resources,
+                ttl: plan.ttl, maxTTL: plan.maxTTL, quarantine: plan.quarantine, settings: plan.settings, history: "")
+        }
+        return ChaosCluster(
+            plan: plan, log: log, fleet: fleet, replicas: replicas, vault: vault, proxy: proxy,
+            crew: ClientProcesses(plans, folder: plan.folder, log: log), nodeClocks: clocks)
+    }
+
+    /// Stops everything, and keeps the servers' logs. Returns the clients that did not end when they were told to.
+    @discardableResult func stop() async -> [Int] {
+        let killed = await crew.finish()
+        await proxy.stop()
+        for (node, server) in fleet.servers.enumerated() {
+            try? Data(server.log.utf8).write(to: URL(filePath: "\(plan.folder)/node-\(node + 1).log"))
+        }
+        await concurrently(fleet.servers + replicas + [vault]) { await $0.stop() }
+        return killed
+    }
+
+    func urls(for client: Int) -> [String] { proxy.urls(for: client, trusting: fleet[0].options.tls?.authorityPath) }
+
+    var nodes: Int { plan.nodes }
+    var clients: Int { plan.clients }
+    /// The most nodes that can be away while locks are still given.
+    var minority: Int { (nodes - 1) / 2 }
+    /// The nodes that keep what they know on disk.
+    var durableNodes: [Int] { fleet.servers.indices.filter { fleet[$0].options.appendonly } }
+
+    func someNodes(_ count: Int, _ random: inout PRNG) -> [Int] { some(count, of: nodes, &random) }
+    func someNodes(_ random: inout PRNG) -> [Int] { someNodes(1 + random.below(nodes), &random) }
+    func someClients(_ count: Int, _ random: inout PRNG) -> [Int] { some(count, of: clients, &random) }
+    func someClients(_ random: inout PRNG) -> [Int] { someClients(1 + random.below(clients), &random) }
+    /// So many that no lock can be granted without them.
+    func majority(_ random: inout PRNG) -> [Int] { someNodes(minority + 1 + random.below(nodes - minority), &random) }
+
+    private func some(_ count: Int, of all: Int, _ random: inout PRNG) -> [Int] {
+        Array((0..<all).shuffled(using: &random).prefix(count))
+    }
+
+    func sentence(_ injection: Injection) -> String {
+        let whom = [("client", injection.clients, clients), ("node", injection.nodes, nodes)].compactMap { noun, numbers, all -> String? in
+            if numbers.isEmpty { return nil }
+            if numbers.count == all, all > 1 { return "all \(noun)s" }
+            return "\(noun)\(numbers.count == 1 ? "" : "s") \(numbers.sorted().map { "\($0 + 1)" }.joined(separator: ", "))"
+        }
+        return injection.what + (whom.isEmpty ? "" : ": \(whom.joined(separator: "; "))")
+    }
+
+    /// The clients that wait for a lock in line, as the first node that answers has them.
+    func clientsInLine() async -> [Int] {
+        let script = """
+            local all = {}
+            for _, line in ipairs(KEYS) do for _, member in ipairs(redis.call('ZRANGE', line, 0, -1)) do all[#all + 1] = member end end
+            return all
+            """
+        let lines = (0..<plan.resources).map { ClientPlan.key($0).lineName }
+        for server in fleet.servers {
+            guard let members = try? await server.command(["EVAL", script, "\(lines.count)"] + lines, seconds: 1) else { continue }
+            return members.split(separator: "\n").compactMap { LockValue(Array($0.utf8)).name.flatMap(ClientPlan.client) }
+        }
+        return []
+    }
+
+    var clocks: NodeClocks {
+        get throws {
+            guard let nodeClocks else { throw ToolFailure("the nodes were started without clocks that can be set") }
+            return nodeClocks
+        }
+    }
+
+    /// Makes links worse until the injection is undone: those of some clients to some nodes, or of all clients.
+    func worsen(_ condition: LinkCondition, _ what: String, nodes: [Int], clients: [Int]? = nil) async -> Injection {
+        // No other fault has this number.
+        let fault = Int.random(in: .min ... .max)
+        let links = proxy.links(clients ?? Array(0..<self.clients), nodes)
+        // At once, because links in many small pieces keep the proxy busy.
+        await concurrently(links) { await $0.begin(fault, condition) }
+        return Injection(what, nodes: nodes, clients: clients ?? []) { await concurrently(links) { await $0.end(fault) } }
+    }
+
+    func wipe(_ nodes: [Int]) async throws { try await concurrently(nodes) { try await fleet[$0].wipe() } }
+
+    func divert(_ node: Int, to port: Int) async { for link in proxy.links(Array(0..<clients), [node]) { await link.divert(to: port) } }
+
+    /// For each node, counted from 1: which locks of the clients it stores, also permits, with the beginning of each token as a number.
+    func remainingKeys() async -> [(node: Int, token: UInt64)] {
+        var found: [(node: Int, token: UInt64)] = []
+        for (node, server) in fleet.servers.enumerated() {
+            let names = (try? await server.cli("KEYS", "\(ClientPlan.keyPrefix)*")) ?? ""
+            for name in names.split(separator: "\n") {
+                guard let token = try? await server.cli("GET", String(name)), !token.isEmpty else { continue }
+                found.append((node + 1, token.utf8.prefix(7).reduce(0) { $0 << 8 | UInt64($1) }))
+            }
+        }
+        return found
+    }
+}

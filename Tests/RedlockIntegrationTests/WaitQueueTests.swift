@@ -1,0 +1,241 @@
+import Dispatch
+import RedisServers
+import Redlock
+import Synchronization
+import TestSupport
+import Testing
+
+/// Waiting in line on real servers (Protocol.md#waiting-in-line).
+@Suite(.timeLimit(.minutes(2))) struct WaitQueueTests {
+    /// Who got the lock, the first one first.
+    private final class Order: Sendable {
+        private let list = Mutex<[String]>([])
+
+        var names: [String] { list.withLock { $0 } }
+        func note(_ name: String) { list.withLock { $0.append(name) } }
+    }
+
+    /// Runs tasks in the order in which they were started. Swift's own threads don't.
+    private final class InTurn: TaskExecutor {
+        private let queue = DispatchQueue(label: "in turn")
+
+        func enqueue(_ job: UnownedJob) { queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) } }
+    }
+
+    private static let key = "redlock.line:r"
+
+    /// Waits until each node has the clients with these names in line, in this order.
+    private func expect(_ names: [String], in fleet: RedisFleet) async throws {
+        for server in fleet.servers {
+            try await eventually("\(names) in line") {
+                try await server.cli("ZRANGE", Self.key, "0", "-1").split(separator: "\n").map { $0.dropFirst(33) } == names.map { $0[...] }
+            }
+        }
+    }
+
+    /// A server whose user `locks` has all rights but those.
+    private func without(_ rights: [String]) -> RedisServer.Options {
+        .init(extra: ["user locks on >secret ~* &* +@all " + rights.joined(separator: " ")])
+    }
+
+    @Test func `clients get the lock in the order in which they asked, one after the other`() async throws {
+        try await withRedisFleet(3) { fleet in
+            let clients = try ["a", "b", "c", "d"].map { name in
+                var configuration = RedlockConfiguration(nodes: fleet.urls)
+                configuration.quarantinesRestartedNodes = false
+                configuration.holderName = HolderName(name)
+                return try Redlock(configuration: configuration)
+            }
+            let order = Order()
+            let first = try await clients[0].acquire("r", ttl: .seconds(30))
+            try await spread(first, in: fleet)
+            var waiting: [Task<Void, any Error>] = []
+            for (index, name) in [(1, "b"), (2, "c"), (3, "d")] {
+                let client = clients[index]
+                waiting.append(
+                    Task {
+                        let lease = try await client.acquire("r", ttl: .seconds(30), waiting: .seconds(60))
+                        order.note(name)
+                        await lease.release()
+                    })
+                try await expect(Array(["b", "c", "d"][..<index]), in: fleet)
+                // The order is exact to within what a client knows about the nodes' clocks.
+                try await Task.sleep(for: .milliseconds(100))
+            }
+            await first.release()
+            for task in waiting { try await task.value }
+            #expect(order.names == ["b", "c", "d"])
+            try await eventually("nothing stays behind") {
+                var left = 0
+                for server in fleet.servers { left += Int(try await server.cli("EXISTS", "r", Self.key, "redlock.turn:r")) ?? 1 }
+                return left == 0
+            }
+            for client in clients { await client.shutdown() }
+        }
+    }
+
+    @Test func `tasks of one client queue in it, and only the first stands in line at the nodes`() async throws {
+        try await withRedisFleet(3) { fleet in
+            try await withRedlock(fleet.urls, { $0.holderName = "one" }) { redlock in
+                let first = try await redlock.acquire("r", ttl: .seconds(30))
+                let order = Order()
+                let executor = InTurn()
+                func ask(_ number: Int) -> Task<Void, any Error> {
+                    Task(executorPreference: executor) {
+                        let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60))
+                        order.note("\(number)")
+                        await lease.release()
+                    }
+                }
+                var waiting = [ask(0)]
+                try await expect(["one"], in: fleet)
+                #expect(try await redlock.tryAcquire("r", ttl: .seconds(1)) == nil, "it never queues")
+                // Only now: calls that ask before the nodes have refused the first one can overtake each other.
+                waiting += (1..<50).map(ask)
+                await Task(executorPreference: executor) { _ = try? await redlock.tryAcquire("r", ttl: .seconds(1)) }.value
+                try await expect(["one"], in: fleet)
+                await first.release()
+                for task in waiting { try await task.value }
+                #expect(order.names == (0..<50).map { "\($0)" })
+            }
+        }
+    }
+
+    @Test func `ten thousand tasks that wait for one lock cost the nodes no more than one task`() async throws {
+        try await withRedisFleet(1) { fleet in
+            try await withRedlock(fleet.urls) { redlock in
+                let first = try await redlock.acquire("r", ttl: .seconds(60), options: .extending)
+                let order = Order()
+                let waiting = (0..<10_000).map { number in
+                    Task {
+                        let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(100))
+                        order.note("\(number)")
+                        await lease.release()
+                    }
+                }
+                // The last one asks only once the client has taken all requests before it.
+                await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .zero) }
+                func stands() async throws -> Int {
+                    let line = try await fleet[0].cli("INFO", "commandstats").split(whereSeparator: \.isNewline).first {
+                        $0.hasPrefix("cmdstat_zadd:")
+                    }
+                    return line.flatMap { Int($0.dropFirst("cmdstat_zadd:calls=".count).prefix { $0.isNumber }) } ?? 0
+                }
+                try await eventually("only the first one takes its place anew, a few times a second") {
+                    let before = try await stands()
+                    try await Task.sleep(for: .seconds(1))
+                    return try await stands() - before < 10
+                }
+                for task in waiting.dropFirst(100) { task.cancel() }
+                await first.release()
+                for task in waiting { _ = await task.result }
+                #expect(order.names.count >= 100)
+                #expect(try await fleet[0].cli("EXISTS", "r", Self.key) == "0")
+            }
+        }
+    }
+
+    @Test func `whoever gives up leaves the line, and the next one is served`() async throws {
+        try await withRedisFleet(3) { fleet in
+            try await withRedlock(fleet.urls, { $0.holderName = "impatient" }) { impatient in
+                try await withRedlock(fleet.urls, { $0.holderName = "patient" }) { patient in
+                    let first = try await patient.acquire("r", ttl: .seconds(30))
+                    try await spread(first, in: fleet)
+                    let cancelled = Task { try await impatient.acquire("r", ttl: .seconds(30), waiting: .seconds(60)) }
+                    try await expect(["impatient"], in: fleet)
+                    let served = Task { try await patient.acquire("r", ttl: .seconds(30), waiting: .seconds(60)) }
+                    try await expect(["impatient", "patient"], in: fleet)
+                    cancelled.cancel()
+                    try await expect(["patient"], in: fleet)
+                    let error = await #expect(throws: RedlockError.self) {
+                        try await impatient.acquire("r", ttl: .seconds(30), waiting: .milliseconds(300))
+                    }
+                    #expect(error?.code == .contended)
+                    try await expect(["patient"], in: fleet)
+                    await first.release()
+                    await (try await served.value).release()
+                }
+            }
+        }
+    }
+
+    @Test func `an uncontended lock needs neither a second connection nor a command more`() async throws {
+        try await withRedisFleet(1) { fleet in
+            // On a busy machine, an attempt must not be given up and made again.
+            try await withRedlock(fleet.urls, { $0.attemptTimeout = .seconds(30) }) { redlock in
+                for _ in 0..<3 { await (try await redlock.acquire("r", ttl: .seconds(60))).release() }
+                let commands = try await fleet[0].cli("INFO", "commandstats")
+                #expect(!commands.contains("cmdstat_subscribe") && !commands.contains("cmdstat_z"), "\(commands)")
+                #expect(commands.contains("cmdstat_evalsha:calls=6,"), "\(commands)")
+            }
+        }
+    }
+
+    /// Without a line clients try again after random waits, as other libraries do.
+    @Test(arguments: [["-zadd"], ["-subscribe"], ["-publish"], ["-hset"], ["resetchannels"], ["resetkeys", "~r", "~redlock.fence:r"]])
+    func `without a right that lines need, locks are waited for all the same`(rights: [String]) async throws {
+        try await withRedisServer(without(rights)) { server in
+            try await withRedlock([server.url.replacing("//", with: "//locks:secret@")]) { redlock in
+                let lease = try await redlock.acquire("r", ttl: .seconds(60))
+                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
+                let error = await #expect(throws: RedlockError.self) {
+                    try await redlock.acquire("r", ttl: .seconds(60), waiting: .milliseconds(300))
+                }
+                #expect(error?.code == .contended)
+                await lease.release()
+                let next = try await waiting.value
+                #expect(next.isValid)
+                await next.release()
+                try await eventually("released") { try await server.cli("EXISTS", "r") == "0" }
+            }
+        }
+    }
+
+    @Test func `the log says once that a node does not let the client listen`() async throws {
+        try await withRedisFleet(3, without(["-subscribe"])) { fleet in
+            var configuration = RedlockConfiguration(nodes: fleet.urls.map { $0.replacing("//", with: "//locks:secret@") })
+            configuration.quarantinesRestartedNodes = false
+            let log = WarningLog()
+            let redlock = try Redlock(configuration: configuration, logger: log.logger)
+            let lease = try await redlock.acquire("r", ttl: .seconds(60))
+            let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
+            try await eventually("a warning") {
+                log.all.contains { $0.contains("does not let this client listen") && $0.contains("+subscribe") }
+            }
+            await lease.release()
+            await (try await waiting.value).release()
+            await redlock.shutdown()
+            #expect(log.all.count { $0.contains("does not let this client listen") } == 1 && !"\(log.all)".contains("secret"))
+        }
+    }
+
+    @Test func `a key of another type where the line would be is left alone`() async throws {
+        try await withRedisServer { server in
+            _ = try await server.cli("SET", Self.key, "somebody's")
+            try await withRedlock([server.url]) { redlock in
+                let lease = try await redlock.acquire("r", ttl: .seconds(60))
+                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
+                try await Task.sleep(for: .milliseconds(50))
+                await lease.release()
+                await (try await waiting.value).release()
+                #expect(try await server.cli("GET", Self.key) == "somebody's")
+            }
+        }
+    }
+
+    @Test func `a node that lost the connection over which it tells is no obstacle`() async throws {
+        try await withRedisFleet(3) { fleet in
+            try await withRedlock(fleet.urls) { redlock in
+                let lease = try await redlock.acquire("r", ttl: .seconds(60))
+                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
+                for server in fleet.servers {
+                    try await eventually("a subscription") {
+                        try await server.cli("CLIENT", "KILL", "TYPE", "pubsub") == "1"
+                    }
+                }
+                await lease.release()
+                await (try await waiting.value).release()
+            }
+        }
+    }
+}

@@ -1,0 +1,192 @@
+import RedisServers
+import RedlockCore
+import RedlockNode
+import Synchronization
+import TestSupport
+import Testing
+
+/// What only a real server shows of the line for a lock (Protocol.md#waiting-in-line). `ScriptStoryTests` has the rules.
+@Suite("Line", .timeLimit(.minutes(2)))
+struct WaitQueueScriptTests {
+    /// A client in line. Its names are as long as real ones.
+    private struct Waiter {
+        let member: String
+        let token: String
+        let since: String
+
+        init(_ letter: Character, since: Int) {
+            member = String(repeating: letter, count: 32)
+            token = String(repeating: letter.uppercased(), count: 32)
+            self.since = "\(since)"
+        }
+    }
+
+    private static let holder = String(repeating: "H", count: 32)
+    private let a = Waiter("a", since: 1)
+    private let b = Waiter("b", since: 2)
+
+    /// A server on which another client holds "k".
+    private func withHeldLock(_ body: (RedisServer) async throws -> Void) async throws {
+        try await withRedisServer { server async throws in
+            _ = try await server.cli("SET", "k", Self.holder, "PX", "30000")
+            try await body(server)
+        }
+    }
+
+    /// - Parameters:
+    ///   - belief: for how many milliseconds the server believes that the client is there. Long, so that a busy machine changes nothing.
+    ///   - hint: 0 without fencing.
+    @discardableResult
+    private func stand(
+        _ waiter: Waiter, on server: RedisServer, listens: Bool = false, belief: Int = 600_000, hint: Int = 0
+    ) async throws -> Int {
+        let script = LockScripts.enqueue.believing(milliseconds: belief)
+        #expect(script != LockScripts.enqueue.source)
+        let answer = try await server.cli(
+            "EVAL", script, "1", "k", waiter.token, "30000", waiter.member, waiter.since, "", listens ? "1" : "0", "\(hint)", "1000000",
+            "60000")
+        return try #require(Int(answer), "\(answer)")
+    }
+
+    private func release(_ token: String, of waiter: Waiter? = nil, on server: RedisServer) async throws -> String {
+        try await server.command(["EVAL", LockScripts.release.believing(), "1", "k", token] + (waiter.map { [$0.member] } ?? []))
+    }
+
+    private func line(_ server: RedisServer) async throws -> [String] {
+        try await server.cli("ZRANGE", "redlock.line:k", "0", "-1").split(separator: "\n").map(String.init)
+    }
+
+    @Test("what a line needs expires, and is gone when nobody waits")
+    func expiry() async throws {
+        try await withHeldLock { server async throws in
+            try await stand(a, on: server)
+            for key in ["redlock.line:k", "redlock.turn:k"] { #expect(try await server.milliseconds("PTTL", key) > 0) }
+            #expect(try await release(Self.holder, on: server) == "1")
+            #expect(try await release(a.token, of: a, on: server) == "1")
+            #expect(try await server.cli("DBSIZE") == "0")
+        }
+    }
+
+    @Test("a server whose memory is full gives neither the lock nor a place in line, and still takes the lock back")
+    func fullMemory() async throws {
+        try await withHeldLock { server async throws in
+            _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+            func stand() async throws -> String {
+                try await server.cli(
+                    "EVAL", LockScripts.enqueue.source, "1", "k", a.token, "30000", a.member, a.since, "", "5", "1", "1000000", "60000")
+            }
+            #expect(try await stand().contains("OOM"))
+            #expect(try await server.cli("EXISTS", "redlock.line:k", "redlock.turn:k") == "0")
+            #expect(try await release(Self.holder, on: server) == "1")
+            #expect(try await stand().contains("OOM"))
+            #expect(try await server.cli("DBSIZE") == "0")
+        }
+    }
+
+    @Test("a server whose memory is full extends shares, raises fencing tokens, and lets operators take locks away")
+    func extendingWithFullMemory() async throws {
+        try await withRedisServer { server async throws in
+            let own = b.token
+            #expect(try await server.cli("EVAL", LockScripts.acquireShared.source, "1", "k", a.token, "20000") == "1")
+            _ = try await server.cli("SET", "own", own, "PX", "30000")
+            _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+            #expect(try await server.cli("SET", "new", "1").contains("OOM"))
+            #expect(try await server.cli("EVAL", LockScripts.extendShared.source, "1", "k", a.token, "40000") == "1")
+            #expect(try await server.cli("EVAL", LockScripts.raise.source, "2", "own", "fence", own, "7", "60000") == "1")
+            #expect(try await server.cli("GET", "fence") == "7")
+            #expect(try await server.cli("EVAL", LockScripts.breakSource, "1", "own", own, own, "60000") == "1")
+            #expect(try await server.cli("EXISTS", "own", "redlock.broken:own:\(own)") == "1")
+        }
+    }
+
+    @Test("a lock that cannot be handed on is deleted, so that others can take it")
+    func cannotHandOver() async throws {
+        try await withHeldLock { server async throws in
+            _ = try await server.cli("LPUSH", "redlock.fence:k", "no counter")
+            try await stand(a, on: server, hint: 1_700_000_000_000_000)
+            #expect(try await release(Self.holder, on: server) == "1")
+            #expect(try await server.cli("EXISTS", "k") == "0")
+        }
+    }
+
+    @Test("an operator who takes a lock away takes its holder out of the line")
+    func takenAway() async throws {
+        try await withHeldLock { server async throws in
+            #expect(try await server.cli("EVAL", LockScripts.extend.believing(), "1", "k", a.token, "30000") == "0")
+            #expect(try await line(server) == [a.token])
+            #expect(try await server.cli("EVAL", LockScripts.breakSource, "1", "k", Self.holder, a.token, "60000") == "1")
+            #expect(try await line(server).isEmpty)
+        }
+    }
+
+    @Test("a client that has not asked again is passed over")
+    func gone() async throws {
+        try await withHeldLock { server async throws in
+            try await stand(a, on: server, belief: -1)
+            #expect(try await release(Self.holder, on: server) == "1")
+            #expect(try await server.cli("EXISTS", "k") == "0")
+        }
+    }
+
+    @Test("a client that is gone is passed over, also if somebody watches all channels")
+    func monitored() async throws {
+        try await withHeldLock { server async throws in
+            let monitor = Task { try? await Program("redis-cli").run(["-s", server.unixSocketPath, "PSUBSCRIBE", "*"], seconds: 60) }
+            try await eventually("somebody watches") { try await server.cli("PUBSUB", "NUMPAT") == "1" }
+            try await stand(a, on: server, listens: true)
+            try await stand(b, on: server)
+            _ = try await release(Self.holder, on: server)
+            #expect(try await server.cli("GET", "k") == b.token)
+            _ = try await server.cli("CLIENT", "KILL", "TYPE", "pubsub")
+            _ = await monitor.value
+        }
+    }
+
+    /// Notes the locks that are handed to an inbox.
+    private final class Listener: NodeClientDelegate, Sendable {
+        private let latest = Mutex<Handover?>(nil)
+        var handover: Handover? { latest.withLock(\.self) }
+
+        func node(_ id: NodeID, handed handovers: [Handover]) { latest.withLock { $0 = handovers.last } }
+        func node(_ id: NodeID, answered answers: [NodeAnswer]) {}
+        func nodeChanged(_ id: NodeID, isUp: Bool) {}
+    }
+
+    @Test("the message about a lock proves that it counts, unless the server was a replica since its greeting")
+    func proof() async throws {
+        try await withServerAndNode { server, node async throws in
+            let listener = Listener()
+            let inbox = NodeClient(listeningTo: 7, beside: node.client)
+            inbox.delegate = listener
+            inbox.start()
+            defer { inbox.close() }
+            try await eventually("somebody listens") { try await server.cli("PUBSUB", "CHANNELS").contains("redlock.inbox:") }
+
+            func handOver(kind: String) async throws -> Handover {
+                let (token, member) = (LockToken.random().wireForm, LockToken(high: 7, low: 9).wireForm)
+                _ = try await server.cli("SET", "k", Self.holder, "PX", "30000")
+                _ = try await server.cli(
+                    "EVAL", LockScripts.enqueue.believing(), "1", "k", token, "30000", member, "1", "", kind, "0", "1", "1")
+                _ = try await release(Self.holder, on: server)
+                try await eventually("a message") { listener.handover?.token.wireForm == token }
+                return try #require(listener.handover)
+            }
+            // The answer to this tells the clock.
+            #expect(try await node.ask(.acquire("other", .random())) == .granted())
+            // A message that takes long on a busy machine needs a question.
+            try await eventually("a message that counts") {
+                let proof = try await handOver(kind: "5").proof
+                return try await node.onLoop { $0.confirms(proof) }
+            }
+            #expect(try await handOver(kind: "1").proof == nil, "an earlier version understands three words only")
+
+            try await withRedisServer { other async throws in
+                _ = try await server.cli("REPLICAOF", "127.0.0.1", "\(other.port)")
+                try await eventually("lost keys") { try await server.cli("EXISTS", "k") == "0" }
+                _ = try await server.cli("REPLICAOF", "NO", "ONE")
+            }
+            let later = try #require(try await handOver(kind: "5").proof)
+            #expect(try await node.onLoop { !$0.confirms(later) })
+        }
+    }
+}

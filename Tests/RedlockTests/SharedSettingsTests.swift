@@ -1,0 +1,54 @@
+import RedlockCore
+import RedlockNode
+import Testing
+
+/// The settings behind a client's name.
+@Suite struct SharedSettingsTests {
+    private func terms(
+        _ nodes: [String] = ["redis://a", "redis://b", "redis://c"], maxTTL: Nanoseconds = .seconds(60), drift: Int64 = 10_000,
+        prefix: String = "", quarantines: Bool = true
+    ) throws -> SharedSettings {
+        SharedSettings(
+            maxTTL: maxTTL, drift: DriftBound(partsPerMillion: drift), nodes: try nodes.map { try NodeEndpoint($0) }, prefix: prefix,
+            quarantines: quarantines)
+    }
+
+    private func list(_ clients: (name: String, address: String)...) -> String {
+        clients.map { "id=3 addr=\($0.address) laddr=127.0.0.1:6379 fd=8 name=\($0.name) age=1 db=0 cmd=get user=default\n" }.joined()
+    }
+
+    @Test func `a name is still readable, and its settings are read back`() throws {
+        let terms = try terms(prefix: "locks:")
+        let name = terms.name(behind: "billing;2")
+        #expect(name.hasPrefix("billing;2;ttl60000;drift10000;nodes3-") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F })
+        let clients = ConnectedClient.all(
+            in: list((name, "10.0.0.7:5123"), (name, "10.0.0.7:5124"), (name, "[::1]:9"), ("redis-cli", "10.0.0.1:1"), ("", "10.0.0.1:2")))
+        #expect(Set(clients.map(\.description)) == ["billing;2@10.0.0.7", "billing;2@[::1]"])
+        #expect(clients.allSatisfy { $0.terms == terms })
+    }
+
+    @Test func `names that only look like ours are no clients`() {
+        for name in ["a;b;c;d;e;f", "a;ttl;drift;nodes3;prefix;quarantine", "x;ttl1;drift1;nodes1-a;prefixa;quarantine2", ";;;;;;;;"] {
+            #expect(ConnectedClient.all(in: list((name, "a:1"))).isEmpty)
+        }
+        #expect(ConnectedClient.all(in: "").isEmpty && ConnectedClient.all(in: "\n = \n name= addr=").isEmpty)
+    }
+
+    @Test func `the same nodes in another order, or with a password, are the same`() throws {
+        let same = try terms(["redis://:pw@C.:6379", "redis://b", "rediss://a"])
+        #expect(try same == terms())
+        #expect(try terms(["redis://a", "redis://b", "redis://c/1"]) != terms(), "another database has other locks")
+    }
+
+    @Test func `each setting that differs is named`() throws {
+        let usual = try terms()
+        func differences(_ terms: SharedSettings) -> [String] { terms.differences(from: usual).map(\.description) }
+        #expect(try differences(terms(maxTTL: .seconds(30))) == ["maxTTL is 30 s, not 60 s"])
+        #expect(try differences(terms(drift: 20_000)) == ["driftFactor is 0.02, not 0.01"])
+        #expect(try differences(terms(["redis://a"])) == ["it knows 1 nodes, not 3"])
+        #expect(
+            try differences(terms(["redis://a", "redis://b", "redis://d"])) == ["it knows other nodes, or the same ones by other names"])
+        #expect(try differences(terms(quarantines: false)) == ["it counts the votes of restarted nodes"])
+        #expect(try differences(terms(prefix: "x")).isEmpty)
+    }
+}
