@@ -10,20 +10,22 @@ import ServiceLifecycle
         let logger = Logger(label: "shop")
 
         var configuration = try RedlockConfiguration(configReader: config.scoped(to: "redlock"))
-        configuration.waiting = .seconds(5)  // for requests with the same order
-        configuration.waitingForNodes = .zero  // without nodes, requests fail at once
-        configuration.waitsThroughShutdown = true  // requests that wait are still answered
+        configuration.waiting = .seconds(5)  // how long a request waits behind others for the same order
+        configuration.waitingForNodes = .zero  // without a quorum, requests fail at once
+        configuration.waitsThroughShutdown = true  // waiting requests are still served during a shutdown
         let redlock = try Redlock(configuration: configuration, logger: logger)
 
         let readiness = Readiness(redlock)
         let ledger = try await RedisFencingGuard(config.requiredString(forKey: "ledger"))
-        let shop = Shop(redlock: redlock, readiness: readiness, ledger: ledger) { order in logger.info("charged \(order)") }
-        let reminders = Reminders(redlock: redlock) { logger.info("reminded") }
+        let shop = Shop(redlock: redlock, readiness: readiness, ledger: ledger) { order in
+            logger.info("charged \(order)")
+        }
+        let reminders = Reminders(redlock: redlock, logger: logger) { logger.info("reminded") }
+        let port = config.int(forKey: "port", default: 8080)
         let server = Application(
-            router: shop.router, configuration: .init(address: .hostname("127.0.0.1", port: config.int(forKey: "port", default: 8080))),
-            logger: logger)
+            router: shop.router, configuration: .init(address: .hostname("127.0.0.1", port: port)), logger: logger)
 
-        // The last one ends first.
+        // Services shut down in reverse order, so the client outlives its users.
         var group = ServiceGroupConfiguration(
             services: [redlock, reminders, server, readiness], gracefulShutdownSignals: [.sigterm], logger: logger)
         group.maximumGracefulShutdownDuration = .seconds(20)

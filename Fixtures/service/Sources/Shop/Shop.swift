@@ -6,7 +6,7 @@ struct Shop: Sendable {
     let redlock: Redlock
     let readiness: Readiness
     let ledger: any Ledger
-    /// Asks the bank, which takes the money for an order only once.
+    /// Charges the customer. The bank deduplicates by order, so a repeated call is harmless.
     let charge: @Sendable (_ order: String) async throws -> Void
 
     var router: Router<BasicRequestContext> {
@@ -25,12 +25,12 @@ struct Shop: Sendable {
                 return .created
             }
         } catch is RedlockError {
-            return .serviceUnavailable  // the request can be sent again
+            return .serviceUnavailable  // the caller may retry
         }
     }
 }
 
-/// What was paid. It refuses writers whose lock is over.
+/// The record of paid orders. A ledger rejects reads and writes with a stale fencing token.
 protocol Ledger: Sendable {
     func get(_ key: String, fencingToken: UInt64) async throws -> String?
     func set(_ key: String, to value: String, fencingToken: UInt64) async throws

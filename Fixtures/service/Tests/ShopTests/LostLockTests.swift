@@ -6,13 +6,13 @@ import Testing
 
 @testable import Shop
 
-@Test func `a payment is not written down after its lock was lost`() async throws {
+@Test func `a payment is not recorded after its lock was lost`() async throws {
     try await TestFleet.inVirtualTime { fleet in
         let redlock = try Redlock(configuration: fleet.configuration)
         let ledger = MemoryLedger()
         let shop = Shop(redlock: redlock, readiness: Readiness(redlock), ledger: ledger) { order in
             await fleet.take("orders/\(order)")  // another client has the lock now
-            await fleet.advance(by: .seconds(10))  // this one notices
+            await fleet.advance(by: .seconds(10))  // this client detects the loss
             try Task.checkCancellation()
         }
         try await Application(router: shop.router).test(.router) { client in

@@ -45,6 +45,22 @@ import Testing
         }
     }
 
+    @Test func `a failure to send does not end the reminders`() async throws {
+        struct MailServerDown: Error {}
+        try await TestFleet.inVirtualTime { fleet in
+            let attempts = Counter()
+            let reminders = Reminders(redlock: try Redlock(configuration: fleet.configuration), clock: fleet.clock) {
+                attempts.add()
+                throw MailServerDown()
+            }
+            let service = Task { try await reminders.run() }
+            await fleet.advance(by: .seconds(150))
+            #expect(attempts.count == 3)
+            service.cancel()
+            try await service.value
+        }
+    }
+
     @Test func `a process that can take no locks is not ready`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let readiness = Readiness(try Redlock(configuration: fleet.configuration))
@@ -71,7 +87,7 @@ final class MemoryLedger: Ledger {
     }
 }
 
-/// Counts what a test wants to know.
+/// A thread-safe counter.
 final class Counter: Sendable {
     private let box = Mutex(0)
     var count: Int { box.withLock { $0 } }
