@@ -10,10 +10,12 @@ import Testing
 import Configuration
 #endif
 
-/// The examples of the README and the articles, compiled and run. Each line of Swift there must stand in a test, word for word, after an
-/// `example:` mark. The last test here compares.
+/// Compiles and runs the Swift examples of the README and the manual.
+///
+/// Each line of an example must appear verbatim in some test, between an `example:` comment and an `end` comment. The
+/// last test of this suite checks that.
 @Suite(.timeLimit(.minutes(2))) struct DocumentationExamplesTests {
-    /// The things the examples talk about.
+    /// The fenced storage that the examples use.
     private struct Shop: Sendable {
         let resource: RedisFencingGuard
 
@@ -43,24 +45,25 @@ import Configuration
                 await alert("\(error)")
             }
             // end
-            Issue.record("it went on")
+            Issue.record("the cancellation was swallowed")
         }.value
     }
 
     private func tryLater() async {}
     private func alert(_ text: String) async {}
 
-    /// Runs with the URLs of nodes and a shop.
+    /// Runs `body` with the URLs of three test nodes, and a fencing guard on a real server.
     private func withShop(_ body: (_ nodes: [String], _ shop: RedisFencingGuard) async throws -> Void) async throws {
         let fleet = try await TestFleet(nodes: 3)
         try await withRedisServer { try await body(fleet.urls, RedisFencingGuard($0.url)) }
         withExtendedLifetime(fleet) {}
     }
 
-    @Test func `the usual way`() async throws {
+    @Test func `a body runs under a lock`() async throws {
         try await withShop { nodes, resource in
             let shop = Shop(resource: resource)
-            let (logger, bank) = (Logger(label: "shop"), Bank())
+            let logger = Logger(label: "shop")
+            let bank = Bank()
             // example: GettingStarted
             let redlock = try Redlock(nodes: nodes, logger: logger)
             let left = try await redlock.withLock("stock/42") { lease in
@@ -84,7 +87,7 @@ import Configuration
         #expect(rates == [1])
     }
 
-    /// The README names the nodes that `./cluster.sh up` starts. They may not run here, so nobody calls this.
+    /// The README names the nodes that `./cluster.sh up` starts. They may not be running, so this is only compiled.
     private func clientOfReadme() throws -> Redlock {
         // example: README
         let redlock = try Redlock(nodes: ["redis://127.0.0.1:7101", "redis://127.0.0.1:7102", "redis://127.0.0.1:7103"])
@@ -106,8 +109,10 @@ import Configuration
 
     private struct Vault { func credentials(for user: String) async throws -> RedlockConfiguration.Credentials { .init(password: "p") } }
 
-    @Test func `nodes by their parts`() throws {
-        let (hosts, password, vault) = (["lock1", "lock2", "lock3"], "a/b", Vault())
+    @Test func `nodes are configured without URLs`() throws {
+        let hosts = ["lock1", "lock2", "lock3"]
+        let password = "a/b"
+        let vault = Vault()
         var configuration = RedlockConfiguration(nodes: [])
         // example: ChoosingSettings
         configuration.nodes = hosts.map { host in
@@ -124,7 +129,7 @@ import Configuration
 
     @Test func `the keys of another library`() {
         var configuration = RedlockConfiguration(nodes: ["redis://a"])
-        // example: RightLock
+        // example: Comparison
         configuration.keyPrefix = "redlock:"
         // end
         #expect(configuration.keyPrefix == "redlock:")
@@ -143,7 +148,7 @@ import Configuration
     }
     #endif
 
-    @Test func `with a name`() async throws {
+    @Test func `other clients see the name of a holder`() async throws {
         let fleet = try await TestFleet(nodes: 3)
         let nodes = fleet.urls
         // example: GettingStarted
@@ -160,7 +165,7 @@ import Configuration
         withExtendedLifetime(fleet) {}
     }
 
-    @Test func `by hand`() async throws {
+    @Test func `leases are acquired and released by hand`() async throws {
         let fleet = try await TestFleet(nodes: 3)
         let redlock = try Redlock(nodes: fleet.urls)
         // example: GettingStarted
@@ -221,11 +226,14 @@ import Configuration
 
     private func render(on printer: String) async throws {}
 
-    @Test func `the family of locks`() async throws {
+    @Test func `each lock type`() async throws {
         let fleet = try await TestFleet()
         let redlock = try Redlock(configuration: fleet.configuration)
-        let (catalogue, bank, scheduler, printers) = (Catalogue(), Bank(), Scheduler(), ["a", "b", "c"])
-        // example: Family
+        let catalogue = Catalogue()
+        let bank = Bank()
+        let scheduler = Scheduler()
+        let printers = ["a", "b", "c"]
+        // example: LockTypes
         let prices = try await redlock.withLock("catalogue", .shared) { try await catalogue.prices() }
         try await redlock.withLock("catalogue") { lease in
             try await catalogue.raisePrices(fencingToken: lease.fencingToken)
@@ -241,14 +249,14 @@ import Configuration
         // end
         #expect(prices == [1])
         await #expect(throws: CancellationError.self) {
-            // example: Family
+            // example: LockTypes
             try await redlock.lead("scheduler", ttl: .seconds(10)) { term in
                 while !Task.isCancelled { try await scheduler.tick(fencingToken: term.fencingToken) }
             }
             // end
         }
         let watching = Task {
-            // example: Family
+            // example: LockTypes
             for await leader in redlock.leader(of: "scheduler") { print(leader?.name ?? "nobody leads") }
             // end
         }
@@ -259,12 +267,11 @@ import Configuration
 
     private func shopURL(_ resource: RedisFencingGuard) async throws -> String { resource.description }
 
-    /// Every example in the documents must be one of those above.
-    @Test func `the documents show nothing else`() throws {
+    @Test func `every line of Swift in the documents is compiled in a test`() throws {
         let compiled = Repository.files.filter { $0.path.hasPrefix("Tests/") && $0.path.hasSuffix(".swift") }.flatMap {
             blocks($0.text, from: { $0.hasPrefix("// example:") }, to: "// end").joined()
         }
-        let articles = ["GettingStarted", "Fencing", "Family", "TestingYourService", "ChoosingSettings", "RightLock"].map {
+        let articles = ["GettingStarted", "Fencing", "LockTypes", "TestingYourService", "ChoosingSettings", "Comparison"].map {
             "Sources/Redlock/Redlock.docc/\($0).md"
         }
         for document in ["README.md"] + articles {
@@ -277,7 +284,7 @@ import Configuration
         }
     }
 
-    /// The lines between marks, without indentation and empty lines.
+    /// The lines between each start line and the next `end` line, without indentation and empty lines.
     private func blocks(_ text: String, from start: (String) -> Bool, to end: String) -> [[String]] {
         var blocks: [[String]] = []
         var isInside = false

@@ -5,7 +5,7 @@ struct Article {
     let path: String
     /// Anchors as code hosts make them: `## What was checked` is `what-was-checked`.
     let anchors: Set<String>
-    /// What it defines in bold: the rules C1, C2, … and the assumptions A1, A2, …
+    /// The rules (C1, C2, …) and assumptions (A1, A2, …) that the article defines, by setting their names in bold.
     let definitions: Set<String>
 
     /// All articles by the name of their file.

@@ -5,7 +5,7 @@ import Testing
 @testable import RedlockCLI
 @testable import RedlockChaos
 
-/// A number on a command line is accepted up to its limits. Beyond them, the error names the option and the limits.
+/// Numeric options accept both ends of their range. Outside the range, the error names the option and the range.
 @Suite struct LimitTests {
     @Test(arguments: [
         ("redlock run x --permits", "1", "1000"), ("redlock run x --on-held", "0", "255"), ("redlock inspect x --permits", "1", "1000"),
@@ -35,7 +35,7 @@ import Testing
         for value in [least, most] { try parse(value) }
         let unit = most.drop { !$0.isLetter }
         let option = arguments.last { $0.hasPrefix("--") }
-        // Without an option before it, -1 would be one.
+        // As a positional argument, -1 would be parsed as an option.
         for digits in (option == nil ? [] : ["-1"]) + ["99999999999999999999999999"] {
             let error = try #require(throws: (any Error).self) { try parse(digits + unit) }
             let message = command.message(for: error)

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Mutants name lines of the sources, and those change. This notices it at once, without building any mutant.
+/// Each mutant quotes the source lines that it replaces. This suite finds outdated quotes without building any mutant.
 @Suite struct MutantLinesTests {
     @Test func `the lines that each mutant changes are there, and only once`() throws {
         let process = Process()

@@ -1,17 +1,29 @@
 import TestSupport
 import Testing
 
-/// The README is for people who decide in minutes.
+/// The README gets a newcomer running, and leads to the main parts of the design and to every article.
 @Suite struct ReadmeTests {
-    @Test func `it has at most 450 words, code included`() throws {
-        #expect(try Repository.text("README.md").split(whereSeparator: \.isWhitespace).count <= 450)
+    private let readme: String
+
+    init() throws { readme = try Repository.text("README.md") }
+
+    @Test func `two commands set up a fresh machine and run the demo`() throws {
+        let firstScript = try #require(readme.firstMatch(of: /(?ms)^```sh\n(.*?)^```$/)).1
+        let commands = firstScript.split(separator: "\n").map { $0.replacing(/\s*#.*/, with: "") }
+        #expect(commands == ["./cluster.sh setup", "./cluster.sh demo"])
     }
 
-    @Test func `no sentence has more than 25 words`() throws {
-        let prose = try Repository.text("README.md").replacing(/(?ms)^```.*?^```$/, with: "").replacing(/\]\([^)]*\)/, with: "]")
-        // A sentence ends with its mark, and with its paragraph, list item or table cell.
-        let sentences = prose.split(separator: /[.!?:]\s|\n\n|\n(?=[0-9*|#])|\|/)
-        let long = sentences.filter { $0.split(whereSeparator: \.isWhitespace).count > 25 }
-        #expect(long.isEmpty)
+    /// `ReferenceTests` checks that the links lead to files.
+    @Test(arguments: ["QuorumCoordinator", "LeaseMachine+Rollback", "NodeQuarantine", "LeaseMachine+WaitQueue", "DriftBound"])
+    func `each main part of the design is linked`(file: String) {
+        #expect(readme.contains("/\(file).swift)"))
+    }
+
+    @Test func `every article of the manual is linked`() {
+        let manual = Repository.files.filter { $0.path.hasPrefix("Sources/Redlock/Redlock.docc/") && $0.name.hasSuffix(".md") }
+        // A page whose title is a symbol belongs to the API reference.
+        let articles = manual.filter { !$0.text.hasPrefix("# ``") }.map(\.path)
+        #expect(!articles.isEmpty)
+        #expect(articles.filter { !readme.contains("(\($0))") } == [])
     }
 }

@@ -25,13 +25,13 @@ import Testing
         let defined = try #require(Article.all["Protocol.md"]).definitions.union(#require(Article.all["Guarantees.md"]).definitions)
         #expect(defined.isSuperset(of: ["A1", "C1", "C11b"]))
         expectNone { file in
-            // Not what is a part of a longer word, or a byte in a URL.
+            // The optional first character excludes matches inside a longer word, and escaped bytes in a URL.
             file.text.matches(of: /[A-Za-z0-9%&#_$\/{]?([AC][0-9]{1,2}[a-c]?)\b/)
                 .filter { $0.0 == $0.1 && !defined.contains(String($0.1)) }.map(\.0)
         }
     }
 
-    /// `[text](path#heading)`, from the folder of the file.
+    /// `[text](path#heading)`, resolved relative to the file's folder.
     @Test func relativeLinksLeadToFiles() {
         expectNone(in: { $0.hasSuffix(".md") }) { file in
             file.text.matches(of: /\]\(([^)#:\s]+)(?:#[^)]*)?\)/).filter { match in
@@ -74,10 +74,10 @@ import Testing
 
     /// Lists all broken references at once, so that one run is enough to fix them.
     private func expectNone(
-        in isMeant: (String) -> Bool = { _ in true }, sourceLocation: SourceLocation = #_sourceLocation,
+        in isIncluded: (String) -> Bool = { _ in true }, sourceLocation: SourceLocation = #_sourceLocation,
         _ broken: (Repository.File) -> [Substring]
     ) {
-        let places = Repository.files.filter { isMeant($0.path) }.flatMap { file in
+        let places = Repository.files.filter { isIncluded($0.path) }.flatMap { file in
             broken(file).map { "\(file.path):\(file.text[..<$0.startIndex].count { $0 == "\n" } + 1): \($0)" }
         }
         if !places.isEmpty { Issue.record("these lead nowhere:\n\(places.joined(separator: "\n"))", sourceLocation: sourceLocation) }
