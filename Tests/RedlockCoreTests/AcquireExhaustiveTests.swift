@@ -56,12 +56,14 @@ struct AcquireExhaustiveTests {
     /// The deadline may come at any point. Waking before it changes nothing.
     private func timeOut(_ bench: Bench, _ reference: ReferenceRound, _ comparison: inout Comparison) {
         var bench = bench
-        comparison.expect(bench.machine.wakeAt == Self.deadline, "wakes at \(bench.machine.wakeAt as Any) after \(reference.replies)")
+        // A round that a majority has answered gets only half of its time (Protocol.md#silent-nodes).
+        let deadline = reference.isAnsweredByMajority ? .ms(500) : Self.deadline
+        comparison.expect(bench.machine.wakeAt == deadline, "wakes at \(bench.machine.wakeAt as Any) after \(reference.replies)")
         let early = bench
-        let nothing = bench.wake(at: Self.deadline - Nanoseconds(1))
+        let nothing = bench.wake(at: deadline - Nanoseconds(1))
         comparison.expect(nothing.isEmpty && bench.machine == early.machine, "woken early after \(reference.replies)")
-        let effects = bench.wake(at: Self.deadline)
-        check(bench, effects, verdict: reference.verdict(overdue: true), reference, at: Self.deadline, &comparison)
+        let effects = bench.wake(at: deadline)
+        check(bench, effects, verdict: reference.verdict(overdue: true), reference, at: deadline, &comparison)
     }
 
     private func cancel(_ bench: Bench, _ reference: ReferenceRound, _ comparison: inout Comparison) {

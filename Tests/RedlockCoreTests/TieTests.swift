@@ -94,6 +94,36 @@ struct TieTests {
         #expect(bench.machine.state == .ended(.notObtained(.contended)))
     }
 
+    @Test("A split attempt waits for a silent node for half of its time, and is then rolled back")
+    func splitAttempt() {
+        var bench = Bench(.usual(giveUpAt: .ms(9_000)))
+        bench.start()
+        bench.vote(0, at: .ms(1))
+        #expect(bench.machine.wakeAt == .ms(1_000))
+        bench.vote(1, .refused, at: .ms(1))
+        #expect(bench.machine.wakeAt == .ms(500))
+        #expect(bench.wakeOnTime().releases == [.a: nodes(0, 2)])
+        #expect(bench.machine.lastFailure == .contended)
+    }
+
+    @Test("A split extension leaves time for another round before the holder must stop")
+    func splitExtension() throws {
+        var bench = Bench(.usual(ttl: .seconds(2), margin: .milliseconds(478), auto: AutoExtension()))
+        bench.start()
+        bench.vote(2, .refused, at: .ms(1))
+        bench.votes([0, 1], at: .ms(1))
+        #expect(bench.machine.holding?.stopAt == .ms(1_500))
+        #expect(bench.wake(at: .ms(700)).requests == [.extend(token: .a, ttl: .seconds(2))])
+        bench.vote(1, at: .ms(700))
+        bench.vote(2, .refused, at: .ms(700))
+        #expect(bench.machine.wakeAt == .ms(1_100))
+        #expect(bench.wakeOnTime() == [.extensionFailed(.contended, requested: false)])
+        let retryAt = try #require(bench.machine.wakeAt)
+        #expect(bench.wakeOnTime().requests == [.extend(token: .a, ttl: .seconds(2))])
+        bench.vote(1, at: retryAt)
+        #expect(bench.vote(2, .restored, at: retryAt) == [.extended(requested: false)])
+    }
+
     @Test("A node whose votes do not count is not asked for a lock")
     func voters() {
         var bench = Bench(Self.terms)

@@ -36,7 +36,7 @@ extension LeaseMachine {
         switch attempt.round.outcome {
         case .pending:
             var attempt = attempt
-            if isBreakingTie, attempt.round.isAnswered { attempt.deadline = min(attempt.deadline, deadlineForStragglers(at: step.now)) }
+            if attempt.round.isAnswered { attempt.deadline = min(attempt.deadline, deadlineForStragglers(of: attempt, at: step.now)) }
             state = .voting(attempt)
         case .lost:
             fail(attempt, because: attempt.round.isOutage ? .unreachable : .contended, &step)
@@ -47,6 +47,16 @@ extension LeaseMachine {
         case .won:
             hold(attempt, &step)
         }
+    }
+
+    /// When to give up a split attempt, which a quorum has answered without deciding it.
+    ///
+    /// The attempt's keys block other clients, and may keep the holder from extending its lease. So the attempt waits for the
+    /// remaining nodes only until they count as lagging, after half of the attempt timeout.
+    private func deadlineForStragglers(of attempt: Attempt, at now: Instant) -> Instant {
+        let earliest = deadlineForStragglers(at: now)
+        if isBreakingTie { return earliest }
+        return max(earliest, start(of: attempt) + parameters.attemptTimeout / 2)
     }
 
     /// The nodes proposed different fencing tokens. A quorum must store the largest before the holder gets it

@@ -54,6 +54,11 @@ extension LeaseMachine {
     mutating func decide(_ pending: Extension, of holding: Holding, _ step: inout Step) {
         var holding = holding
         switch pending.round.outcome {
+        case .pending where pending.round.isAnswered && !pending.requested:
+            // The nodes that refused may be free a moment later, and the missing ones may be silent. Leave time for another round.
+            let halfway = step.now + (holding.stopAt - step.now) / 2
+            holding.pending?.deadline = min(pending.deadline, halfway)
+            state = .held(holding)
         case .pending:
             state = .held(holding)
         case .won where pending.fence > 0:

@@ -121,7 +121,7 @@ package struct LeaseMachine: Hashable, Sendable {
         let ttl: Nanoseconds
         /// The fencing token to store; 0 for an extension.
         var fence: UInt64 = 0
-        let deadline: Instant
+        var deadline: Instant
         let requested: Bool
         var round: VotingRound
     }

@@ -66,6 +66,8 @@ struct ReferenceRound {
         return best + refusals >= majority ? .contended : .unreachable
     }
 
+    var isAnsweredByMajority: Bool { grants.count + refusals >= majority }
+
     private var refusals: Int { replies.filter { $0.fate == .refused }.count }
 
     /// For an extension, a majority of refusals proves that the lock was taken away.
