@@ -46,6 +46,67 @@ import Testing
         }
     }
 
+    /// The holder's release reaches the nodes between the first call's request and the moment of the second call.
+    @Test(arguments: [Redlock.LockMode.exclusive, .shared])
+    func `calls of one client are served in order, also before the nodes have refused the first`(mode: Redlock.LockMode) async throws {
+        try await inEachOrder { fleet in
+            let holder = try await fleet.connectedClient()
+            let redlock = try await fleet.connectedClient()
+            let lease = try await holder.acquire("r", ttl: .seconds(30))
+            for node in 1...3 { await fleet.pause(node: node) }
+            let first = TimedCall(in: fleet) { try await redlock.acquire("r", mode, ttl: .seconds(30), waiting: .seconds(10)) }
+            await fleet.settle()
+            let release = Task { await lease.release() }
+            await fleet.settle()
+            let second = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10)) }
+            await fleet.settle()
+            for node in 1...3 { await fleet.resume(node: node) }
+            await release.value
+            await fleet.advance(by: .seconds(2))
+            #expect([first.outcome, second.outcome] == [.granted, .pending])
+
+            await first.lease?.release()
+            await fleet.advance(by: .seconds(2))
+            #expect(second.outcome == .granted)
+            await second.lease?.release()
+            await redlock.shutdown(grace: .zero)
+            await holder.shutdown(grace: .zero)
+        }
+    }
+
+    @Test func `a call behind an unanswered first attempt does not report a holder that nobody has seen`() async throws {
+        try await inEachOrder { fleet in
+            let redlock = try await fleet.connectedClient()
+            for node in 1...3 { await fleet.pause(node: node) }
+            let first = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(1)) }
+            await fleet.settle()
+            let second = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .milliseconds(10)) }
+            await fleet.advance(by: .seconds(3))
+            #expect([first.outcome, second.outcome] == [.failed(.unreachable), .failed(.unreachable)])
+            await redlock.shutdown(grace: .zero)
+        }
+    }
+
+    @Test func `the next call takes over when the first is cancelled before the nodes have answered`() async throws {
+        try await inEachOrder { fleet in
+            let redlock = try await fleet.connectedClient()
+            for node in 1...3 { await fleet.pause(node: node) }
+            let first = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10)) }
+            await fleet.settle()
+            let second = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10)) }
+            await fleet.settle()
+            let third = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(1)) }
+            await fleet.settle()
+            first.cancel()
+            await fleet.settle()
+            for node in 1...3 { await fleet.resume(node: node) }
+            await fleet.advance(by: .seconds(2))
+            #expect([second.outcome, third.outcome] == [.granted, .failed(.contended)])
+            await second.lease?.release()
+            await redlock.shutdown(grace: .zero)
+        }
+    }
+
     /// Each must not end the next one, which could fill the stack.
     @Test func `thousands of calls that wait for one lock can give up at the same moment`() async throws {
         // Whoever has less time left than this ends without another attempt.

@@ -1,3 +1,4 @@
+import DequeModule
 import Logging
 import NIOCore
 import RedlockCore
@@ -36,7 +37,12 @@ extension CoordinatorState {
     mutating func wake(_ record: LeaseRecord, at now: Instant) {
         record.runtime.dropReleases(at: now)
         deliverDueGrants(to: record, at: now)
-        if record.runtime.isPostponed {
+        if record.runtime.isBehindFirstAttempt {
+            guard now >= record.waitsUntil else { return leases.plan(record) }
+            // Nobody knows yet whether the lock is taken, so the call must not give up without asking the nodes.
+            leases.firstAttempts.removeFollower(record)
+            attempt(record, at: now)
+        } else if record.runtime.isPostponed {
             guard now >= record.latestStart else { return leases.plan(record) }
             leases.postponed.remove(record)
             // If the nodes are still behind, this attempt asks none of them and fails. One more request would delay the answers to others.
@@ -65,9 +71,28 @@ extension CoordinatorState {
 
     /// Begins the next extension of leases that want one, and calls up the next ones in line.
     mutating func letFollowersGoOn() {
-        while let record = leases.nextFollower() {
-            let now = environment.now()
-            if record.runtime.status.isQueuedLocally { promoteToHead(record, at: now) } else { beginExtension(record, at: now) }
+        while true {
+            if let record = leases.finishedFirstAttempts.popFirst() {
+                resumeFollowers(of: record, at: environment.now())
+            } else if let record = leases.nextFollower() {
+                let now = environment.now()
+                if record.runtime.status.isQueuedLocally { promoteToHead(record, at: now) } else { beginExtension(record, at: now) }
+            } else {
+                return
+            }
+        }
+    }
+
+    /// Resumes the calls that waited for the result of this lease's first attempt.
+    private mutating func resumeFollowers(of first: LeaseRecord, at now: Instant) {
+        let isTaken = first.runtime.heldSince != nil || leases.first(in: first.key) != nil
+        if isTaken {
+            for record in leases.firstAttempts.removeFollowers(of: first.key) { step(record, .queuedLocally(seed: jitter.next()), at: now) }
+        } else if first.runtime.machine.lastFailure == .unreachable {
+            // One after the other, each call would wait for the timeouts of all calls before it.
+            for record in leases.firstAttempts.removeFollowers(of: first.key) { attempt(record, at: now) }
+        } else if let record = leases.firstAttempts.promoteFollower(of: first.key) {
+            attempt(record, at: now)
         }
     }
 

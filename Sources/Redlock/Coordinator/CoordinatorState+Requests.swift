@@ -30,11 +30,13 @@ extension CoordinatorState {
         record.runtime.acquirer = waiter
         leases.insert(record)
         observer?.asked()
-        // Behind those who wait for the same lock already, or at once.
-        if record.runtime.machine.parameters.queues, leases.first(in: record.key) != nil {
+        guard record.runtime.machine.parameters.queues else { return attempt(record, at: now) }
+        if leases.first(in: record.key) != nil, !leases.firstAttempts.contains(record.key) {
             step(record, .queuedLocally(seed: jitter.next()), at: now)
-        } else {
+        } else if leases.firstAttempts.join(record) {
             attempt(record, at: now)
+        } else {
+            leases.plan(record)
         }
     }
 

@@ -17,6 +17,10 @@ struct LeaseRuntime {
     var isPostponed = false
     /// Waits for the lock, as the first of its process or behind others.
     var isInWaitQueue = false
+    /// The lease's first attempt is in flight, and later calls for the same lock wait for its result in `FirstAttempts`.
+    var isFirstAttempt = false
+    /// The lease waits in `FirstAttempts` for the result of an earlier call's attempt.
+    var isBehindFirstAttempt = false
     /// When it first asked for the lock, in milliseconds by the nodes' clocks. Known once it has stood in line at the nodes.
     var waitsSince: Int64?
     /// The name of the client that had the lock when this one was told so.

@@ -14,6 +14,9 @@ struct LeaseSchedule {
     /// They wait for their next attempt: for connections, or until the nodes keep up.
     var postponed = LeaseQueue(\.isPostponed)
     private(set) var waitQueues: [LockKey: WaitQueue] = [:]
+    var firstAttempts = FirstAttempts()
+    /// Leases whose first attempt is over, and for whose result other calls wait.
+    var finishedFirstAttempts = Deque<LeaseRecord>()
     /// They go on because of a step of another lease, or of their own. Not within that step, because thousands that fail at the same moment would
     /// fill the stack.
     private var followers = Deque<LeaseRecord>()
@@ -56,7 +59,15 @@ struct LeaseSchedule {
             followers.append(record)
         }
         plan(record)
+        updateFirstAttempts(record)
         return keepLine(record)
+    }
+
+    private mutating func updateFirstAttempts(_ record: LeaseRecord) {
+        if record.runtime.isBehindFirstAttempt, record.runtime.status.isEnded { firstAttempts.removeFollower(record) }
+        guard record.runtime.isFirstAttempt else { return }
+        let isOver = record.runtime.status.isHeld || record.runtime.status.openRound == nil
+        if isOver, firstAttempts.finish(record) { finishedFirstAttempts.append(record) }
     }
 
     // MARK: When
@@ -151,10 +162,14 @@ extension LeaseRecord {
     /// Until when an attempt may be postponed. After the first attempt, that is the end of the whole wait.
     var latestStart: Instant {
         guard runtime.machine.attempts > 0 else { return firstAttemptBy }
-        return runtime.machine.parameters.giveUpAt ?? startedAt
+        return waitsUntil
     }
 
+    /// When the call stops waiting for its lock.
+    var waitsUntil: Instant { runtime.machine.parameters.giveUpAt ?? startedAt }
+
     fileprivate var nextDeadline: Instant {
+        if runtime.isBehindFirstAttempt { return waitsUntil }
         let next = runtime.isPostponed ? latestStart : runtime.wakeAt ?? .distantFuture
         return runtime.releases.isEmpty ? next : min(next, runtime.releases.nextDeadline(isAwaited: runtime.releaser != nil))
     }
