@@ -171,7 +171,7 @@ struct LeaseMachineTests {
 
     @Test("Rounds of one machine have identities of their own, beginning with the one it was given")
     func roundIdentities() {
-        var machine = LeaseMachine(terms: .usual(giveUpAt: .ms(60_000)), firstRound: RoundID(.max))
+        var machine = LeaseMachine(parameters: .usual(giveUpAt: .ms(60_000)), firstRound: RoundID(.max))
         var effects: [LeaseEffect] = []
         machine.handle(.started(token: .a, seed: 1), at: .ms(0), into: &effects)
         machine.handle(.woke(fresh: .b), at: .ms(1000), into: &effects)
@@ -193,7 +193,7 @@ struct LeaseMachineTests {
 
     @Test("Effects are appended behind what is already there")
     func appends() {
-        var machine = LeaseMachine(terms: .usual())
+        var machine = LeaseMachine(parameters: .usual())
         var effects: [LeaseEffect] = [.lost]
         machine.handle(.started(token: .a, seed: 1), at: .ms(0), into: &effects)
         #expect(effects.count == 2)

@@ -22,7 +22,7 @@ struct LockTokenTests {
     @Test("No way of printing a token shows it, alone or inside something else")
     func neverPrinted() {
         let effect = LeaseEffect.release(token: token, to: nodes(0), until: .ms(1))
-        var machine = LeaseMachine(terms: .usual())
+        var machine = LeaseMachine(parameters: .usual())
         var effects: [LeaseEffect] = []
         machine.handle(.started(token: token, seed: 1), at: .ms(0), into: &effects)
 

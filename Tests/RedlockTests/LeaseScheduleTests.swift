@@ -81,14 +81,14 @@ import Testing
         #expect(
             tell(first, .queuedLocally(seed: 1)) == 1 && tell(second, .queuedLocally(seed: 2)) == 2
                 && tell(third, .queuedLocally(seed: 3)) == 3)
-        #expect(leases.first(in: first.key) === first)
-        #expect(leases.nextFollower() === first && leases.nextFollower() == nil)
+        #expect(leases.head(of: first.key) === first)
+        #expect(leases.nextUnblocked() === first && leases.nextUnblocked() == nil)
 
         tell(first, .promotedToHead(fresh: token(1)))
         tell(second, .cancelled)
-        #expect(leases.nextFollower() == nil, "nobody has to wait for whoever has given up")
+        #expect(leases.nextUnblocked() == nil, "nobody has to wait for whoever has given up")
         try grant(first)
-        #expect(leases.nextFollower() === third && leases.first(in: first.key) === third)
+        #expect(leases.nextUnblocked() === third && leases.head(of: first.key) === third)
         tell(third, .cancelled)
         #expect(leases.waitQueues.isEmpty)
     }
@@ -98,11 +98,11 @@ import Testing
         let readers = [try insert("r", .shared), try insert("r", .shared)]
         let writer = try insert()
         for record in [first] + readers + [writer] { tell(record, .queuedLocally(seed: 1)) }
-        _ = leases.nextFollower()
+        _ = leases.nextUnblocked()
         tell(first, .promotedToHead(fresh: token(1)))
         try grant(first)
-        #expect(leases.nextFollower() === readers[0] && leases.nextFollower() === readers[1] && leases.nextFollower() == nil)
-        #expect(leases.first(in: first.key) === readers[1])
+        #expect(leases.nextUnblocked() === readers[0] && leases.nextUnblocked() === readers[1] && leases.nextUnblocked() == nil)
+        #expect(leases.head(of: first.key) === readers[1])
     }
 
     @Test mutating func `postponed attempts begin in order, without those that were dropped`() throws {
@@ -126,8 +126,8 @@ import Testing
         tell(record, .releaseRequested)
         #expect(leases.openCount == 0 && leases[id] === record)
         #expect(!leases.haveBeenReleased(at: .all(3)) && leases.haveBeenReleased(at: .empty))
-        for node in 0..<3 { _ = record.runtime.answerRelease(0, from: NodeID(node), isDeleted: true) }
-        leases.plan(record)
+        for node in 0..<3 { _ = record.runtime.recordReleaseReply(at: 0, from: NodeID(node), isDeleted: true) }
+        leases.reschedule(record)
         #expect(leases[id] == nil)
     }
 

@@ -45,7 +45,7 @@ struct LossReasonTests {
     func watch() {
         func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
         var watch = PauseDetector()
-        for time in [0, 500, 1_000, 10_000, 10_001] { watch.ran(at: at(Int64(time))) }
+        for time in [0, 500, 1_000, 10_000, 10_001] { watch.recordTick(at: at(Int64(time))) }
         let ttl = Nanoseconds.seconds(5)
         #expect(watch.pause(over: at(4_000), ttl: ttl, at: at(10_001)) == .seconds(9))
         #expect(watch.pause(over: at(9_900), ttl: ttl, at: at(10_001)) == nil, "the timer was a little late")

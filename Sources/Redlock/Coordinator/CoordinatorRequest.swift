@@ -1,34 +1,35 @@
 import RedlockCore
 
+/// A caller's message to a coordinator, with the suspended call that waits for its answer.
 enum CoordinatorRequest {
     case acquire(LeaseRecord, SuspendedCall<Result<Void, RedlockError>>)
     case cancel(LeaseRecord)
-    /// A longer ttl, or a larger fencing token.
+    /// Extends a held lease, or raises its fencing token, as the event says.
     case change(LeaseRecord, LeaseEvent, SuspendedCall<Result<Void, RedlockError>>)
-    /// `isUnused` if nobody has worked under the lease.
+    /// Releases a lease. `isUnused` means that no work ran under it, so that `atLeast` does not keep the lock taken.
     case release(LeaseRecord, isUnused: Bool, SuspendedCall<Void>?)
-    /// A lease was dropped without a release.
+    /// Releases a lease whose `Lease` object was deallocated without a release, and logs a warning.
     case drop(LeaseRecord)
-    /// Resumes when the requests before it are written.
+    /// Resumes the call once all earlier requests have been written to the nodes.
     case whenWritten(SuspendedCall<Void>)
-    /// Something for the metrics that no lease can tell.
+    /// Records a metrics event that belongs to no single lease, such as the end of a call for several locks.
     case note(MetricsReport.Event)
-    /// The client shuts down. Holders have this much time to finish.
+    /// Shuts the coordinator down, and gives holders this much time to finish.
     case shutDown(Nanoseconds, SuspendedCall<Void>?)
 }
 
 extension CoordinatorRequest {
-    /// The answer of a closed lane. Called on any thread.
+    /// Answers a request that was sent to a closed coordinator. May be called on any thread.
     func refuse(at now: Instant) {
         switch self {
-        case .acquire(let record, let waiter): waiter.resume(returning: .failure(record.shutDownError))
-        case .change(let record, _, let waiter): waiter.resume(returning: .failure(record.shutDownError))
-        case .release(let record, _, let waiter):
+        case .acquire(let record, let call): call.resume(returning: .failure(record.shutDownError))
+        case .change(let record, _, let call): call.resume(returning: .failure(record.shutDownError))
+        case .release(let record, _, let call):
             record.markReleased(at: now)
-            record.tell(nil)
-            waiter?.resume()
-        case .shutDown(_, let waiter): waiter?.resume()
-        case .whenWritten(let waiter): waiter.resume()
+            record.notifyObservers(of: nil)
+            call?.resume()
+        case .shutDown(_, let call): call?.resume()
+        case .whenWritten(let call): call.resume()
         case .cancel, .drop, .note: break
         }
     }

@@ -20,7 +20,7 @@ extension CoordinatorState {
             return step(record, event, at: now)
         }
         record.runtime.delayedGrants.append(DelayedGrant(event: event, round: round, dueAt: now + delay))
-        leases.plan(record)
+        leases.reschedule(record)
     }
 
     mutating func deliverDueGrants(to record: LeaseRecord, at now: Instant) {

@@ -3,70 +3,103 @@ import NIOCore
 import RedlockCore
 import RedlockNode
 
-/// Handles the requests of callers.
+/// Handles the requests that callers post to the mailbox.
 extension CoordinatorState {
-    mutating func accept(_ request: CoordinatorRequest, at now: Instant) {
+    /// Handles the mailbox's requests in one tick, pausing now and then so that the event loop can read replies.
+    mutating func drainMailbox() {
+        guard !requests.isPaused else { return }
+        tick { state in
+            let hadLeftovers = state.requests.refill(from: state.mailbox)
+            var now = state.environment.now()
+            while let requests = state.requests.next(at: now) {
+                if requests.isEmpty { return state.resumeDrainingAfterReads() }
+                for request in requests { state.accept(request, at: now) }
+                now = state.environment.now()
+            }
+            if hadLeftovers { state.coordinator.onLoop { $0.drainMailbox() } }
+        }
+    }
+
+    /// Continues with the mailbox after a short timer, because the event loop reads sockets only when it has no task to run.
+    private func resumeDrainingAfterReads() {
+        coordinator.onLoop(in: .microseconds(100)) { state in
+            state.requests.isPaused = false
+            state.drainMailbox()
+        }
+    }
+
+    private mutating func accept(_ request: CoordinatorRequest, at now: Instant) {
         switch request {
-        case .acquire(let record, let waiter): acquire(record, waiter, at: now)
-        case .cancel(let record): cancel(record, at: now)
-        case .change(let record, let change, let waiter): self.change(record, change, waiter, at: now)
-        case .release(let record, let isUnused, let waiter):
+        case .acquire(let record, let call):
+            acquire(record, call, at: now)
+        case .cancel(let record):
+            cancel(record, at: now)
+        case .change(let record, let event, let call):
+            requestChange(event, of: record, call, at: now)
+        case .release(let record, let isUnused, let call):
             if isUnused, record.runtime.isOpen { record.runtime.isUnused = true }
-            release(record, waiter, at: now)
+            release(record, call, at: now)
         case .drop(let record):
             guard record.runtime.isOpen else { return }
             logger.log(
                 .warning, "a lease was dropped without a release; it is released now, in the background", resource: record.resource)
             release(record, nil, at: now)
-        case .whenWritten(let waiter): eventLoop.execute { waiter.resume() }  // after the flush of this tick
-        case .note(let event): observer?.note(event)
-        case .shutDown(let grace, let waiter): shutDown(within: grace, waiter, at: now)
+        case .whenWritten(let call):
+            // The next task of the event loop runs after this tick's flush.
+            eventLoop.execute { call.resume() }
+        case .note(let event):
+            metrics?.note(event)
+        case .shutDown(let grace, let call):
+            shutDown(within: grace, call, at: now)
         }
     }
 
-    private mutating func acquire(_ record: LeaseRecord, _ waiter: SuspendedCall<Result<Void, RedlockError>>, at now: Instant) {
-        guard !closing.hasBegun else { return waiter.resume(returning: .failure(record.shutDownError)) }
-        guard !record.runtime.isCancelled else { return waiter.resume(returning: .failure(nodeGroup.error(.cancelled, record, at: now))) }
-        record.runtime.acquirer = waiter
+    /// Admits a call: it makes an attempt at once, unless it must wait behind earlier calls for the same lock.
+    private mutating func acquire(_ record: LeaseRecord, _ call: SuspendedCall<Result<Void, RedlockError>>, at now: Instant) {
+        guard !shutdown.hasBegun else { return call.resume(returning: .failure(record.shutDownError)) }
+        guard !record.runtime.isCancelled else { return call.resume(returning: .failure(nodeGroup.error(.cancelled, record, at: now))) }
+        record.runtime.acquireCall = call
         leases.insert(record)
-        observer?.asked()
-        guard record.runtime.machine.parameters.queues else { return attempt(record, at: now) }
-        if leases.first(in: record.key) != nil, !leases.firstAttempts.contains(record.key) {
+        metrics?.asked()
+        if !record.runtime.machine.parameters.queues {
+            attempt(record, at: now)
+        } else if leases.head(of: record.key) != nil, !leases.firstAttempts.contains(record.key) {
             step(record, .queuedLocally(seed: jitter.next()), at: now)
         } else if leases.firstAttempts.join(record) {
             attempt(record, at: now)
         } else {
-            leases.plan(record)
+            leases.reschedule(record)
         }
     }
 
     private mutating func cancel(_ record: LeaseRecord, at now: Instant) {
-        // The request may not have arrived yet. `acquire` will find this mark.
+        // A cancellation can overtake its request in the mailbox, so `acquire` checks this flag.
         record.runtime.isCancelled = true
         leases.postponed.remove(record)
         step(record, .cancelled, at: now)
     }
 
-    private mutating func change(
-        _ record: LeaseRecord, _ change: LeaseEvent, _ waiter: SuspendedCall<Result<Void, RedlockError>>, at now: Instant
+    /// Queues a holder's request for an extension or a larger fencing token, and begins it unless another is in flight.
+    private mutating func requestChange(
+        _ event: LeaseEvent, of record: LeaseRecord, _ call: SuspendedCall<Result<Void, RedlockError>>, at now: Instant
     ) {
-        guard record.runtime.isOpen, !closing.hasBegun else {
-            let reason = closing.hasBegun ? record.shutDownError : nodeGroup.error(.lost, record, at: now)
-            return waiter.resume(returning: .failure(reason))
+        guard record.runtime.isOpen, !shutdown.hasBegun else {
+            let reason = shutdown.hasBegun ? record.shutDownError : nodeGroup.error(.lost, record, at: now)
+            return call.resume(returning: .failure(reason))
         }
-        record.runtime.extenders.append((change, waiter))
-        beginExtension(record, at: now)
+        record.runtime.changeRequests.append((event, call))
+        beginNextChange(of: record, at: now)
     }
 
-    private mutating func release(_ record: LeaseRecord, _ waiter: SuspendedCall<Void>?, at now: Instant) {
+    private mutating func release(_ record: LeaseRecord, _ call: SuspendedCall<Void>?, at now: Instant) {
         // If two tasks release a lease at once, the second finds that it has ended.
         guard record.runtime.isOpen else {
-            waiter?.resume()
+            call?.resume()
             return
         }
-        record.runtime.releaser = waiter
+        record.runtime.releaseCall = call
         record.markReleased(at: now)
-        record.tell(nil)
+        record.notifyObservers(of: nil)
         step(record, .releaseRequested, at: now)
     }
 }

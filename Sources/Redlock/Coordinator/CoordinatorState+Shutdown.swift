@@ -2,12 +2,12 @@ import RedlockCore
 import RedlockNode
 import Synchronization
 
-/// The end of a client.
+/// Shuts a coordinator down in the stages of `ShutdownProgress`.
 extension CoordinatorState {
-    /// Refuses new work, ends all waiting, and tells holders to stop. They get time to finish, and their releases are sent.
-    mutating func shutDown(within grace: Nanoseconds, _ waiter: SuspendedCall<Void>?, at now: Instant) {
-        guard closing.begin(holdersFinishBy: now + grace, waiter) else { return }
-        nodeGroup.end()
+    /// Refuses new work, ends all waiting calls, and tells holders to stop. Holders get `grace` to finish and release.
+    mutating func shutDown(within grace: Nanoseconds, _ call: SuspendedCall<Void>?, at now: Instant) {
+        guard shutdown.begin(holdersFinishBy: now + grace, call) else { return }
+        nodeGroup.beginShutdown()
         coordinator.outage.withLock { $0 = RedlockError(.shutDown, "no lock can be taken, because the client was shut down") }
         for record in leases.all {
             leases.postponed.remove(record)
@@ -15,80 +15,82 @@ extension CoordinatorState {
         }
     }
 
-    /// Somebody shuts the event loop down before the client. Nothing can be sent any more, but everybody gets an answer.
-    mutating func loopEnds() {
+    /// Closes at once because the event loop is shut down before the client. Nothing can be sent, but every call gets an answer.
+    mutating func eventLoopWillShutDown() {
         tick { state in
             let now = state.environment.now()
             state.shutDown(within: .zero, nil, at: now)
-            if !state.closing.isOver { state.close(at: now) }
+            if !state.shutdown.isOver { state.close(at: now) }
         }
     }
 
-    /// Closes the connections when every lease has ended, or had its time, and all releases are answered. Part of every tick.
+    /// Advances a shutdown to its next stage when the current one is done or has run out of time. Runs in every tick.
     mutating func closeIfDrained(at now: Instant) {
-        if case .holdersFinish(let end) = closing.stage, leases.openCount == 0 || now >= end {
-            closing.stage = .releasesAreAnswered(now + configuration.attemptTimeout)
+        if case .awaitingHolders(let end) = shutdown.stage, leases.openCount == 0 || now >= end {
+            shutdown.stage = .awaitingReleases(now + configuration.attemptTimeout)
         }
-        if case .releasesAreAnswered(let end) = closing.stage, now >= end || leases.haveBeenReleased(at: nodeGroup.up) { close(at: now) }
-        if closing.isOver {
-            for waiter in closing.waiters { waiter.resume() }
-            closing.waiters = []
+        if case .awaitingReleases(let end) = shutdown.stage, now >= end || leases.haveBeenReleased(at: nodeGroup.up) {
+            close(at: now)
+        }
+        if shutdown.isOver {
+            for call in shutdown.calls { call.resume() }
+            shutdown.calls = []
         }
     }
 
-    /// Keys that are still held are not deleted, because their holders may still be at work.
+    /// Closes the mailbox and the connections. Locks that are still held are not deleted, because their holders may be at work.
     private mutating func close(at now: Instant) {
-        closing.stage = .closed
-        // From now on, all requests are answered at once, without the event loop.
+        shutdown.stage = .closed
         for request in requests.takeRest() + mailbox.close() { request.refuse(at: now) }
         nodeGroup.close()
-        // The other releases cannot be sent any more. Those keys expire.
+        // Pending releases cannot be sent any more, so their keys expire.
         for record in leases.all {
-            if record.runtime.status.isHeld, let since = record.runtime.heldSince { observer?.ended(since: since, at: now) }
-            record.runtime.finishReleasing()
+            if record.runtime.status.isHeld, let since = record.runtime.heldSince { metrics?.ended(since: since, at: now) }
+            record.runtime.resumeReleaseCall()
             record.runtime.releases = []
-            leases.plan(record)
+            leases.reschedule(record)
         }
-        observer?.close()
-        observer = nil
+        metrics?.close()
+        metrics = nil
     }
 }
 
-/// How far the end of a client has come.
+/// How far a coordinator's shutdown has come.
 struct ShutdownProgress {
     enum Stage {
         case open
-        /// No new work is taken. Holders may finish until then.
-        case holdersFinish(Instant)
-        /// Holders have had their time. Releases may be answered until then.
-        case releasesAreAnswered(Instant)
+        /// New work is refused, and holders have until this instant to finish.
+        case awaitingHolders(Instant)
+        /// The holders have finished or run out of time, and the nodes have until this instant to confirm the releases.
+        case awaitingReleases(Instant)
         /// The connections are closed, so nothing can be sent any more.
         case closed
     }
 
     var stage = Stage.open
-    var waiters: [SuspendedCall<Void>] = []
+    /// The callers of `shutdown` that wait for the stage `closed`.
+    var calls: [SuspendedCall<Void>] = []
 
     var hasBegun: Bool { if case .open = stage { false } else { true } }
     var isOver: Bool { if case .closed = stage { true } else { false } }
 
-    /// When the present stage ends at the latest.
-    var nextStage: Instant {
+    /// When the current stage of the shutdown ends at the latest.
+    var stageDeadline: Instant {
         switch stage {
-        case .holdersFinish(let end), .releasesAreAnswered(let end): end
+        case .awaitingHolders(let end), .awaitingReleases(let end): end
         case .open, .closed: .distantFuture
         }
     }
 
-    /// Somebody wants the end. The shortest time for holders counts.
+    /// Registers a call of `shutdown`. Of several calls, the one with the earliest deadline for holders counts.
     ///
-    /// - Returns: whether nobody has wanted it before.
-    mutating func begin(holdersFinishBy end: Instant, _ waiter: SuspendedCall<Void>?) -> Bool {
-        if let waiter { waiters.append(waiter) }
+    /// - Returns: whether this call begins the shutdown.
+    mutating func begin(holdersFinishBy end: Instant, _ call: SuspendedCall<Void>?) -> Bool {
+        if let call { calls.append(call) }
         let isFirst = !hasBegun
         switch stage {
-        case .open, .holdersFinish: stage = .holdersFinish(min(end, nextStage))
-        case .releasesAreAnswered, .closed: break
+        case .open, .awaitingHolders: stage = .awaitingHolders(min(end, stageDeadline))
+        case .awaitingReleases, .closed: break
         }
         return isFirst
     }

@@ -3,11 +3,19 @@ import RedlockCore
 import RedlockNode
 import Synchronization
 
-/// All state of a lane. `LeaseSchedule` knows which lease acts, its `LeaseMachine` decides, `NodeGroup` talks to the nodes, and this carries out.
+/// All mutable state of a `QuorumCoordinator`, and its main loop.
 ///
-/// One value, so that the compiler finds overlapping accesses. Checking them at run time cost a seventh of the event loop's time.
+/// `LeaseSchedule` knows which lease acts next, that lease's `LeaseMachine` decides, and `NodeGroup` talks to the nodes.
+/// This type connects the three. It works in *ticks*: a batch of requests, replies or due timers is handled, and then
+/// all requests that resulted are written together, with one system call for each node.
+///
+/// The state is a single value so that the compiler rules out overlapping accesses. Checking them at run time would
+/// cost a seventh of the event loop's time.
 struct CoordinatorState {
-    /// It keeps this value.
+    private static let heartbeatInterval = TimeAmount.seconds(2)
+    private static let metricsInterval = TimeAmount.seconds(1)
+
+    /// The coordinator owns this state, hence `unowned`.
     unowned let coordinator: QuorumCoordinator
     let eventLoop: any EventLoop
     let environment: ClientEnvironment
@@ -17,134 +25,122 @@ struct CoordinatorState {
     var nodeGroup: NodeGroup
     var leases: LeaseSchedule
     var requests = RequestQueue()
-    /// Nil if nobody listens, and after the end.
-    var observer: MetricsCollector?
+    /// Collects events for the metrics backend; nil without a backend, and after the shutdown.
+    var metrics: MetricsCollector?
     var tokens: TokenSource
     var jitter: Jitter
-    /// What the present step has to do.
+    /// The effects of the current lease step. Kept here so that its storage is reused.
     var effects: [LeaseEffect] = []
     var pauses = PauseDetector()
-    var closing = ShutdownProgress()
+    var shutdown = ShutdownProgress()
     private var timer = CoordinatorTimer()
 
-    init(_ coordinator: QuorumCoordinator, observer: MetricsCollector?, isFirst: Bool) {
-        (self.coordinator, eventLoop, environment) = (coordinator, coordinator.eventLoop, coordinator.environment)
-        (configuration, logger, mailbox, jitter) = (coordinator.configuration, coordinator.logger, coordinator.mailbox, coordinator.jitter)
-        self.observer = observer
+    init(_ coordinator: QuorumCoordinator, metrics: MetricsCollector?, isFirst: Bool) {
+        self.coordinator = coordinator
+        self.metrics = metrics
+        eventLoop = coordinator.eventLoop
+        environment = coordinator.environment
+        configuration = coordinator.configuration
+        logger = coordinator.logger
+        mailbox = coordinator.mailbox
+        jitter = coordinator.jitter
         nodeGroup = NodeGroup(coordinator, isFirst: isFirst)
         tokens = TokenSource(coordinator.environment.entropy)
         leases = LeaseSchedule(startingAt: coordinator.environment.now())
     }
 
-    mutating func change(_ event: QuorumCoordinator.Event) { event(&self) }
+    mutating func apply(_ event: QuorumCoordinator.Event) { event(&self) }
 
-    mutating func begin() {
-        nodeGroup.connecting.begin(at: environment.now(), timeout: configuration.client.connectTimeout, quorum: configuration.quorum)
-        nodeGroup.planHealthCheck(at: environment.now())
+    mutating func start() {
+        nodeGroup.connectionGate.begin(at: environment.now(), timeout: configuration.client.connectTimeout, quorum: configuration.quorum)
+        nodeGroup.planHealthReport(at: environment.now())
         heartbeat()
-        report()
-    }
-
-    // MARK: Requests
-
-    /// Handles the requests in the mailbox.
-    mutating func drain() {
-        guard !requests.isPaused else { return }
-        tick { state in
-            let isRest = state.requests.open(state.mailbox)
-            var now = state.environment.now()
-            while let requests = state.requests.next(at: now) {
-                if requests.isEmpty { return state.readAnswers() }
-                for request in requests { state.accept(request, at: now) }
-                now = state.environment.now()
-            }
-            if isRest { state.coordinator.onLoop { $0.drain() } }
-        }
-    }
-
-    /// Lets the loop read answers before it handles more requests.
-    private func readAnswers() {
-        coordinator.onLoop(in: .microseconds(100)) { state in
-            state.requests.isPaused = false
-            state.drain()
-        }
+        reportMetrics()
     }
 
     // MARK: Ticks
 
-    /// Runs something that lets leases act, and then carries out what they want.
+    /// Runs `body`, which may step any number of leases, and then writes the requests that they made.
     mutating func tick(_ body: QuorumCoordinator.Event = { _ in }) {
         body(&self)
         flush()
     }
 
-    /// Lets those act that may, writes the collected requests, and sets the timer.
+    /// Ends a tick: resumes the leases that can go on, writes the collected requests, and sets the timer.
     private mutating func flush() {
         let now = environment.now()
         beginPostponedAttempts()
-        letFollowersGoOn()
+        resumeUnblockedLeases()
         nodeGroup.write()
         nodeGroup.reviewHealth(at: now)
         closeIfDrained(at: now)
-        setAlarm(at: now)
+        setTimer(at: now)
         nodeGroup.capacity = 0
         tokens.endTick()
-        pauses.ran(at: now)
+        pauses.recordTick(at: now)
     }
 
-    private mutating func setAlarm(at now: Instant) {
-        let ring = { @Sendable [coordinator] in coordinator.enter { $0.sweep() } }
-        guard !timer.rings(at: now, on: eventLoop, ring) else { return }
-        let next = min(leases.nextDeadline, closing.isOver ? .distantFuture : nodeGroup.checkAt, closing.nextStage, readsClocksAt)
-        // A client with leases notices soon after a suspension which of them are over.
-        timer.set(to: next, at: now, within: leases.openCount > 0 ? .seconds(1) : Nanoseconds(.max), on: eventLoop, ring)
+    // MARK: The timer
+
+    private mutating func setTimer(at now: Instant) {
+        let fire = { @Sendable [coordinator] in coordinator.enter { $0.handleDeadlines() } }
+        guard !timer.fireIfDue(at: now, on: eventLoop, fire) else { return }
+        let nextNodeCheck = shutdown.isOver ? .distantFuture : nodeGroup.checkAt
+        let next = min(leases.nextDeadline, nextNodeCheck, shutdown.stageDeadline, nextClockReading)
+        // Timers do not count time in which the machine is suspended. Waking every second notices expired leases soon after.
+        let longestSleep = leases.openCount > 0 ? .seconds(1) : Nanoseconds(.max)
+        timer.set(to: next, at: now, within: longestSleep, on: eventLoop, fire)
     }
 
-    /// A holder must soon learn that a clock was set forward, because its lock may be free now.
-    private var readsClocksAt: Instant { leases.heldCount > 0 && !closing.isOver ? nodeGroup.readsClocksAt : .distantFuture }
+    /// When to read the nodes' clocks next. Only holders need that: a step forward may have freed their locks.
+    private var nextClockReading: Instant {
+        leases.heldCount > 0 && !shutdown.isOver ? nodeGroup.nextClockReading : .distantFuture
+    }
 
-    /// Does what is due.
-    private mutating func sweep() {
-        timer.stop()
+    /// Handles everything that is due when the timer fires: node health first, then leases, then connection checks.
+    private mutating func handleDeadlines() {
+        timer.didFire()
         tick { state in
             let now = state.environment.now()
-            state.nodeGroup.connecting.check(at: now)
+            state.nodeGroup.connectionGate.check(at: now)
             state.nodeGroup.detectSilence(at: now)
             state.nodeGroup.reviewHealth(at: now)
-            state.nodeGroup.checkHealth(at: now)
+            state.nodeGroup.logHealthIfDue(at: now)
             for id in state.leases.takeDue(at: now) {
                 if let record = state.leases[id] { state.wake(record, at: now) }
             }
-            state.nodeGroup.check(at: now, somebodyWaits: !state.leases.waitQueues.isEmpty)
-            if now >= state.readsClocksAt { state.nodeGroup.readClocks(at: now) }
+            state.nodeGroup.checkConnections(at: now, somebodyWaits: !state.leases.waitQueues.isEmpty)
+            if now >= state.nextClockReading { state.nodeGroup.readClocks(at: now) }
         }
     }
 
-    // MARK: Now and then
+    // MARK: Periodic work
 
-    /// Checks the nodes every two seconds. So an idle client notices an outage, and only a small clock step can pass for slewing.
+    /// Probes the nodes periodically, so that an idle client notices an outage, and only a small clock step can pass for slewing.
     private mutating func heartbeat() {
-        guard !closing.isOver else { return }
-        nodeGroup.verify()
-        // The message says how much is left of a quarantine.
+        guard !shutdown.isOver else { return }
+        nodeGroup.sendHeartbeats()
+        // Republished because the error's message counts down the rest of a quarantine.
         nodeGroup.publishOutage(at: environment.now())
-        let next = eventLoop.scheduleTask(in: .seconds(2)) { [coordinator] in coordinator.enter { $0.heartbeat() } }
+        let next = eventLoop.scheduleTask(in: Self.heartbeatInterval) { [coordinator] in coordinator.enter { $0.heartbeat() } }
+        // An event loop that shuts down fails its scheduled tasks, which is the only notice that the coordinator gets.
         next.futureResult.whenFailure { [coordinator] error in
-            if case EventLoopError.shutdown = error { coordinator.enter { $0.loopEnds() } }
+            if case EventLoopError.shutdown = error { coordinator.enter { $0.eventLoopWillShutDown() } }
         }
         tick()
     }
 
-    /// Reports to a metrics backend, if there is one: now, and then once a second until the lane is closed.
-    private mutating func report() {
-        guard let observer else { return }
+    /// Reports to the metrics backend, if there is one: now, and then periodically until the coordinator is closed.
+    private mutating func reportMetrics() {
+        guard let metrics else { return }
         let now = environment.now()
         for node in nodeGroup.nodes {
-            if let roundTrip = node.roundTrip.take() { observer.note(.answered(node.id, after: roundTrip)) }
+            if let roundTrip = node.roundTrip.take() { metrics.note(.answered(node.id, after: roundTrip)) }
+            // Measures the round trip for the next report.
             node.verify()
         }
-        observer.report(nodeGroup.report(at: now))
-        coordinator.onLoop(in: .seconds(1)) { $0.report() }
+        metrics.report(nodeGroup.metrics(at: now))
+        coordinator.onLoop(in: Self.metricsInterval) { $0.reportMetrics() }
         tick()
     }
 }

@@ -1,38 +1,45 @@
 import NIOCore
 import RedlockCore
 
-/// The one timer of a lane.
+/// The single event-loop timer of a coordinator, always set to its earliest deadline.
 struct CoordinatorTimer {
-    /// The next deadline. The timer may be late, because it does not count the time in which the machine is suspended.
-    private var ringsAt = Instant.distantFuture
-    /// It rings next, so no timer is needed.
-    private var isRinging = false
-    private var timer: Scheduled<Void>?
+    /// The shortest delay of the timer. It never fires at once, so that the event loop reads replies in between.
+    private static let shortestDelay = Nanoseconds(20_000)
 
-    /// Whether `ring` is called next, because the deadline has come.
+    /// The deadline to which the timer is set. The timer may fire later, because it does not count time in which the
+    /// machine is suspended.
+    private var deadline = Instant.distantFuture
+    /// Whether `fireIfDue` has already scheduled the callback, so that no other timer is needed.
+    private var isAboutToFire = false
+    private var task: Scheduled<Void>?
+
+    /// Schedules `fire` if the deadline has passed, and returns whether it is about to run.
     ///
-    /// Every tick checks that, because timers are late after the machine was suspended. But first the loop reads answers that came in time.
-    mutating func rings(at now: Instant, on eventLoop: any EventLoop, _ ring: @escaping @Sendable () -> Void) -> Bool {
-        guard !isRinging, now >= ringsAt else { return isRinging }
-        isRinging = true
-        eventLoop.scheduleTask(in: .microseconds(100), ring)
+    /// Every tick checks this, because timers are late after a suspension. The short delay lets the event loop first read
+    /// the replies that arrived in time.
+    mutating func fireIfDue(at now: Instant, on eventLoop: any EventLoop, _ fire: @escaping @Sendable () -> Void) -> Bool {
+        guard !isAboutToFire, now >= deadline else { return isAboutToFire }
+        isAboutToFire = true
+        eventLoop.scheduleTask(in: .microseconds(100), fire)
         return true
     }
 
-    /// Lets `ring` be called at the next deadline. A timer that is early enough stays.
+    /// Sets the timer to call `fire` at `next`, unless it is already set to an earlier deadline.
     ///
-    /// - Parameter longest: when to ring even if nothing is due.
+    /// - Parameter longest: the longest delay, after which the timer fires even if nothing is due.
     mutating func set(
-        to next: Instant, at now: Instant, within longest: Nanoseconds, on eventLoop: any EventLoop, _ ring: @escaping @Sendable () -> Void
+        to next: Instant, at now: Instant, within longest: Nanoseconds, on eventLoop: any EventLoop, _ fire: @escaping @Sendable () -> Void
     ) {
-        guard next < ringsAt else { return }
-        timer?.cancel()
-        ringsAt = next
-        // Never at once, so that the loop reads answers in between.
-        let wait = min(max((next - now).count, 20_000), longest.count)
-        timer = eventLoop.scheduleTask(in: .nanoseconds(wait), ring)
+        guard next < deadline else { return }
+        task?.cancel()
+        deadline = next
+        let delay = min(max(next - now, Self.shortestDelay), longest)
+        task = eventLoop.scheduleTask(in: .nanoseconds(delay.count), fire)
     }
 
-    /// It rings.
-    mutating func stop() { (ringsAt, isRinging) = (.distantFuture, false) }
+    /// Resets the timer after it has fired, so that the next `set` schedules it again.
+    mutating func didFire() {
+        deadline = .distantFuture
+        isAboutToFire = false
+    }
 }

@@ -1,16 +1,18 @@
 import RedlockCore
 
-/// All deadlines of a lane, checked by one timer. One timer for each cost a prototype 1.4 to 2.4 times the CPU.
+/// A hashed timing wheel for the deadlines of all leases of a coordinator, so that one timer serves them all. In a
+/// prototype, a timer for each lease cost 1.4 to 2.4 times the CPU.
 ///
-/// A wheel of buckets, each about a millisecond long. A deadline is reported up to one bucket late, and never early. An ID that is
+/// Each bucket is about a millisecond long. A deadline is reported up to one bucket late, and never early. An ID that is
 /// disarmed or postponed stays in its bucket, and is moved when that bucket is checked. Most deadlines are postponed long before
 /// they come, so this usually costs one write.
 struct DeadlineWheel {
     private struct Entry {
-        /// `distantFuture` when it is disarmed.
+        /// The entry's deadline, or `distantFuture` while it is disarmed.
         var deadline = Instant.distantFuture
-        /// The tick in whose bucket it is; −1 if it is in none.
+        /// The wheel tick whose bucket holds this entry, or −1 if it is in no bucket.
         var tick: Int64 = -1
+        /// The neighbours in the bucket's doubly linked list, as indices of entries; −1 at its ends.
         var next: Int32 = -1
         var previous: Int32 = -1
     }
@@ -20,6 +22,7 @@ struct DeadlineWheel {
 
     private var entries: ContiguousArray<Entry> = []
     private var heads = ContiguousArray<Int32>(repeating: -1, count: bucketCount)
+    /// One bit for each bucket, set while the bucket has entries.
     private var occupied = ContiguousArray<UInt64>(repeating: 0, count: bucketCount / 64)
     private var sweptTick: Int64
 
@@ -27,7 +30,7 @@ struct DeadlineWheel {
         sweptTick = now.nanoseconds >> Self.tickBits
     }
 
-    /// Arms `id`, in place of whatever it was armed for.
+    /// Sets the deadline of `id`, replacing any earlier one.
     mutating func arm(_ id: UInt32, at deadline: Instant) {
         let index = Int(id)
         while entries.count <= index { entries.append(Entry()) }
@@ -64,7 +67,7 @@ struct DeadlineWheel {
                     due.append(UInt32(index))
                     entries[index].deadline = .distantFuture
                 }
-                // It is due in a later turn of the wheel, or was postponed, so it moves to its new bucket.
+                // An entry that is still armed is due in a later turn of the wheel, or was postponed, so it moves to its new bucket.
                 unlink(index)
                 if entries[index].deadline < .distantFuture { place(index) }
                 index = next
@@ -72,7 +75,7 @@ struct DeadlineWheel {
         }
     }
 
-    /// When to check next. No deadline is due before, and perhaps none then.
+    /// When to call `sweep` next: the start of the first occupied bucket, whose entries may have been postponed since.
     var nextSweep: Instant? {
         var step: Int64 = 1
         while step <= Int64(Self.bucketCount) {
@@ -96,7 +99,7 @@ struct DeadlineWheel {
             if entries[index].tick <= due { return }
             unlink(index)
         }
-        // At most a turn ahead. It is checked again there.
+        // A deadline more than one turn ahead is parked in the last bucket, and placed again from there.
         link(index, tick: min(due, sweptTick + Int64(Self.bucketCount)))
     }
 

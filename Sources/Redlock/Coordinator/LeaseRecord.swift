@@ -2,11 +2,12 @@ import RedlockCore
 import RedlockNode
 import Synchronization
 
-/// One lease in its lane.
+/// The state of one lease, shared between the caller's `Lease` and the coordinator.
 ///
-/// Any thread can read here whether the lease is valid. Only the lane changes that: on its event loop, or in `refuse` after it
-/// has closed. Everything else is in `life`, and belongs to the lane.
+/// Any thread can read the phase and the validity, which are atomic. Only the coordinator writes them: on its event loop,
+/// or in `CoordinatorRequest.refuse` after it has closed. All other mutable state is in `runtime`.
 final class LeaseRecord: Sendable {
+    /// The lease's state as its holder sees it. In `mustStop`, the lease is still valid but will not be extended.
     enum Phase: UInt8, AtomicRepresentable { case pending, held, mustStop, lost, released }
 
     let resource: String
@@ -15,14 +16,16 @@ final class LeaseRecord: Sendable {
     let ttl: Nanoseconds
     /// How long the lock stays taken after it was granted, even if it is released sooner.
     let atLeast: Nanoseconds
-    /// When the call began, and when it made this request, which may be one of several.
+    /// When the call began, which may have made other lock requests before this one.
     let startedAt: Instant
+    /// When the call made this lock request.
     let requestedAt: Instant
-    /// One of several requests of the same call, which tells the metrics how it ended.
+    /// Whether this is one of several requests of a call. That call then reports its own outcome to the metrics.
     let isPartOfCall: Bool
+    /// Until when the first attempt may be postponed while the client connects or the nodes are overloaded.
     let firstAttemptBy: Instant
-    let watchers = Mutex(LossObservers())
-    /// Nil if the call is not traced.
+    let lossObservers = Mutex(LossObservers())
+    /// The events for the call's tracing span; nil if the call is not traced.
     let journal: LeaseJournal?
 
     private let phaseBox = Atomic<Phase>(.pending)
@@ -31,7 +34,7 @@ final class LeaseRecord: Sendable {
     private let fenceBox = Atomic<UInt64>(0)
     private let isSharedBox: Atomic<Bool>
 
-    /// Used by the lane on its event loop, and by nobody else.
+    /// The lease's mutable state, which only the coordinator uses, on its event loop.
     @exclusivity(unchecked) nonisolated(unsafe) var runtime: LeaseRuntime
 
     init(
@@ -49,7 +52,7 @@ final class LeaseRecord: Sendable {
         requestedAt = startedAt
         self.firstAttemptBy = firstAttemptBy
         self.journal = journal
-        self.runtime = LeaseRuntime(machine: LeaseMachine(terms: terms))
+        self.runtime = LeaseRuntime(machine: LeaseMachine(parameters: terms))
     }
 
     // MARK: Read by any thread
@@ -59,7 +62,7 @@ final class LeaseRecord: Sendable {
     var stopAt: Instant { Instant(nanoseconds: stopAtBox.load(ordering: .acquiring)) }
     var fence: UInt64 { fenceBox.load(ordering: .acquiring) }
 
-    /// Whether others may hold the lock too.
+    /// Whether the lease is in shared mode, so that other clients may hold the lock too.
     var isShared: Bool { isSharedBox.load(ordering: .acquiring) }
 
     func isValid(at now: Instant) -> Bool {
@@ -71,20 +74,21 @@ final class LeaseRecord: Sendable {
 
     // MARK: Written by the holder
 
-    /// Lets others share the lock, as soon as the nodes know.
+    /// Downgrades the lease to shared mode. The nodes learn of that with the lease's next extension.
     func share() { isSharedBox.store(true, ordering: .releasing) }
 
-    // MARK: Written by the lane
+    // MARK: Written by the coordinator
 
-    /// The lease was granted or extended.
-    func hold(_ holding: LeaseMachine.Holding) {
+    /// Publishes the machine's validity and fencing token to other threads, after a grant, an extension or a raise.
+    func publishValidity() {
+        guard let holding = runtime.machine.holding else { return }
         validUntilBox.store(holding.validUntil.nanoseconds, ordering: .releasing)
         stopAtBox.store(holding.stopAt.nanoseconds, ordering: .releasing)
         fenceBox.store(holding.fence, ordering: .releasing)
         if phase == .pending { phaseBox.store(.held, ordering: .releasing) }
     }
 
-    /// The holder gives the lock back. If that comes too late, the lease was lost, and its work cannot be relied on.
+    /// Records the holder's release. A release after the validity has ended counts as a loss, because the work was not protected.
     func markReleased(at now: Instant) {
         if phase != .released { end(isValid(at: now) ? .released : .lost) }
     }

@@ -1,43 +1,45 @@
 import RedlockCore
 
-/// The life of a lease in its lane: what was decided, who waits for it, and which keys are left to delete.
+/// The part of a lease that only its coordinator touches: its state machine, the suspended calls, and pending releases.
 ///
-/// Each suspended call has one place here, and is removed from it before it is resumed.
+/// Each suspended call is stored in exactly one property, and is removed from it before it is resumed.
 struct LeaseRuntime {
     var machine: LeaseMachine
-    /// The machine's state after its latest event.
+    /// A copy of the machine's status after its latest event, which is cheaper to read than the machine.
     private(set) var status: LeaseMachine.Status
-    /// Its number in the lane, until nothing of the lease is left on the nodes.
+    /// The lease's slot in the `LeaseSchedule`; nil before its admission, and once nothing of it is left on the nodes.
     var id: UInt32?
-    /// Cancelled before it began.
+    /// Whether the caller's task was cancelled, possibly before its request reached the coordinator.
     var isCancelled = false
-    /// Given back before anybody worked under it, so the lock need not stay taken.
+    /// Whether the lease was released before any work ran under it, so that `atLeast` need not keep the lock taken.
     var isUnused = false
-    /// Its next attempt waits until the nodes keep up.
+    /// Whether the lease's next attempt waits for connections, or for overloaded nodes to catch up.
     var isPostponed = false
-    /// Waits for the lock, as the first of its process or behind others.
+    /// Whether the lease is in its client's wait queue for the lock, as the head or behind it.
     var isInWaitQueue = false
-    /// The lease's first attempt is in flight, and later calls for the same lock wait for its result in `FirstAttempts`.
+    /// Whether the lease's first attempt is in flight, and later calls for the lock wait for its result in `FirstAttempts`.
     var isFirstAttempt = false
-    /// The lease waits in `FirstAttempts` for the result of an earlier call's attempt.
+    /// Whether the lease waits in `FirstAttempts` for the result of an earlier call's attempt.
     var isBehindFirstAttempt = false
-    /// When it first asked for the lock, in milliseconds by the nodes' clocks. Known once it has stood in line at the nodes.
+    /// When the call began, in milliseconds by the nodes' clocks, which orders the nodes' wait queues; nil until the lease enqueues there.
     var waitsSince: Int64?
-    /// The name of the client that had the lock when this one was told so.
-    var rival: String?
-    /// Nodes that refused the latest request because the lock's name is the key of another program.
-    var blocked = NodeSet.empty
-    /// Grants for the open round that do not count yet.
+    /// The name of the client that held the lock when a node last reported it, for the `contended` error.
+    var otherHolderName: String?
+    /// The nodes that refused the latest request because the key belongs to another program: it never expires, or is no string.
+    var nodesWithForeignKey = NodeSet.empty
+    /// Grants for the open round that are held back because their node's clock was stepped forward.
     var delayedGrants: [DelayedGrant] = []
-    /// When the lock was granted.
+    /// When the lock was granted; nil if it never was.
     var heldSince: Instant?
-    var acquirer: SuspendedCall<Result<Void, RedlockError>>?
-    var releaser: SuspendedCall<Void>?
-    /// Requested extensions, and larger fencing tokens. The first is under way, and the others follow one at a time.
-    var extenders: [(change: LeaseEvent, waiter: SuspendedCall<Result<Void, RedlockError>>)] = []
-    /// Why the latest extension failed, to report a loss.
+    /// The caller that waits for the lock.
+    var acquireCall: SuspendedCall<Result<Void, RedlockError>>?
+    /// The caller that waits for the nodes to confirm the release.
+    var releaseCall: SuspendedCall<Void>?
+    /// The holder's requests for an extension or a larger fencing token. They run one at a time, oldest first.
+    var changeRequests: [(event: LeaseEvent, call: SuspendedCall<Result<Void, RedlockError>>)] = []
+    /// Why the latest extension failed, which becomes the reason if the lease is lost; nil if it succeeded.
     var lastExtensionFailure: ExtensionFailure?
-    /// Keys that nodes still have to delete: of failed attempts, and of the lease after its end.
+    /// The rollbacks of failed attempts and the lease's final release, for as long as nodes have not confirmed them.
     var releases: [PendingRelease] = []
 
     init(machine: LeaseMachine) {
@@ -45,16 +47,20 @@ struct LeaseRuntime {
         status = machine.status
     }
 
+    /// Whether more than `span` has passed since the lock was granted.
     func isHeld(for span: Nanoseconds, at now: Instant) -> Bool { heldSince.map { now - $0 > span } ?? false }
 
-    /// Whether nodes refused to extend the lease, because another client may have the lock. It is lost from then on.
-    var isRefused: Bool { lastExtensionFailure == .refused }
+    /// Whether the nodes refused an extension because another client may have the lock. The lease is lost from then on.
+    var wasRefusedExtension: Bool { lastExtensionFailure == .refused }
 
-    /// Whether the lease is wanted or held.
+    /// Whether the lease is being acquired or is held.
     var isOpen: Bool { id != nil && !status.isEnded }
 
-    mutating func begin(as id: UInt32, at firstNumber: RoundID) {
-        machine.begin(at: firstNumber)
+    /// When the lease acts next, if no reply comes first. A round does not time out while grants for it are held back.
+    var wakeAt: Instant? { delayedGrants.isEmpty ? status.wakeAt : delayedGrants.map(\.dueAt).min() }
+
+    mutating func begin(as id: UInt32, at firstRound: RoundID) {
+        machine.begin(at: firstRound)
         self.id = id
     }
 
@@ -63,34 +69,36 @@ struct LeaseRuntime {
         if !delayedGrants.isEmpty { delayedGrants.removeAll { [status] in $0.round != status.openRound } }
     }
 
-    /// When the lease acts next, if no answer comes before.
-    var wakeAt: Instant? { delayedGrants.isEmpty ? status.wakeAt : delayedGrants.map(\.dueAt).min() }
-
-    /// A node has answered. The caller of `release` waits for the last release, because the others are of failed attempts.
+    /// Records a node's reply to `releases[index]`, and resumes the caller of `release` once the lock is free for others.
     ///
-    /// - Returns: whether this release is done.
-    mutating func answerRelease(_ index: Int, from node: NodeID, isDeleted: Bool) -> Bool {
-        if isDeleted { releases[index].answer(from: node) } else { releases[index].giveUp(on: node) }
+    /// - Returns: whether all nodes have replied, so that the release was removed.
+    mutating func recordReleaseReply(at index: Int, from node: NodeID, isDeleted: Bool) -> Bool {
+        if isDeleted {
+            releases[index].answer(from: node)
+        } else {
+            releases[index].giveUp(on: node)
+        }
         let isSettled = releases[index].isSettled
-        if releaser != nil, index == releases.count - 1, isSettled || releases[index].isConfirmed { finishReleasing() }
+        // The caller waits only for the last release, because the earlier ones are rollbacks of failed attempts.
+        if releaseCall != nil, index == releases.count - 1, isSettled || releases[index].isConfirmed { resumeReleaseCall() }
         if isSettled { releases.remove(at: index) }
         return isSettled
     }
 
-    /// Drops releases whose keys have expired. The caller of `release` does not wait for ever either.
-    mutating func dropReleases(at now: Instant) {
+    /// Drops the releases whose keys have expired, and resumes a caller of `release` that has waited long enough.
+    mutating func dropExpiredReleases(at now: Instant) {
         guard let last = releases.last else { return }
-        if now >= last.confirmedBy { finishReleasing() }
+        if now >= last.confirmedBy { resumeReleaseCall() }
         releases.removeAll { now >= $0.until }
     }
 
-    /// The caller of `release` goes on.
-    mutating func finishReleasing() {
-        releaser.take()?.resume()
+    mutating func resumeReleaseCall() {
+        releaseCall.take()?.resume()
     }
 
-    mutating func finishExtending(_ result: Result<Void, RedlockError>) {
-        guard !extenders.isEmpty else { return }
-        extenders.removeFirst().waiter.resume(returning: result)
+    /// Answers the oldest of `changeRequests`, if there is one.
+    mutating func resumeChangeCall(with result: Result<Void, RedlockError>) {
+        guard !changeRequests.isEmpty else { return }
+        changeRequests.removeFirst().call.resume(returning: result)
     }
 }

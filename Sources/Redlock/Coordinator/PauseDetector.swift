@@ -1,23 +1,30 @@
 import RedlockCore
 
-/// Notices that this process did not run for a while: it was stopped, its machine was suspended, or somebody blocked the event loop.
+/// Detects that the event loop did not run for a while, so that a lost lease is blamed on that and not on the nodes.
+///
+/// The process may have been stopped, its machine suspended, or the event loop blocked.
 struct PauseDetector {
-    private var ranAt: Instant?
-    private var latest: Range<Instant>?
+    /// The shortest gap between two ticks that is remembered as a possible pause.
+    private static let shortestGap = Nanoseconds.milliseconds(100)
 
-    /// Called at the end of each tick.
-    mutating func ran(at now: Instant) {
-        if let ranAt, now - ranAt > .milliseconds(100) { latest = ranAt..<now }
-        ranAt = now
+    private var lastTickAt: Instant?
+    /// The latest gap between two ticks that exceeded `shortestGap`.
+    private var latestGap: Range<Instant>?
+
+    mutating func recordTick(at now: Instant) {
+        if let lastTickAt, now - lastTickAt > Self.shortestGap { latestGap = lastTickAt..<now }
+        lastTickAt = now
     }
 
-    /// How long the process did not run when a lease had to be extended or given up.
+    /// The length of the pause that made a lease miss `deadline`; nil if no pause explains that.
     ///
-    /// A loop with leases has a timer for that moment. So it runs then, unless it cannot.
+    /// An idle event loop has gaps too, but its timer would have fired at the deadline. So a gap counts as a pause only if
+    /// it lasted well beyond the deadline, and for longer than the interval between two extensions.
     func pause(over deadline: Instant, ttl: Nanoseconds, at now: Instant) -> Nanoseconds? {
-        for pause in [ranAt.map { $0..<max($0, now) }, latest].compactMap(\.self) where pause.contains(deadline) {
-            let span = pause.upperBound - pause.lowerBound
-            if span > Nanoseconds(ttl.count / 3), pause.upperBound - deadline > Nanoseconds(ttl.count / 20) { return span }
+        let currentGap = lastTickAt.map { $0..<max($0, now) }
+        for case let gap? in [currentGap, latestGap] where gap.contains(deadline) {
+            let length = gap.upperBound - gap.lowerBound
+            if length > ttl / 3, gap.upperBound - deadline > ttl / 20 { return length }
         }
         return nil
     }

@@ -3,38 +3,41 @@ import RedlockCore
 import RedlockNode
 import Synchronization
 
-/// Runs the leases of some resources on one event loop. Callers post requests here, and nodes report here. `CoordinatorState` does the rest.
+/// Drives the N node clients concurrently for a share of the client's locks, on one event loop.
 ///
-/// Architecture.md#one-acquire lists the functions that an acquire passes.
+/// Callers post requests to the coordinator's mailbox, and node clients report their replies to it. Both become events
+/// on `CoordinatorState`, which passes them to each lease's `LeaseMachine` and performs what the machine decides:
+/// requests to all nodes, a grant after a quorum of votes, or a rollback. Architecture.md#one-acquire follows one call.
 ///
-/// All state of a resource is in one lane, so only the mailbox needs a lock. The compiler checks that nobody else touches that state, and that
-/// no two accesses overlap. It is not an actor, because each call would then go to Swift's thread pool and back, for a quarter more CPU.
+/// All state of a lock belongs to one coordinator, so only the mailbox needs a mutex. The coordinator is not an actor,
+/// because each call would then hop to Swift's thread pool and back, which costs a quarter more CPU.
 ///
-/// It uses SwiftNIO's `EventLoop` directly, because requests, timer and connections all live on it: a protocol in between would cost time
-/// for every request and have one implementation. One event loop serves all nodes; a thread for each node cost 14 times the CPU.
+/// It uses SwiftNIO's `EventLoop` directly, because requests, timer and connections all live on it: a protocol in
+/// between would cost time for every request and have one implementation. One event loop serves all nodes, because a
+/// thread for each node costs 14 times the CPU.
 final class QuorumCoordinator: Sendable {
     let eventLoop: any EventLoop
-    /// Runs tasks on the event loop, so that callers need no switch between threads. Each switch wakes another thread: without them, a prototype
-    /// used 0.73 of the CPU with one task.
+    /// A task executor that runs on the event loop, so that its tasks call the coordinator without waking another
+    /// thread. In a prototype, a single task needed 0.73 of the CPU that way.
     let executor: ClosureExecutor
     let environment: ClientEnvironment
     let configuration: ValidatedConfiguration
     let logger: LogQueue
     let statistics = Mutex(RedlockStatistics())
     let nodes: [NodeClient]
-    /// Why no lock can be taken, as `NodeGroupHealth` has it.
+    /// Why no lock can be taken at the moment; nil if a quorum can vote. A copy of `NodeGroupHealth` for other threads.
     let outage = Mutex<RedlockError?>(
         RedlockError(.unreachable, "no lock can be taken yet, because the client is connecting to the nodes"))
     let mailbox = Mailbox()
-    /// The name of its inbox at the nodes.
+    /// A random ID, which names the coordinator's handover channel and its entries in the nodes' wait queues.
     let id: UInt64
     let jitter: Jitter
-    /// Nil until it connects.
+    /// The coordinator's mutable state; nil until `connect` is called.
     private let state: NIOLoopBoundBox<CoordinatorState?>
-    /// Events that came from within another one; nil while there is none under way.
-    private let late: NIOLoopBoundBox<[Event]?>
+    /// Events that were raised while another event was running; nil while none is running.
+    private let deferredEvents: NIOLoopBoundBox<[Event]?>
 
-    /// Something that happens to the lane, on its event loop.
+    /// A change of the coordinator's state, which runs on its event loop.
     typealias Event = (inout CoordinatorState) -> Void
 
     init(
@@ -57,54 +60,85 @@ final class QuorumCoordinator: Sendable {
         }
         self.nodes = nodes
         state = .makeEmptyBox(valueType: CoordinatorState.self, eventLoop: eventLoop)
-        late = .makeEmptyBox(valueType: [Event].self, eventLoop: eventLoop)
+        deferredEvents = .makeEmptyBox(valueType: [Event].self, eventLoop: eventLoop)
         for node in nodes { node.delegate = self }
     }
 
-    /// Begins to connect to the nodes.
+    /// Starts the coordinator, and begins to connect to the nodes.
     ///
-    /// - Parameter isFirst: whether it is the lane that looks after the servers for all lanes of its client.
+    /// - Parameter isFirst: whether this is the client's first coordinator, which logs the nodes' health for all of them.
     func connect(observer: MetricsCollector? = nil, isFirst: Bool = true) {
         eventLoop.execute {
-            self.state.value = CoordinatorState(self, observer: observer, isFirst: isFirst)
-            self.enter { $0.begin() }
+            self.state.value = CoordinatorState(self, metrics: observer, isFirst: isFirst)
+            self.enter { $0.start() }
         }
         for node in nodes { node.start() }
     }
 
-    /// Adds a request from any thread. Requests are handled in this order.
+    /// Posts a caller's request from any thread. Requests are handled in the order in which they were posted.
     func submit(_ request: CoordinatorRequest) {
-        guard let isFirst = mailbox.post(request) else { return request.refuse(at: environment.now()) }
-        if isFirst { onLoop { $0.drain() } }
+        switch mailbox.post(request) {
+        case .first: onLoop { $0.drainMailbox() }
+        case .behindOthers: break
+        case .closed: request.refuse(at: environment.now())
+        }
     }
 
-    /// Lets an event change the state. Called on the event loop.
+    /// Runs an event on the coordinator's state. Must be called on the event loop.
     ///
-    /// An event can cause another one before it is over: a connection may fail while it is written to, for example. The other one follows then,
-    /// so each event finds the state as the last one left it.
+    /// One event can raise another, as when a connection fails while it is written to. The second event is then
+    /// deferred until the first has finished, so that no event sees half-changed state.
     func enter(_ event: @escaping Event) {
-        guard late.value == nil else { return late.withValue { $0?.append(event) } }
-        late.value = []
-        state.withValue { $0?.change(event) }
-        while let next = late.withValue({ $0?.isEmpty == false ? $0?.removeFirst() : nil }) { state.withValue { $0?.change(next) } }
-        late.value = nil
+        guard deferredEvents.value == nil else {
+            deferredEvents.withValue { $0?.append(event) }
+            return
+        }
+        deferredEvents.value = []
+        state.withValue { $0?.apply(event) }
+        while let next = nextDeferredEvent() {
+            state.withValue { $0?.apply(next) }
+        }
+        deferredEvents.value = nil
     }
 
+    private func nextDeferredEvent() -> Event? {
+        deferredEvents.withValue { $0?.isEmpty == false ? $0?.removeFirst() : nil }
+    }
+
+    /// Schedules an event from any thread.
     func onLoop(_ event: @escaping @Sendable (inout CoordinatorState) -> Void) { eventLoop.execute { self.enter(event) } }
 
-    func onLoop(in span: TimeAmount, _ event: @escaping @Sendable (inout CoordinatorState) -> Void) {
-        eventLoop.scheduleTask(in: span) { self.enter(event) }
+    /// Schedules an event from any thread, to run after `delay`.
+    func onLoop(in delay: TimeAmount, _ event: @escaping @Sendable (inout CoordinatorState) -> Void) {
+        eventLoop.scheduleTask(in: delay) { self.enter(event) }
     }
 
-    /// Reads the state. Called on the event loop, between two events.
+    /// Reads the coordinator's state; nil before `connect`. Must be called on the event loop, between two events.
     func withState<Result>(_ body: (CoordinatorState) -> Result) -> Result? { state.value.map(body) }
 }
 
 extension QuorumCoordinator: NodeClientDelegate {
-    func node(_ id: NodeID, answered answers: [NodeAnswer]) { enter { $0.read(answers, from: id) } }
-    func node(_ id: NodeID, hasLockOf holder: String?, _ ticket: NodeTicket) { enter { $0.leases[ticket.lease]?.runtime.rival = holder } }
-    func node(_ id: NodeID, refusesForEver ticket: NodeTicket) { enter { _ = $0.leases[ticket.lease]?.runtime.blocked.insert(id) } }
-    func nodeChanged(_ id: NodeID, isUp: Bool) { enter { $0.changed(id, isUp: isUp) } }
-    func node(_ id: NodeID, clockWasSetBy step: Nanoseconds) { enter { $0.clock(of: id, wasSetBy: step) } }
-    func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) { enter { $0.nodeGroup.compare(clients, at: id) } }
+    func node(_ id: NodeID, answered answers: [NodeAnswer]) {
+        enter { $0.receive(answers, from: id) }
+    }
+
+    func node(_ id: NodeID, hasLockOf holder: String?, _ ticket: NodeTicket) {
+        enter { $0.leases[ticket.lease]?.runtime.otherHolderName = holder }
+    }
+
+    func node(_ id: NodeID, refusesForEver ticket: NodeTicket) {
+        enter { $0.leases[ticket.lease]?.runtime.nodesWithForeignKey.insert(id) }
+    }
+
+    func nodeChanged(_ id: NodeID, isUp: Bool) {
+        enter { $0.connectionChanged(of: id, isUp: isUp) }
+    }
+
+    func node(_ id: NodeID, clockWasSetBy step: Nanoseconds) {
+        enter { $0.clockStepped(on: id, by: step) }
+    }
+
+    func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) {
+        enter { $0.nodeGroup.warnOfDifferentSettings(among: clients, at: id) }
+    }
 }

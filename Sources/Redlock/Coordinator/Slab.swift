@@ -1,13 +1,13 @@
-/// Stores objects by small integer IDs, which are reused. So an answer finds its object without hashing.
+/// A slab of objects with small, reused integer IDs, so that a reply finds its lease without hashing.
 ///
-/// Each ID keeps a number that only grows. An object numbers its messages from there, and leaves the next free number behind. So an
-/// answer to an earlier object is not taken for one to the current object.
+/// Each slot keeps a sequence number across its occupants. An object numbers its requests from there, and leaves the next
+/// unused number behind. So a late reply to a slot's previous occupant is never matched to the current one.
 struct Slab<Element: AnyObject> {
     private var elements: ContiguousArray<Element?> = []
     private var numbers: ContiguousArray<UInt32> = []
     private var free: [UInt32] = []
 
-    /// - Returns: the ID, and the first number for the object's messages.
+    /// Stores an object, and returns its ID and the first sequence number for its requests.
     mutating func insert(_ element: Element) -> (id: UInt32, number: UInt32) {
         if let id = free.popLast() {
             elements[Int(id)] = element
@@ -18,7 +18,7 @@ struct Slab<Element: AnyObject> {
         return (UInt32(elements.count - 1), 0)
     }
 
-    /// - Parameter next: the first number that the object has not used.
+    /// Frees a slot. `next` is the first sequence number that its object has not used.
     mutating func remove(_ id: UInt32, next: UInt32) {
         guard self[id] != nil else { return }
         elements[Int(id)] = nil
@@ -26,7 +26,7 @@ struct Slab<Element: AnyObject> {
         free.append(id)
     }
 
-    /// Nil if the ID is free.
+    /// The object with this ID; nil if the slot is free.
     subscript(id: UInt32) -> Element? { id < elements.count ? elements[Int(id)] : nil }
 
     var all: some Sequence<Element> { elements.lazy.compactMap(\.self) }

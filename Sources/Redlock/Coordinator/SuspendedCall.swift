@@ -1,6 +1,6 @@
 import RedlockNode
 
-/// A caller's task that waits for an answer from a lane.
+/// A caller's task that waits for an answer from a coordinator.
 ///
 /// Swift holds a task's status lock while its cancellation handlers run, and resuming the task takes the same lock. A handler is user code
 /// and may block, so a cancelled task is resumed on another thread than the event loop. Swift sets the task's flag before it runs any handler.
@@ -12,7 +12,7 @@ struct SuspendedCall<Value: Sendable>: @unchecked Sendable {
     private let task: UnsafeCurrentTask?
     private let runUserCode: @Sendable (@escaping @Sendable () -> Void) -> Void
 
-    /// Called by the task that `continuation` belongs to.
+    /// Wraps a continuation. Must be called by the task that is being suspended.
     init(_ continuation: UnsafeContinuation<Value, Never>, in environment: ClientEnvironment) {
         self.continuation = continuation
         task = withUnsafeCurrentTask { $0 }
@@ -28,7 +28,7 @@ struct SuspendedCall<Value: Sendable>: @unchecked Sendable {
 }
 
 extension QuorumCoordinator {
-    /// Submits a request, and waits for its answer.
+    /// Submits a request to the coordinator, and suspends the calling task until it is answered.
     func answer<Value: Sendable>(to request: (SuspendedCall<Value>) -> CoordinatorRequest) async -> Value {
         await withUnsafeContinuation { submit(request(SuspendedCall($0, in: environment))) }
     }

@@ -2,38 +2,40 @@ import RedlockCore
 
 /// Makes lock tokens from the operating system's entropy. One system call is enough for up to sixteen tokens.
 ///
-/// A block lasts for one tick of the lane. If it lasted longer, a virtual machine that is copied would have tokens in its memory
-/// that its copies have too. Belongs to one lane.
+/// A block of tokens is discarded at the end of the coordinator's tick. If it were kept, clones of a virtual machine would
+/// use the same tokens.
 struct TokenSource {
-    // getentropy gives 256 bytes at once.
+    /// How many tokens fit into the 256 bytes that one call of `getentropy` returns at most.
     private static let blockSize = 16
 
     private let entropy: @Sendable (UnsafeMutableRawBufferPointer) -> Void
     private var words = [UInt64](repeating: 0, count: 2 * blockSize)
-    /// How many tokens of the block are left.
-    private var left = 0
-    /// How many tokens this tick has used, and so how many the next one may need.
+    /// How many tokens of the current block are unused.
+    private var remaining = 0
+    /// How many tokens the current tick has used.
     private var used = 0
+    /// How many tokens the previous tick used. Only that many are fetched at first, because entropy costs time by the byte.
     private var expected = 1
 
     init(_ entropy: @escaping @Sendable (UnsafeMutableRawBufferPointer) -> Void) { self.entropy = entropy }
 
     mutating func next() -> LockToken {
-        if left == 0 { refill() }
-        left -= 1
+        if remaining == 0 { refill() }
+        remaining -= 1
         used += 1
-        return LockToken(high: words[2 * left], low: words[2 * left + 1])
+        return LockToken(high: words[2 * remaining], low: words[2 * remaining + 1])
     }
 
-    /// Forgets what the tick has not used.
+    /// Discards the unused tokens at the end of a tick.
     mutating func endTick() {
         guard used > 0 else { return }
         expected = min(used, Self.blockSize)
-        (left, used) = (0, 0)
+        remaining = 0
+        used = 0
     }
 
     private mutating func refill() {
-        left = used < expected ? expected - used : Self.blockSize
-        words.withUnsafeMutableBytes { entropy(UnsafeMutableRawBufferPointer(rebasing: $0[..<(16 * left)])) }
+        remaining = used < expected ? expected - used : Self.blockSize
+        words.withUnsafeMutableBytes { entropy(UnsafeMutableRawBufferPointer(rebasing: $0[..<(16 * remaining)])) }
     }
 }

@@ -1,47 +1,61 @@
 import RedlockCore
 
-/// Decides when new attempts may begin: after the nodes had a chance to connect.
+/// Holds back new attempts until the nodes have had a chance to connect.
 ///
-/// Without it, the first `acquire` of a process would find every node down, and so would one that comes while broken connections are made
-/// anew. The wait ends when all nodes have connected or failed, or a short time after a quorum is up. No connection takes longer than its
-/// timeout.
+/// Without the gate, the first `acquire` of a process would find every node down, and so would one that arrives while
+/// broken connections are being replaced. The gate opens when every node has connected or failed, shortly after a quorum
+/// can vote, or at the connection timeout, whichever comes first.
 struct ConnectionGate {
+    /// How long the remaining nodes get to connect once a quorum can vote.
     private static let grace = Nanoseconds.milliseconds(50)
 
-    private(set) var isOver = false
-    private var isOverForGood = false
-    /// When the wait ends at the latest.
+    /// Whether attempts may begin.
+    private(set) var isOpen = false
+    private var isOpenForGood = false
+    /// When the gate opens at the latest.
     private(set) var deadline: Instant?
     private var timeout = Nanoseconds.zero
     private var quorum = Quorum(nodes: 1)
+    /// The nodes that are connected.
     private(set) var up = NodeSet.empty
-    /// The nodes whose next connection has neither been made nor failed yet.
+    /// The nodes whose next connection has neither been established nor failed yet.
     private var awaited = NodeSet.empty
 
     mutating func begin(at now: Instant, timeout: Nanoseconds, quorum: Quorum) {
-        (self.timeout, self.quorum, awaited) = (timeout, quorum, quorum.everyone)
+        self.timeout = timeout
+        self.quorum = quorum
+        awaited = quorum.everyone
         deadline = now + timeout
     }
 
-    /// A node has connected, could not be connected to, or has lost its connection. After a loss it gets another chance.
+    /// Records that a node has connected, has failed to connect, or has lost its connection.
+    ///
+    /// If a lost connection leaves too few voters, the gate closes again for one attempt to reconnect.
     ///
     /// - Parameters:
-    ///   - voters: how many nodes give votes now.
+    ///   - voters: how many nodes can vote now.
     ///   - isInOutage: whether an outage is known already, so that calls need not wait to find out.
     mutating func node(_ node: NodeID, isUp: Bool, voters: Int, isInOutage: Bool = false, at now: Instant) {
-        let isLost = !isUp && up.contains(node)
+        let lostConnection = !isUp && up.contains(node)
         if isUp { up.insert(node) } else { up.remove(node) }
-        guard !isOverForGood else { return }
-        if isLost { awaited.insert(node) } else { awaited.remove(node) }
-        if isLost, isOver, !isInOutage, voters < quorum.needed { (isOver, deadline) = (false, now + timeout) }
+        guard !isOpenForGood else { return }
+        if lostConnection { awaited.insert(node) } else { awaited.remove(node) }
+        if lostConnection, isOpen, !isInOutage, voters < quorum.needed {
+            isOpen = false
+            deadline = now + timeout
+        }
         if voters >= quorum.needed, let limit = deadline { deadline = min(limit, now + Self.grace) }
-        if awaited.isEmpty { isOver = true }
+        if awaited.isEmpty { isOpen = true }
     }
 
+    /// Opens the gate if its deadline has come.
     mutating func check(at now: Instant) {
-        if let deadline, now >= deadline { isOver = true }
+        if let deadline, now >= deadline { isOpen = true }
     }
 
-    /// Nobody waits any more.
-    mutating func end() { (isOver, isOverForGood) = (true, true) }
+    /// Opens the gate for good, because the client is shutting down.
+    mutating func end() {
+        isOpen = true
+        isOpenForGood = true
+    }
 }

@@ -3,21 +3,28 @@ import NIOCore
 import RedlockCore
 import RedlockNode
 
-/// A second connection to every node, on which the node tells who has got a lock. Made when somebody first has to wait.
-/// It is a second one because hiredis before 1.0 does not read RESP3, which could carry messages and replies on the same connection.
+/// A Pub/Sub connection to every node, on which the node announces that it has handed a lock to one of our waiting leases.
 ///
-/// Nothing depends on it. A client that is not told finds out when it asks for its place again. Belongs to its lane.
+/// The connections are opened when the first lease has to wait. They are separate from the command connections because
+/// hiredis before 1.0 does not read RESP3, which could carry messages and replies together.
+///
+/// The subscription only saves time. A lease that misses a message learns of the handover when it renews its queue entry.
 final class HandoverSubscription: NodeClientDelegate {
-    /// The name of the channel.
+    /// How often the subscriptions are pinged while a lease waits, because a dead one is as quiet as an idle one.
+    private static let pingInterval = Nanoseconds.seconds(5)
+
+    /// The ID that names the Pub/Sub channel.
     let id: UInt64
+    /// The nodes on which the subscription is established.
     private(set) var subscribed = NodeSet.empty
     private var subscriptions: [NodeClient] = []
     private weak var coordinator: QuorumCoordinator?
-    private var askedAt = Instant.distantPast
+    private var pingedAt = Instant.distantPast
     private var hasWarned = false
 
     init(id: UInt64) { self.id = id }
 
+    /// Subscribes on every node, unless that has been done.
     func open(on coordinator: QuorumCoordinator) {
         guard subscriptions.isEmpty else { return }
         self.coordinator = coordinator
@@ -33,23 +40,32 @@ final class HandoverSubscription: NodeClientDelegate {
         for subscription in subscriptions { subscription.close() }
     }
 
-    /// When `check` has something to do, if no answer comes before.
+    /// When `check` must next look at a subscription that has left a request unanswered.
     var checkAt: Instant { subscriptions.reduce(.distantFuture) { min($0, $1.checkAt ?? .distantFuture) } }
 
-    /// While somebody waits, asks the nodes every five seconds whether they are still there, because an inbox says nothing by itself. Asks for
-    /// their clocks too: the line is ordered by them, and an answer that came late tells them wrong.
+    /// Replaces dead subscriptions, and pings them periodically while `isNeeded`.
     func check(at now: Instant, isNeeded: Bool) {
         for subscription in subscriptions { subscription.check(at: now) }
-        guard isNeeded, now - askedAt > .seconds(5) else { return }
-        askedAt = now
+        guard isNeeded, now - pingedAt > Self.pingInterval else { return }
+        pingedAt = now
         for subscription in subscriptions { subscription.send(["PING"]) }
+        // The nodes' clocks order the wait queue, and a reply that was read late gives a wrong offset, so they are read again.
         for node in coordinator?.nodes ?? [] { node.verify() }
     }
 
     func nodeChanged(_ id: NodeID, isUp: Bool) {
-        if isUp { subscribed.insert(id) } else { subscribed.remove(id) }
-        guard !isUp, !hasWarned, let node = subscriptions.first(where: { $0.id == id }), let fault = node.fault, fault.kind == .cannotListen
-        else { return }
+        if isUp {
+            subscribed.insert(id)
+        } else {
+            subscribed.remove(id)
+            warnIfForbidden(on: id)
+        }
+    }
+
+    /// Logs once that a node's ACL does not allow the subscription.
+    private func warnIfForbidden(on id: NodeID) {
+        guard !hasWarned, let node = subscriptions.first(where: { $0.id == id }) else { return }
+        guard let fault = node.fault, fault.kind == .cannotListen else { return }
         hasWarned = true
         coordinator?.logger.log(
             .warning,
@@ -59,15 +75,17 @@ final class HandoverSubscription: NodeClientDelegate {
 
     func node(_ id: NodeID, handed handovers: [Handover]) {
         guard let coordinator else { return }
-        let run = subscriptions.first { $0.id == id }?.identity?.runID
+        let runID = subscriptions.first { $0.id == id }?.identity?.runID
         let node = coordinator.nodes[id.index]
-        // A lock that was handed over is a vote. Without a proof it waits for an answer on the other connection.
+        // A handover is a vote, so the node's clock and role must be verified: by the message's own proof, or else by a
+        // query on the command connection.
         if handovers.allSatisfy({ node.confirms($0.proof) }) {
-            coordinator.enter { $0.take(handovers, from: id, run: run) }
+            coordinator.enter { $0.receive(handovers, from: id, runID: runID) }
         } else {
-            node.verify { [weak coordinator] in coordinator?.enter { $0.take(handovers, from: id, run: run) } }
+            node.verify { [weak coordinator] in coordinator?.enter { $0.receive(handovers, from: id, runID: runID) } }
         }
     }
 
+    /// Does nothing, because no lock request is sent on a subscription.
     func node(_ id: NodeID, answered answers: [NodeAnswer]) {}
 }

@@ -1,42 +1,51 @@
 import Logging
 import RedlockCore
 
-/// How many more servers may fail. Operators are told once of each change, before callers notice.
+/// Decides which changes of the nodes' health are logged, so that operators learn of each one once, before calls fail.
 struct HealthReporter {
+    /// How much redundancy is left: another node may fail (`safe`), none may (`fragile`), or there is no quorum (`down`).
     enum Level { case safe, fragile, down }
 
     private(set) var level = Level.safe
-    private(set) var checkAt = Instant.distantFuture
+    /// When the next report is due.
+    private(set) var dueAt = Instant.distantFuture
+    /// Whether the log has warned that the nodes' clocks are too far apart for fencing.
     var areClocksApart = false
-    /// The nodes of which the log says that they are connected but cannot vote.
+    /// The nodes that were logged as connected but unable to vote.
     private var failing = NodeSet.empty
 
-    /// Plans a check, unless an earlier one is planned.
-    mutating func check(by instant: Instant) { checkAt = min(checkAt, instant) }
+    /// Schedules a report for `instant`, unless an earlier one is scheduled.
+    mutating func schedule(by instant: Instant) { dueAt = min(dueAt, instant) }
 
-    /// Returns whether a check is due, and forgets it then.
-    mutating func takeCheck(at now: Instant) -> Bool {
-        guard now >= checkAt else { return false }
-        checkAt = .distantFuture
+    /// Returns whether a report is due, and unschedules it if so.
+    mutating func takeIfDue(at now: Instant) -> Bool {
+        guard now >= dueAt else { return false }
+        dueAt = .distantFuture
         return true
     }
 
-    /// Returns whether the failure is news.
+    /// Records that a connected node cannot vote, and returns whether that has not been logged yet.
     mutating func noteFailure(of node: NodeID) -> Bool {
         defer { failing.insert(node) }
         return !failing.contains(node)
     }
 
-    /// Returns whether the node's failure was in the log.
+    /// Records that a node serves, and returns whether its failure was logged, so that its recovery must be too.
     mutating func noteRecovery(of node: NodeID) -> Bool {
         defer { failing.remove(node) }
         return failing.contains(node)
     }
 
-    /// - Returns: the news, if there is any.
+    /// Records how many nodes can vote, and returns the message to log if the redundancy level has changed.
     mutating func update(voters: Int, of nodes: Int, quorum: Quorum) -> (Logger.Level, Logger.Message)? {
         let before = level
-        level = voters < quorum.needed ? .down : voters == quorum.needed && voters < nodes ? .fragile : .safe
+        if voters < quorum.needed {
+            level = .down
+        } else if voters == quorum.needed, voters < nodes {
+            level = .fragile
+        } else {
+            level = .safe
+        }
         switch (before, level) {
         case (.safe, .safe), (.fragile, .fragile), (.down, .down): return nil
         case (.safe, .fragile): return (.warning, "no further server may fail, or no locks can be taken")

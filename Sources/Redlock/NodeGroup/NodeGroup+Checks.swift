@@ -2,29 +2,29 @@ import Logging
 import RedlockCore
 import RedlockNode
 
-/// Whether the nodes are fit for locks, and whether all their clients agree. Operators are told.
+/// Checks that the nodes are fit for locks and that their clients' settings agree, and logs what operators must fix.
 extension NodeGroup {
-    /// A node has connected, or lost its connection.
-    mutating func changed(_ id: NodeID, isUp: Bool, at now: Instant) {
+    /// Handles a node that has connected or lost its connection.
+    mutating func connectionChanged(of id: NodeID, isUp: Bool, at now: Instant) {
         let node = nodes[id.index]
         if isUp {
             logger.log(.debug, "a node is up", node: node.endpoint)
             preflight(node)
-            // The greeting tells the node's clock too, but on a busy machine its answer is read late.
+            // The handshake reports the node's clock too, but on a busy machine its reply is read late.
             node.verify()
             if node.writeFault != nil { node.probeWrites(on: probeKey) }
             compareClients(at: node)
         } else {
             logger.log(.debug, "a node is down", node: node.endpoint, reason: node.fault?.detail)
         }
-        health.heard(from: id)
+        health.recordAnswer(from: id)
         let voters = nodes.count { canVote($0, at: now) }
-        connecting.node(id, isUp: isUp, voters: voters, isInOutage: health.outageSince != nil, at: now)
-        planHealthCheck(at: now)
+        connectionGate.node(id, isUp: isUp, voters: voters, isInOutage: health.outageSince != nil, at: now)
+        planHealthReport(at: now)
     }
 
     /// Checks that the nodes answer and accept writes, and reads their clocks, also while there are no leases.
-    func verify() {
+    func sendHeartbeats() {
         for node in nodes {
             node.verify()
             node.probeWrites(on: probeKey)
@@ -33,10 +33,10 @@ extension NodeGroup {
         }
     }
 
-    /// A key that the user may write, and that nobody locks.
+    /// The key of the write probe. It has the key prefix, so the ACL allows it, and nobody locks it.
     private var probeKey: String { "\(configuration.settings.keyPrefix)redlock.probe:\(String(handovers.id, radix: 16))" }
 
-    func warn(thatClockOf id: NodeID, wasSetBy step: Nanoseconds) {
+    func warnOfClockStep(on id: NodeID, by step: Nanoseconds) {
         logger.log(
             .warning, "the clock of a node was set, which can end locks early; adjust clocks slowly, as chrony does",
             node: nodes[id.index].endpoint, reason: "set by \(step)")
@@ -44,7 +44,7 @@ extension NodeGroup {
 
     // MARK: Servers
 
-    /// Decides which servers may vote, after one more has connected. Logs each warning once.
+    /// Decides again which servers are fit to vote, because `node` has connected and may duplicate another. Logs each warning once.
     private mutating func preflight(_ node: NodeClient) {
         guard let server = node.identity else { return }
         for node in nodes {
@@ -56,43 +56,44 @@ extension NodeGroup {
             node.refusal = refusal
         }
         for warning in Preflight.warnings(about: server, isQuarantined: configuration.client.quarantine != nil)
-        where warned.insert("\(node.endpoint) \(warning)").inserted {
+        where loggedWarnings.insert("\(node.endpoint) \(warning)").inserted {
             logger.log(.warning, "a node is not safe to lock on", node: node.endpoint, reason: warning)
         }
     }
 
-    /// If a server has several names, the first one in the configuration counts. A disconnected server keeps its name, because it
-    /// must not vote under two names in one round.
+    /// Refuses a node whose server is also behind an earlier URL of the configuration, and so would vote twice.
+    ///
+    /// The earlier node counts even while it is disconnected, because it may already have voted in an open round.
     private func refusalOfSecondName(_ node: NodeClient, _ server: ServerIdentity) -> NodeFault? {
         for other in nodes.prefix(node.id.index) {
-            guard let its = other.identity else { continue }
-            if let refusal = Preflight.refusal(of: server, beside: its, named: other.endpoint.description) { return refusal }
+            guard let otherServer = other.identity else { continue }
+            if let refusal = Preflight.refusal(of: server, beside: otherServer, named: other.endpoint.description) { return refusal }
         }
         return nil
     }
 
     // MARK: Other clients
 
-    /// At least this many clients ask, however many connect at the same time.
-    private static let lookers = 100
+    /// About how many of a node's clients run `CLIENT LIST` at most, however many connect at the same time.
+    private static let comparingClientsLimit = 100
 
-    /// Asks the first node that is up which clients it has.
+    /// Requests `CLIENT LIST` from the first node that connects, to compare the settings of its other clients with ours.
     ///
     /// The answer costs the server a few microseconds for each client. If a thousand clients start together, only some of them ask.
     private mutating func compareClients(at node: NodeClient) {
         guard comparesClients, node.refusal == nil, let others = node.identity?.connectedClients else { return }
         comparesClients = false
-        guard others <= Self.lookers || handovers.id % UInt64(others) < Self.lookers else { return }
+        guard others <= Self.comparingClientsLimit || handovers.id % UInt64(others) < Self.comparingClientsLimit else { return }
         node.askForClients()
     }
 
-    /// Finds clients whose settings differ, because two such clients can hold the same lock.
-    func compare(_ clients: Set<ConnectedClient>, at id: NodeID) {
+    /// Logs a warning if other clients of a node have different settings, because two such clients can hold the same lock.
+    func warnOfDifferentSettings(among clients: Set<ConnectedClient>, at id: NodeID) {
         let own = configuration.leaseParameters
         // Clients with another prefix use other locks.
-        let odd = clients.filter { $0.terms.prefix == own.prefix && $0.terms != own }
-        guard let first = odd.min(by: { $0.description < $1.description }) else { return }
-        let others = odd.count == 1 ? "" : "; \(odd.count - 1) more clients differ, too"
+        let differing = clients.filter { $0.terms.prefix == own.prefix && $0.terms != own }
+        guard let first = differing.min(by: { $0.description < $1.description }) else { return }
+        let others = differing.count == 1 ? "" : "; \(differing.count - 1) more clients differ, too"
         logger.log(
             .warning, "another client has other settings, so both can hold the same lock; use the same settings in all clients",
             node: nodes[id.index].endpoint,
@@ -101,16 +102,16 @@ extension NodeGroup {
 
     // MARK: Clocks
 
-    /// Says once that the nodes' clocks could not take the place of fencing counters (A5).
-    mutating func compareClocks() {
-        guard watch?.areClocksApart == false else { return }
+    /// Warns once if the nodes' clocks are too far apart to replace lost fencing counters (A5).
+    mutating func warnIfClocksDiverge() {
+        guard reporter?.areClocksApart == false else { return }
         let clocks = nodes.compactMap { node in node.clockOffset.map { (node: node.endpoint, offset: $0) } }.sorted {
             $0.offset < $1.offset
         }
         guard let slow = clocks.first, let fast = clocks.last, fast.offset - slow.offset > configuration.settings.clockTolerance else {
             return
         }
-        watch?.areClocksApart = true
+        reporter?.areClocksApart = true
         logger.log(
             .warning, "the nodes' clocks are far apart, so fencing tokens can fall; let chrony set all clocks",
             node: fast.node, reason: "\((fast.offset - slow.offset).count / 1_000_000_000) s ahead of \(slow.node)")

@@ -1,70 +1,80 @@
 import RedlockCore
 import RedlockNode
 
-/// Why a lock was not obtained, not extended or lost, in words.
+/// Builds the errors that explain why a lock was not acquired, not extended, or lost.
 extension NodeGroup {
+    /// The error for a lease's call, with each node's last answer and current fault.
+    ///
     /// - Parameters:
-    ///   - holder: the name of the client that has the lock, if it has one.
-    ///   - forEver: whether no client has it, but a key of another program.
+    ///   - holder: the name of the client that holds the lock, if it is known.
+    ///   - isForeignKey: whether the lock's key belongs to another program, so that waiting cannot help.
     func error(
-        _ code: RedlockError.Code, _ record: LeaseRecord, heldBy holder: String? = nil, forEver: Bool = false, at now: Instant
+        _ code: RedlockError.Code, _ record: LeaseRecord, heldBy holder: String? = nil, isForeignKey: Bool = false, at now: Instant
     ) -> RedlockError {
-        let (tally, attempts) = (record.runtime.machine.lastTally, record.runtime.machine.attempts)
-        let namesNodes = attempts > 0 || code == .unreachable
-        return RedlockError(
-            code,
+        let tally = record.runtime.machine.lastTally
+        let attempts = record.runtime.machine.attempts
+        let message =
             code == .unreachable
-                ? unreachable("\"\(NodeFault.safe(record.resource))\"", at: now)
-                : code.sentence(about: record.resource, heldBy: holder, forEver: forEver),
-            resource: record.resource, nodes: namesNodes ? nodes.map { NodeReport($0, fault: fault(of: $0), in: tally) } : [],
-            attempts: attempts, elapsed: (now - record.startedAt).duration)
+            ? unreachableMessage(for: "\"\(NodeFault.safe(record.resource))\"", at: now)
+            : code.sentence(about: record.resource, heldBy: holder, forEver: isForeignKey)
+        let listsNodes = attempts > 0 || code == .unreachable
+        let reports = listsNodes ? nodes.map { NodeReport($0, fault: fault(of: $0), in: tally) } : []
+        return RedlockError(
+            code, message, resource: record.resource, nodes: reports, attempts: attempts, elapsed: (now - record.startedAt).duration)
     }
 
-    /// Why no lock can be taken at all; nil if one can.
+    /// The error that describes the current outage; nil if a quorum can vote.
     func outage(at now: Instant) -> RedlockError? {
-        health.outageSince == nil ? nil : report(unreachable("anything", at: now))
+        health.outageSince == nil ? nil : nodeReport(unreachableMessage(for: "anything", at: now))
     }
 
-    /// An error that says this, and what is wrong with each node.
-    func report(_ message: String) -> RedlockError {
+    /// An `unreachable` error with this message that lists each node's current fault.
+    func nodeReport(_ message: String) -> RedlockError {
         let nobody = VotingRound(id: RoundID(0), quorum: configuration.quorum, asked: .empty)
         return RedlockError(.unreachable, message, nodes: nodes.map { NodeReport($0, fault: fault(of: $0), in: nobody) })
     }
 
-    /// In words of its own if nothing but a quarantine, a clock that was set, or too many requests are in the way.
+    /// The message of an `unreachable` error. It names the cause if that is only an overload, a busy client machine or a quarantine.
     ///
-    /// - Parameter name: which lock cannot be taken.
-    private func unreachable(_ name: String, at now: Instant) -> String {
-        let usual = "too few nodes can vote to lock \(name); `redlock status` shows why"
-        let fit = nodes.filter(serves)
-        let ends = fit.compactMap { $0.quarantineEnd(at: now) }.sorted()
-        guard ends.last != .distantFuture else { return usual }
-        // The number of votes missing for a quorum.
-        let missing = configuration.quorum.needed - (fit.count - ends.count)
-        if missing <= 0, isBehind {
+    /// - Parameter name: the quoted name of the lock, or "anything".
+    private func unreachableMessage(for name: String, at now: Instant) -> String {
+        let general = "too few nodes can vote to lock \(name); `redlock status` shows why"
+        let serving = nodes.filter(serves)
+        let quarantineEnds = serving.compactMap { $0.quarantineEnd(at: now) }.sorted()
+        // The quarantine of a former replica does not end by waiting.
+        guard quarantineEnds.last != .distantFuture else { return general }
+        let missingVotes = configuration.quorum.needed - (serving.count - quarantineEnds.count)
+        if missingVotes <= 0, isOverloaded {
             return "\(name) was not asked for in time, because too many requests wait for the nodes' answers; ask for fewer locks at once, "
                 + "or wait longer for them"
         }
-        // Nodes that may be well, as far as this process could find out.
         let lateness = nodes.reduce(Nanoseconds.zero) { max($0, $1.lateness(at: now)) }
-        if lateness > .zero, missing <= nodes.count(where: { $0.fault?.kind == .tooBusy }) {
+        if lateness > .zero, missingVotes <= nodes.count(where: { $0.fault?.kind == .tooBusy }) {
             return
                 "this machine is too busy: this process ran up to \(lateness.rounded) late, so the nodes' answers for \(name) could not be read "
                 + "in time; start fewer processes at once, or wait longer for the lock"
         }
-        guard missing > 0, missing <= ends.count else { return usual }
-        let left = (ends[missing - 1] - now).count / 1_000_000_000 + 1
-        if case let stepped = fit.count(where: { $0.quarantineEnd(at: now) != nil && !$0.mayHaveForgotten(at: now) }), stepped > 0 {
+        guard missingVotes > 0, missingVotes <= quarantineEnds.count else { return general }
+        return quarantineMessage(for: name, quorumAt: quarantineEnds[missingVotes - 1], at: now)
+    }
+
+    /// The message for an outage that ends by itself at `quorumAt`, when enough quarantines are over.
+    private func quarantineMessage(for name: String, quorumAt: Instant, at now: Instant) -> String {
+        let secondsLeft = (quorumAt - now).count / 1_000_000_000 + 1
+        let quarantined = nodes.filter { serves($0) && $0.quarantineEnd(at: now) != nil }
+        let stepped = quarantined.count { !$0.mayHaveForgotten(at: now) }
+        if stepped > 0 {
             return
-                "quarantined for \(left) s more: the clocks of \(stepped) of \(nodes.count) nodes were set forward and may have ended locks "
+                "quarantined for \(secondsLeft) s more: the clocks of \(stepped) of \(nodes.count) nodes were set forward and may have ended locks "
                 + "that are still held, so too few can vote to lock \(name); wait"
         }
         let advice = nodes.contains(where: \.hasRestarted) ? "wait" : "only if all servers are new, run `redlock admit`"
-        return "quarantined for \(left) s more: \(ends.count) of \(nodes.count) nodes started recently and may have forgotten locks, "
+        return
+            "quarantined for \(secondsLeft) s more: \(quarantined.count) of \(nodes.count) nodes started recently and may have forgotten locks, "
             + "so they cannot vote to lock \(name); \(advice)"
     }
 
-    /// Why a holder must stop.
+    /// The reason to report when a holder is told to stop.
     ///
     /// - Parameter pause: how long this process did not run when the lease had to be extended.
     func loss(of record: LeaseRecord, after pause: Nanoseconds?, at now: Instant) -> LeaseLoss {
@@ -81,11 +91,12 @@ extension NodeGroup {
 }
 
 extension Nanoseconds {
-    /// In seconds, or in milliseconds if it is less than one.
+    /// The span in whole seconds, or in milliseconds if it is below one second.
     fileprivate var rounded: String { count < 1_000_000_000 ? "\(count / 1_000_000) ms" : "\(count / 1_000_000_000) s" }
 }
 
 extension LeaseRuntime {
+    /// The reason for a loss as far as the lease itself knows it, from its last extension.
     fileprivate func loss(at now: Instant) -> LeaseLoss {
         switch lastExtensionFailure {
         case .refused: return .refused

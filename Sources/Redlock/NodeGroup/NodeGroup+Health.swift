@@ -5,21 +5,23 @@ import Synchronization
 
 /// Which nodes can vote. Leases, errors, `Redlock.outage`, the log and the metrics all read this one account.
 struct NodeGroupHealth {
-    /// Nodes that have left a request unanswered for half of the shortest recent attempt. New attempts skip them if the others are a quorum.
+    /// The nodes that have left a request unanswered for half of the shortest recent attempt timeout. New attempts skip
+    /// them if the others are a quorum.
     var lagging = NodeSet.empty
-    /// Nodes that have answered nothing for the time of an attempt. They count as down until they answer.
+    /// The nodes that have answered nothing for a whole attempt timeout. They count as down until they answer.
     var silent = NodeSet.empty
-    /// Set while a silence waits to be confirmed, because this process ran too late to have read the answers.
+    /// When to check again for silent nodes, after a timer was so late that replies may be waiting unread; nil otherwise.
     var confirmsSilenceAt: Instant?
+    /// The nodes that are connected, responsive, writable and not quarantined.
     var voters = NodeSet.empty
-    /// Since when the voters are fewer than a quorum. Not yet set while connections get their chance to be made.
+    /// Since when the voters are fewer than a quorum; nil if they are enough, or the `ConnectionGate` still waits for connections.
     var outageSince: Instant?
-    /// The next end of a quarantine.
+    /// When the next node's quarantine ends, so that the voters must be counted again.
     var nextQuarantineEnd = Instant.distantFuture
-    /// False after the client began to shut down.
+    /// Whether changes are published to `Redlock.outage`. False once the client is shutting down, which `outage` then reports.
     var isPublished = true
 
-    mutating func heard(from node: NodeID) {
+    mutating func recordAnswer(from node: NodeID) {
         lagging.remove(node)
         silent.remove(node)
     }
@@ -42,10 +44,10 @@ extension NodeGroup {
         return NodeSet(trusted.map(\.id)).subtracting(health.silent)
     }
 
-    /// Why the node cannot vote, or takes no more requests; nil if all is well.
+    /// Why a node cannot vote or accepts no more requests; nil if it is healthy.
     func fault(of node: NodeClient) -> NodeFault? { servingFault(of: node) ?? node.fault }
 
-    /// Why a node that is connected does not serve.
+    /// Why a connected node does not serve: it is silent or refuses writes. Nil if it serves, or is not connected.
     func servingFault(of node: NodeClient) -> NodeFault? {
         guard node.isUp, node.refusal == nil else { return nil }
         guard health.silent.contains(node.id) else { return node.writeFault }
@@ -54,7 +56,7 @@ extension NodeGroup {
 
     /// Counts the voters, and publishes a change before any caller can learn of it from an error.
     mutating func reviewHealth(at now: Instant) {
-        if now >= health.nextQuarantineEnd { watch?.check(by: now) }
+        if now >= health.nextQuarantineEnd { reporter?.schedule(by: now) }
         health.nextQuarantineEnd = .distantFuture
         var voters = NodeSet.empty
         for node in nodes where serves(node) {
@@ -65,15 +67,15 @@ extension NodeGroup {
             }
         }
         let wasOutage = health.outageSince != nil
-        let isOutage = voters.count < configuration.quorum.needed && (wasOutage || connecting.isOver)
+        let isOutage = voters.count < configuration.quorum.needed && (wasOutage || connectionGate.isOpen)
         guard voters != health.voters || isOutage != wasOutage else { return }
         health.voters = voters
         health.outageSince = isOutage ? health.outageSince ?? now : nil
         publishOutage(at: now)
-        planHealthCheck(at: now)
+        planHealthReport(at: now)
     }
 
-    /// Lets any thread know whether locks can be taken. While connections get their chance, the former answer stands.
+    /// Updates `Redlock.outage`, which any thread can read. While the client waits for connections, the previous value stands.
     func publishOutage(at now: Instant) {
         guard health.isPublished, health.outageSince != nil || health.voters.count >= configuration.quorum.needed else { return }
         let error = outage(at: now)
@@ -92,10 +94,10 @@ extension NodeGroup {
 
     // MARK: Silence
 
-    /// A timer that is later than this shows that the process did not run.
+    /// How late a timer may fire before this process, and not the node, is suspected of having been paused.
     private static let longestLateness = Nanoseconds.milliseconds(100)
 
-    /// Notes which nodes lag or are silent. Called from the timer, when the loop has just read what came.
+    /// Marks unresponsive nodes as lagging or silent. Called from the timer, so the event loop has just read all replies.
     mutating func detectSilence(at now: Instant) {
         let dueAt = silenceDueAt
         guard now >= dueAt else { return }
@@ -111,7 +113,7 @@ extension NodeGroup {
         }
     }
 
-    /// When `detectSilence` has something to do, if no answer comes before.
+    /// When the next node will count as lagging or silent, if no reply comes first.
     var silenceDueAt: Instant {
         if let instant = health.confirmsSilenceAt { return instant }
         var next = Instant.distantFuture
@@ -122,35 +124,36 @@ extension NodeGroup {
         return next
     }
 
-    /// A little less than an attempt's time, so that the outage is known when the attempt fails.
+    /// After how long an unresponsive node counts as down: just under the attempt timeout, so that the outage is known
+    /// by the time an attempt fails.
     private var silenceLimit: Nanoseconds { configuration.attemptTimeout - configuration.attemptTimeout / 16 }
 
     private func lagLimit(of node: NodeClient) -> Nanoseconds { min(node.replacementTimeout * 2, silenceLimit) }
 
     // MARK: For operators
 
-    /// Plans to tell operators of a change, but not at once: a node that is soon back is not news.
-    mutating func planHealthCheck(at now: Instant) { watch?.check(by: now + configuration.client.connectTimeout) }
+    /// Schedules a report of the nodes' health after the connection timeout, so that a quick reconnection is not logged.
+    mutating func planHealthReport(at now: Instant) { reporter?.schedule(by: now + configuration.client.connectTimeout) }
 
-    /// Logs what has changed since the last check, if one is due.
-    mutating func checkHealth(at now: Instant) {
-        guard watch?.takeCheck(at: now) == true else { return }
-        compareClocks()
+    /// Logs how the nodes' health has changed since the last report, if a report is due.
+    mutating func logHealthIfDue(at now: Instant) {
+        guard reporter?.takeIfDue(at: now) == true else { return }
+        warnIfClocksDiverge()
         for node in nodes {
             if let fault = servingFault(of: node) {
-                guard watch?.noteFailure(of: node.id) == true else { continue }
+                guard reporter?.noteFailure(of: node.id) == true else { continue }
                 logger.log(.warning, "a node is connected but cannot vote", node: node.endpoint, reason: fault.detail)
-            } else if serves(node), watch?.noteRecovery(of: node.id) == true {
+            } else if serves(node), reporter?.noteRecovery(of: node.id) == true {
                 logger.log(.notice, "a node serves again", node: node.endpoint)
             }
         }
         let voters = health.voters.count
-        guard let (level, message) = watch?.update(voters: voters, of: nodes.count, quorum: configuration.quorum) else { return }
-        logger.log(level, message, reason: (outage(at: now) ?? report("\(voters) of \(nodes.count) nodes can vote")).details)
+        guard let (level, message) = reporter?.update(voters: voters, of: nodes.count, quorum: configuration.quorum) else { return }
+        logger.log(level, message, reason: (outage(at: now) ?? nodeReport("\(voters) of \(nodes.count) nodes can vote")).details)
     }
 
-    /// For the metrics.
-    func report(at now: Instant) -> [MetricsReport.Node] {
+    /// The current gauges of each node, for the metrics backend.
+    func metrics(at now: Instant) -> [MetricsReport.Node] {
         nodes.map { node in
             MetricsReport.Node(
                 connections: serves(node) ? 1 : 0, requests: node.unanswered,

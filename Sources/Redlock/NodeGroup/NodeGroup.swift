@@ -2,48 +2,57 @@ import NIOCore
 import RedlockCore
 import RedlockNode
 
-/// All nodes as one: which of them take requests, and what is on its way to them. Belongs to its lane.
+/// The N node clients of a coordinator, seen as one: which nodes accept requests, and the batch that goes to them next.
 struct NodeGroup {
-    /// The lane owns this state, hence `unowned`.
+    /// How many requests are batched at most before the nodes' availability is computed again.
+    private static let largestBatch = 256
+    private static let shortestReplacementTimeout = Nanoseconds.milliseconds(20)
+
+    /// The coordinator owns this state, hence `unowned`.
     unowned let coordinator: QuorumCoordinator
     let nodes: [NodeClient]
     let handovers: HandoverSubscription
     let configuration: ValidatedConfiguration
     let logger: LogQueue
 
-    /// The requests of this tick. They are written together, once to each node.
+    /// The requests of the current tick, which are written together with one write to each node.
     var batch: CommandBatch
-    /// Which nodes take what.
+    /// Which nodes accept which requests, as of the last `updateAvailability`.
     private(set) var availability = NodeAvailability.nobody
-    /// Enough nodes give votes for a quorum, but no quorum answers promptly. A new attempt would spend its time in their queues.
-    private(set) var isBehind = false
-    /// How many more requests may be gathered before that is looked up again.
+    /// Whether a quorum can vote, but no quorum would answer a new attempt promptly because of its backlog.
+    private(set) var isOverloaded = false
+    /// How many more requests may be batched before `availability` must be computed again.
     var capacity = 0
     var health = NodeGroupHealth()
-    var connecting = ConnectionGate()
-    /// When to read the nodes' clocks next while a lease is held.
-    private(set) var readsClocksAt = Instant.distantPast
-    var warned: Set<String> = []
-    /// Whether it compares the settings of other clients with its own. One lane does it for all.
+    var connectionGate = ConnectionGate()
+    /// When to read the nodes' clocks next, if a lease is held then.
+    private(set) var nextClockReading = Instant.distantPast
+    /// The preflight warnings that have been logged, so that each is logged once.
+    var loggedWarnings: Set<String> = []
+    /// Whether the settings of the nodes' other clients still have to be compared with ours. Only the first coordinator does that, once.
     var comparesClients: Bool
-    /// What operators were told. Nil in all lanes but one, which logs for all.
-    var watch: HealthReporter?
+    /// What the log has said about the nodes' health. Only the first coordinator has a reporter, and logs for all.
+    var reporter: HealthReporter?
 
-    /// - Parameter isFirst: whether the lane looks after the servers for all lanes of its client.
+    /// Creates the node group of a coordinator.
+    ///
+    /// - Parameter isFirst: whether that is the client's first coordinator, which logs the nodes' health for all of them.
     init(_ coordinator: QuorumCoordinator, isFirst: Bool) {
-        (nodes, configuration, logger) = (coordinator.nodes, coordinator.configuration, coordinator.logger)
         self.coordinator = coordinator
+        nodes = coordinator.nodes
+        configuration = coordinator.configuration
+        logger = coordinator.logger
         comparesClients = isFirst
-        watch = isFirst ? HealthReporter() : nil
+        reporter = isFirst ? HealthReporter() : nil
         let settings = configuration.settings
         batch = CommandBatch(allocator: ByteBufferAllocator(), holder: settings.holderName?.text, usesScripts: settings.usesScripts)
         handovers = HandoverSubscription(id: coordinator.id)
     }
 
-    /// The client shuts down, so nobody waits for connections or warnings any more.
-    mutating func end() {
-        connecting.end()
-        watch = nil
+    /// Stops waiting for connections and reporting the nodes' health, because the client is shutting down.
+    mutating func beginShutdown() {
+        connectionGate.end()
+        reporter = nil
         health.isPublished = false
     }
 
@@ -52,18 +61,18 @@ struct NodeGroup {
         handovers.close()
     }
 
-    var up: NodeSet { connecting.up }
+    /// The nodes that are connected.
+    var up: NodeSet { connectionGate.up }
 
-    /// The nodes' clock minus ours; nil if no node has told it. It orders those who wait, so all clients must agree about it as well as the
-    /// nodes do.
+    /// The median of how far the nodes' wall clocks are ahead of our monotonic clock; nil until a node has reported its time.
+    ///
+    /// Wait queues are ordered by this time, so that clients agree about the order as well as the nodes' clocks do.
     var clockOffset: Nanoseconds? {
-        let clocks = nodes.compactMap(\.clockOffset).sorted()
-        return clocks.isEmpty ? nil : clocks[clocks.count / 2]
+        let offsets = nodes.compactMap(\.clockOffset).sorted()
+        return offsets.isEmpty ? nil : offsets[offsets.count / 2]
     }
 
-    // MARK: Writing
-
-    /// Writes the collected requests, once to each node.
+    /// Writes the batch to all nodes, with one write to each.
     mutating func write() {
         guard !batch.isEmpty else { return }
         batch.end()
@@ -71,74 +80,87 @@ struct NodeGroup {
         batch.clear()
     }
 
-    // MARK: Who can be asked
+    // MARK: Flow control
 
-    /// Looks which nodes can take more requests, and how many, after the number from the last time is used up. Before that, it writes the
-    /// requests that there are, because they count too.
-    mutating func update(at now: Instant) {
+    /// Recomputes which nodes accept requests and how many, if the `capacity` from the last time is used up.
+    mutating func updateAvailability(at now: Instant) {
         guard capacity == 0 else { return }
+        // The batch is written first, because its requests count against the nodes' limits too.
         write()
-        (availability, capacity) = (.nobody, 256)
-        availability.subscribed = handovers.subscribed
         reviewHealth(at: now)
+        capacity = Self.largestBatch
+        availability = .nobody
+        availability.subscribed = handovers.subscribed
         availability.outageSince = health.outageSince
         let skipped = skippedNodes(at: now)
-        var (up, prompt) = (0, 0)
+        var voters = 0
+        var promptVoters = 0
         for node in nodes {
-            let givesVotes = node.givesVotes && !skipped.contains(node.id) && !health.silent.contains(node.id)
-            if givesVotes { up += 1 }
-            guard node.acceptsLeaseRequests else { continue }
-            // A holder's extensions go to every node, because one that lags may still be needed to keep the lock.
-            availability.reachable.insert(node.id)
-            if skipped.contains(node.id) { continue }
-            if node.quarantineEnd(at: now) == nil {
-                availability.voters.insert(node.id)
-                if node.allowsEnqueue(at: now) { availability.canEnqueue.insert(node.id) }
-            }
-            let limit = node.capacity
-            guard limit > 0 else { continue }
-            availability.canAttempt.insert(node.id)
-            // A new attempt should be answered within half of its time.
-            let allowance = node.promptCapacity(within: configuration.attemptTimeout / 2)
-            if allowance > 0, givesVotes { prompt += 1 }
-            capacity = min(capacity, allowance > 0 ? min(limit, allowance) : limit)
+            let isSkipped = skipped.contains(node.id)
+            let isVoter = node.givesVotes && !isSkipped && !health.silent.contains(node.id)
+            let isPrompt = addToAvailability(node, isSkipped: isSkipped, at: now)
+            if isVoter { voters += 1 }
+            if isVoter, isPrompt { promptVoters += 1 }
         }
-        isBehind = up >= configuration.quorum.needed && prompt < configuration.quorum.needed
+        isOverloaded = voters >= configuration.quorum.needed && promptVoters < configuration.quorum.needed
     }
 
-    /// Whether new attempts may begin. They wait while the client connects, and while the nodes are behind.
+    /// Adds a node to the sets of `availability` for which it qualifies, and lowers `capacity` to what it can take.
     ///
-    /// Nodes that answer nothing for the time of an attempt count as an outage. The attempts then begin, and report it.
-    mutating func takesAttempts(at now: Instant) -> Bool {
-        guard connecting.isOver else { return false }
-        update(at: now)
-        return !isBehind
+    /// - Returns: whether the node would answer a new attempt within half of the attempt timeout.
+    private mutating func addToAvailability(_ node: NodeClient, isSkipped: Bool, at now: Instant) -> Bool {
+        guard node.acceptsLeaseRequests else { return false }
+        // A holder's extensions go to every node, because one that lags may still be needed to keep the lock.
+        availability.reachable.insert(node.id)
+        if isSkipped { return false }
+        if node.quarantineEnd(at: now) == nil {
+            availability.voters.insert(node.id)
+            if node.allowsEnqueue(at: now) { availability.canEnqueue.insert(node.id) }
+        }
+        let limit = node.capacity
+        guard limit > 0 else { return false }
+        availability.canAttempt.insert(node.id)
+        let promptCapacity = node.promptCapacity(within: configuration.attemptTimeout / 2)
+        capacity = min(capacity, promptCapacity > 0 ? min(limit, promptCapacity) : limit)
+        return promptCapacity > 0
     }
 
-    /// A dead connection must be replaced before the shortest current lease ends. Forgotten after some seconds, because most requests may be for
-    /// longer ones.
-    func shortenReplacementTimeout(to patience: Nanoseconds) {
-        guard let node = nodes.first, patience < node.replacementTimeout else { return }
-        for node in nodes { node.replacementTimeout = max(patience, .milliseconds(20)) }
+    /// Whether new attempts may begin. They are postponed while the client connects, and while the nodes are overloaded.
+    ///
+    /// Silent nodes are an outage and not an overload, so attempts then begin, and report it.
+    mutating func acceptsAttempts(at now: Instant) -> Bool {
+        guard connectionGate.isOpen else { return false }
+        updateAvailability(at: now)
+        return !isOverloaded
+    }
+
+    // MARK: Connections and clocks
+
+    /// Lowers the time after which an unresponsive connection is replaced, so that this happens before a short lease ends.
+    ///
+    /// The next heartbeat resets the timeout, because most leases may be longer.
+    func shortenReplacementTimeout(to timeout: Nanoseconds) {
+        guard let node = nodes.first, timeout < node.replacementTimeout else { return }
+        for node in nodes { node.replacementTimeout = max(timeout, Self.shortestReplacementTimeout) }
     }
 
     mutating func readClocks(at now: Instant) {
-        readsClocksAt = now + .seconds(1)
+        nextClockReading = now + .seconds(1)
         for node in nodes { node.readClock(at: now) }
     }
 
-    // MARK: Timers
-
-    /// When a check of the connections or of the nodes' health is due, if no answer comes before.
+    /// When the next check of a connection or of the nodes' health is due, if no reply comes first.
     var checkAt: Instant {
-        var next = min(handovers.checkAt, silenceDueAt, health.nextQuarantineEnd, watch?.checkAt ?? .distantFuture)
-        if !connecting.isOver, let deadline = connecting.deadline { next = min(next, deadline) }
+        var next = min(handovers.checkAt, silenceDueAt, health.nextQuarantineEnd, reporter?.dueAt ?? .distantFuture)
+        if !connectionGate.isOpen, let deadline = connectionGate.deadline { next = min(next, deadline) }
         for node in nodes { next = min(next, node.checkAt ?? .distantFuture) }
         return next
     }
 
-    /// Checks connections that leave requests unanswered.
-    func check(at now: Instant, somebodyWaits: Bool) {
+    /// Replaces or closes connections that leave requests unanswered.
+    ///
+    /// - Parameter somebodyWaits: whether a lease waits for a handover, so that the subscriptions must be alive too.
+    func checkConnections(at now: Instant, somebodyWaits: Bool) {
         for node in nodes { node.check(at: now) }
         handovers.check(at: now, isNeeded: somebodyWaits)
     }

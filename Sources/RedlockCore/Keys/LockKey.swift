@@ -1,31 +1,32 @@
 /// The name of a lock's key on the nodes, and the names of the keys that belong to it.
 package struct LockKey: Sendable {
-    /// The longest name, in bytes. Redis would take 512 MiB, but a name that long is a mistake.
+    /// The maximum length of a lock's name, in bytes. Redis would take 512 MiB, but a name that long is a mistake.
     package static let byteLimit = 64 << 10
 
-    /// Begins the name of a lock's fencing counter.
+    /// The prefix of the key that holds a lock's fencing counter.
     package static let fencePrefix: StaticString = "redlock.fence:"
 
-    /// Begins the name of the line of clients that wait for a lock.
+    /// The prefix of the key that holds the order of a lock's wait queue.
     package static let linePrefix: StaticString = "redlock.line:"
 
-    /// Begins the name of what these clients want to store when it is their turn.
+    /// The prefix of the key that holds each waiter's request: the token and ttl that the node stores at a handover.
     package static let turnPrefix: StaticString = "redlock.turn:"
 
-    /// Begins the name of the set of those who share a lock.
+    /// The prefix of the key that lists the holders of a shared lock.
     package static let readersPrefix: StaticString = "redlock.readers:"
 
-    /// Begins the name of the channel on which a client learns that it has a lock.
+    /// The prefix of the Pub/Sub channel on which nodes notify a client of handovers.
     package static let inboxPrefix: StaticString = "redlock.inbox:"
 
-    /// Begins the name of the mark that an operator took the lock away from a holder. The removed value ends the name, so that no
-    /// extension of that holder stores it again.
+    /// The prefix of the marker key that a forced release leaves. The marker's name ends with the removed value, so that
+    /// the former holder's extensions do not restore the lock.
     package static let brokenPrefix: StaticString = "redlock.broken:"
 
-    /// The key under which an operator leaves the run id of a server that has forgotten no lock. One for the whole server.
+    /// The key of a server's admission marker, which names a server process that may vote without a quarantine. Each
+    /// server has one, whatever the key prefix.
     package static let admittedName: StaticString = "redlock.admitted"
 
-    /// Why a name that `isReserved` cannot be a lock's, and what to do.
+    /// The error message for a lock name that has a reserved prefix.
     package static let besideFault =
         "names that begin with \(fencePrefix), \(linePrefix), \(turnPrefix), \(readersPrefix), \(brokenPrefix) or \(admittedName) are reserved; choose another name"
 
@@ -44,7 +45,7 @@ package struct LockKey: Sendable {
 
     package var isReserved: Bool { Self.isReserved(name.utf8) }
 
-    /// The same on every machine and in every process, so that a resource is always served by the same lane (FNV-1a).
+    /// An FNV-1a hash of the name, which chooses the lock's coordinator. Unlike `hashValue`, it is the same in every process.
     package var hash: UInt64 {
         name.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 }
     }
@@ -57,7 +58,7 @@ package struct LockKey: Sendable {
 }
 
 extension LockKey: Hashable {
-    /// Compares bytes, as the nodes do. Swift's strings are equal also where "é" is one character in one and two in the other.
+    /// Compares names byte by byte, as the nodes do. Swift's `String` would treat composed and decomposed "é" as equal.
     package static func == (a: LockKey, b: LockKey) -> Bool { a.name.utf8.elementsEqual(b.name.utf8) }
     package func hash(into hasher: inout Hasher) { hasher.combine(hash) }
 }

@@ -10,7 +10,7 @@ package struct LockToken: Hashable, Sendable {
         self.low = low
     }
 
-    /// Bytes of the wire form.
+    /// The length of a token on the wire, in bytes.
     @inlinable package static var wireLength: Int { 32 }
 
     /// Writes the wire form into the first `wireLength` bytes of `memory`.
@@ -22,7 +22,8 @@ package struct LockToken: Hashable, Sendable {
         memory.storeBytes(of: Self.digits(UInt32(truncatingIfNeeded: low)), toByteOffset: 24, as: UInt64.self)
     }
 
-    /// Eight digits at once, as the bytes of a word in memory. One by one, they took a twentieth of a lane's time.
+    /// Formats 32 bits as eight hexadecimal ASCII digits packed into one word. Formatting digit by digit would take a
+    /// twentieth of the coordinator's time.
     @inlinable package static func digits(_ half: UInt32) -> UInt64 {
         // Splits each byte into two, and each of those into one digit, the first digit lowest.
         var word = UInt64(half.byteSwapped)

@@ -3,25 +3,26 @@
 /// Nodes compare the whole value, so the name never decides who holds a lock. Values of other libraries have another form and no
 /// name.
 package struct LockValue: Hashable, Sendable {
-    /// Proves ownership, so it must not be shown.
+    /// The token part of the value. Whoever knows it can release the lock, so it must never be shown.
     package let token: ArraySlice<UInt8>
     /// The holder's name. Anyone can write anything here, so escape it before showing it.
     package let name: String?
 
-    /// The longest name, in bytes.
+    /// The maximum length of a holder's name, in bytes.
     package static let nameLimit = 128
     /// The longest value that this library writes, in bytes.
     package static let byteLimit = LockToken.wireLength + 1 + nameLimit
 
-    /// What a key has that several clients share.
+    /// The value of a lock's key while the lock is held in shared mode.
     package static let shared = Array("redlock.shared".utf8)
 
-    /// Whether this library has written the value.
+    /// Whether a key's value has a format that this library writes.
     package static func isOurs(_ value: [UInt8]) -> Bool {
-        value == shared || value.count >= LockToken.wireLength && value.prefix(LockToken.wireLength).allSatisfy(isDigit)
+        if value == shared { return true }
+        return value.count >= LockToken.wireLength && value.prefix(LockToken.wireLength).allSatisfy(isDigit)
     }
 
-    /// Tells the values of different holders apart; never 0.
+    /// An FNV-1a hash that distinguishes the values of different holders. It is never 0, which stands for "no key".
     package static func hash(_ value: [UInt8]) -> UInt64 {
         value.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 } | 1
     }
@@ -29,22 +30,25 @@ package struct LockValue: Hashable, Sendable {
     private static let separator = UInt8(ascii: " ")
 
     package init(_ bytes: [UInt8]) {
-        let (token, rest) = (bytes.prefix(LockToken.wireLength), bytes.dropFirst(LockToken.wireLength))
+        let token = bytes.prefix(LockToken.wireLength)
+        let rest = bytes.dropFirst(LockToken.wireLength)
         guard (2...1 + Self.nameLimit).contains(rest.count), rest.first == Self.separator, token.allSatisfy(Self.isDigit),
             let name = String(validating: rest.dropFirst(), as: UTF8.self)
         else {
-            (self.token, self.name) = (bytes[...], nil)
+            self.token = bytes[...]
+            self.name = nil
             return
         }
-        (self.token, self.name) = (token, name)
+        self.token = token
+        self.name = name
     }
 
-    /// What follows the token on the wire.
+    /// The bytes that follow the token in a key's value: a space and the holder's name, or nothing without a name.
     package static func suffix(_ name: String?) -> [UInt8] {
         name.map { [separator] + Array($0.utf8) } ?? []
     }
 
-    /// Why this is not a valid holder's name; nil if it is one.
+    /// Validates a holder's name, and returns what is wrong with it; nil if it is valid.
     package static func fault(ofName name: String) -> String? {
         if name.isEmpty { return "is empty" }
         if name.utf8.count > nameLimit { return "has \(name.utf8.count) bytes; at most \(nameLimit) are possible" }

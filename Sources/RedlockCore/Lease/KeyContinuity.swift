@@ -1,94 +1,116 @@
-/// The nodes that have kept the key of a lease (Protocol.md#lost-keys).
+/// Decides whether a lease is still exclusive after a node has lost its key (Protocol.md#lost-keys, C20).
 ///
-/// If another client held the lock in between, it had a quorum of nodes. None of these kept our key, and at least one of them had it and
-/// lost it. So a lost key raises a doubt, and a round in which enough nodes kept theirs removes it.
+/// A node can lose a key without restarting: by `DEL`, eviction or a clock step. An extension would silently restore
+/// it, although another client may have held the lock in between. That client needed a quorum of nodes without our key,
+/// at least one of which had it before. So a lost key puts the lease in doubt. The doubt is removed by a round in which
+/// so many nodes prove that they gave nobody else a vote that the rest is smaller than a quorum.
 ///
-/// Nobody can notice that a node lost the key of a client that was still asking for the lock.
+/// For example, all three nodes have the key, and node 1 evicts it. If nodes 2 and 3 still have it, nobody else had a
+/// quorum. If only node 2 has it, another client may have held nodes 1 and 3, and the holder is told to stop.
+///
+/// A key that is lost while its client is still acquiring the lock cannot be detected.
 package struct KeyContinuity: Hashable, Sendable {
-    /// They have had the key since a moment at which nobody else had the lock, as far as any node can still tell.
-    private(set) var nodes: NodeSet
-    /// One of them lost it, so another client may have held the lock.
-    private(set) var areDoubted = false
-    /// They store the key, as far as we know.
+    /// The nodes that have held our key continuously since exclusivity was last proved.
+    private var continuous: NodeSet
+    /// Whether a node of `continuous` has lost the key, so that another client may have held the lock.
+    private(set) var isInDoubt = false
+    /// The nodes that store our key, as far as we know.
     private var storing: NodeSet
-    /// Those that said so in the latest round.
-    private var heard: NodeSet
-    /// They gave nobody else a vote before the latest round: they kept the key, or have no vote because they were restarted.
+    /// The nodes that reported our key in the latest round.
+    private var confirmed: NodeSet
+    /// The nodes of which the latest round proves that they gave no other client a vote: each has held our key
+    /// continuously, or is quarantined.
     private var cleared: NodeSet
     /// The round that granted the lease.
-    let grant: RoundID
-    /// The latest extension, or the same.
-    private var round: RoundID
+    let grantRound: RoundID
+    /// The latest extension round, or `grantRound` before the first extension.
+    private var latestRound: RoundID
     private let quorum: Quorum
-    /// From then on, the key may have expired at a node that has been silent. That it is gone proves nothing any more.
-    private var expiresAt: Instant
+    /// When the key may expire on a node that has missed the extensions. After that, a missing key raises no doubt.
+    private var earliestExpiry: Instant
 
     init(_ grant: VotingRound, validUntil: Instant) {
-        (nodes, storing, heard, cleared) = (grant.granted, grant.granted, grant.granted, grant.granted)
-        (self.grant, round, quorum, expiresAt) = (grant.id, grant.id, grant.quorum, validUntil)
+        continuous = grant.granted
+        storing = grant.granted
+        confirmed = grant.granted
+        cleared = grant.granted
+        grantRound = grant.id
+        latestRound = grant.id
+        quorum = grant.quorum
+        earliestExpiry = validUntil
     }
 
-    /// Whether the others are too few for a quorum.
+    /// Whether the latest round proves exclusivity, because the nodes that are not cleared are fewer than a quorum.
     private var isProved: Bool { quorum.nodes - cleared.count < quorum.needed }
 
-    /// An extension begins. Its answers count until `deadline`, and until then no node lets the key expire that answered the last round.
-    mutating func begin(_ round: RoundID, deadline: Instant, validUntil: Instant) {
-        let isSettled = storing.isSubset(of: heard) || expiresAt < deadline
-        if isSettled {
-            storing = storing.intersection(heard)
-            expiresAt = validUntil
-        }
-        nodes = isProved || isSettled && !areDoubted ? storing : nodes.intersection(storing)
-        (self.round, heard, cleared) = (round, .empty, .empty)
-    }
-
-    /// The node has the key. Late answers to the request for the lock belong to the grant.
-    mutating func keeps(_ node: NodeID, in round: RoundID) {
-        guard !round.isBefore(grant) else { return }
-        storing.insert(node)
-        if round == grant { nodes.insert(node) }
-        guard round == self.round else { return }
-        heard.insert(node)
-        if nodes.contains(node) { clear(node) }
-    }
-
-    /// The node did not have the key when it was asked to extend the lease. Returns whether that raises a doubt.
+    /// Begins to track an extension round, whose answers count until `deadline`.
     ///
-    /// - Parameter isUnderWay: whether the latest round still waits for answers.
-    mutating func lost(_ node: NodeID, in round: RoundID, isUnderWay: Bool, at now: Instant) -> Bool {
-        guard self.round != grant, grant.isBefore(round) else { return false }
+    /// - Parameter validUntil: the lease's current validity. Until then, the key cannot expire on a node that answered the last round.
+    mutating func beginRound(_ round: RoundID, deadline: Instant, validUntil: Instant) {
+        // The last round is settled if every node with the key has answered it, or if the others' keys may expire during this one.
+        let isSettled = storing.isSubset(of: confirmed) || earliestExpiry < deadline
+        if isSettled {
+            storing = storing.intersection(confirmed)
+            earliestExpiry = validUntil
+        }
+        // Nodes that got the key later count as continuous only from a moment at which the lease was known to be exclusive.
+        let isKnownExclusive = isProved || (isSettled && !isInDoubt)
+        continuous = isKnownExclusive ? storing : continuous.intersection(storing)
+        latestRound = round
+        confirmed = .empty
+        cleared = .empty
+    }
+
+    /// Records that a node has our key. A late vote in the granting round counts like the votes that formed the quorum.
+    mutating func recordKey(on node: NodeID, in round: RoundID) {
+        guard !round.isBefore(grantRound) else { return }
+        storing.insert(node)
+        if round == grantRound { continuous.insert(node) }
+        guard round == latestRound else { return }
+        confirmed.insert(node)
+        if continuous.contains(node) { clear(node) }
+    }
+
+    /// Records that a node did not have our key when an extension reached it.
+    ///
+    /// - Parameter isRoundOpen: whether the latest round still waits for answers.
+    /// - Returns: whether the loss puts the lease in doubt.
+    mutating func recordLostKey(on node: NodeID, in round: RoundID, isRoundOpen: Bool, at now: Instant) -> Bool {
+        guard latestRound != grantRound, grantRound.isBefore(round) else { return false }
         storing.remove(node)
-        guard nodes.contains(node) else { return false }
-        nodes.remove(node)
-        if now >= expiresAt || isProved && (isUnderWay || round == self.round) { return false }
-        areDoubted = true
+        guard continuous.contains(node) else { return false }
+        continuous.remove(node)
+        if now >= earliestExpiry { return false }
+        if isProved, isRoundOpen || round == latestRound { return false }
+        isInDoubt = true
         return true
     }
 
-    /// The node was restarted, so nobody counts its votes.
-    mutating func restarted(_ node: NodeID, in round: RoundID) {
+    /// Records that a node is quarantined. No client counts its votes, so it cannot have been part of another's quorum.
+    mutating func recordQuarantine(of node: NodeID, in round: RoundID) {
         forget(node)
-        if round == self.round { clear(node) }
+        if round == latestRound { clear(node) }
     }
 
-    /// An answer is missing, and may have been that the key was lost.
+    /// Stops relying on a node whose answer was lost, because that answer may have reported a lost key.
     mutating func forget(_ node: NodeID) {
-        nodes.remove(node)
+        continuous.remove(node)
         storing.remove(node)
     }
 
     private mutating func clear(_ node: NodeID) {
         guard !isProved else { return }
         cleared.insert(node)
-        if isProved { areDoubted = false }
+        if isProved { isInDoubt = false }
     }
 }
 
 extension LeaseMachine.State {
-    /// Equal for all leases that differ only in who has kept the key. That matters only to leases that are extended.
+    /// This state with its key continuity erased, so that the explorer can merge states of leases that are never extended.
     package var withoutKeyContinuity: Self {
         guard case .held(var holding) = self else { return self }
-        holding.continuity = KeyContinuity(VotingRound(id: RoundID(0), quorum: Quorum(nodes: 1), asked: .empty), validUntil: .distantFuture)
+        let emptyRound = VotingRound(id: RoundID(0), quorum: Quorum(nodes: 1), asked: .empty)
+        holding.continuity = KeyContinuity(emptyRound, validUntil: .distantFuture)
         return .held(holding)
     }
 }

@@ -1,86 +1,94 @@
-/// What can happen to a lease. Events are past facts; the instant is handed in beside them.
+/// An input of `LeaseMachine`: something that has happened to a lease. The time is passed in beside the event.
 package enum LeaseEvent: Hashable, Sendable {
-    /// Somebody wants the lock. The seed feeds the jitter of this lease.
+    /// A caller wants the lock, and its first attempt uses `token`. `seed` initializes the lease's jitter.
     case started(token: LockToken, seed: UInt64)
-    /// Somebody wants the lock, and others of this process wait for it already.
+    /// A caller wants the lock, and must queue behind other calls of the same client.
     case queuedLocally(seed: UInt64)
-    /// The lease is the first of its process that waits for this lock. So it stands in line at the nodes, with this token.
+    /// The lease has become the head of its client's queue, and enqueues at the nodes with the token `fresh`.
     case promotedToHead(fresh: LockToken)
-    /// A node answered a round.
+    /// A node has answered the request of a round.
     case voted(NodeID, Vote, RoundID)
-    /// A node gave the lock to a token that stood in line there.
+    /// A node has handed the lock over to a token in its wait queue.
     case handedOver(NodeID, token: LockToken, Vote)
-    /// The instant named by `wakeAt` has come. The token is used if a new attempt begins now, and then only.
+    /// The machine's `wakeAt` has come. The token `fresh` is used only if a new attempt begins.
     case woke(fresh: LockToken)
-    /// A node is back that could not be reached, and may have lost the key. A lease that is held is stored there at this instant.
+    /// A node has reconnected, and may have lost the key. A held lease restores its key there at `restoreAt`.
     case nodeReturned(restoreAt: Instant)
-    /// The holder asks for an extension to this ttl.
+    /// The holder asks to extend the lease to this ttl.
     case extensionRequested(ttl: Nanoseconds)
-    /// The holder asks for a larger fencing token, which it shares with other leases of its own.
+    /// The holder asks for a larger fencing token, so that all locks of one call have the same token.
     case raiseRequested(fence: UInt64)
-    /// The holder is done.
+    /// The holder releases the lock.
     case releaseRequested
-    /// The caller no longer wants the lock.
+    /// The caller has stopped waiting for the lock.
     case cancelled
-    /// The client ends: it waits for no lock and extends no lease any more.
+    /// The client is shutting down, so it waits for no lock and extends no lease any more.
     case shutDown
 }
 
-/// What must be done, in this order. Effects are plain values: no continuation, task, timer or closure is in them.
+/// An output of `LeaseMachine`: something that its driver must do, in the order given.
+///
+/// Effects are plain values, without continuations, timers or closures, so tests can compare them.
 package enum LeaseEffect: Hashable, Sendable {
-    /// Write this request to these nodes; their answers come back as votes of this round.
+    /// Write the request to these nodes, and report their answers as votes of this round.
     case send(NodeRequest, to: NodeSet, round: RoundID)
-    /// Delete the key where it still has this token. Owed to each of these nodes until it answered or `until` has
-    /// passed; ordered behind whatever was sent to the node before.
+    /// Delete the lock's key wherever it still has this token.
+    ///
+    /// The release follows all earlier requests to each node, and is resent until that node confirms it or `until` has passed.
     case release(token: LockToken, to: NodeSet, until: Instant)
-    /// The lock is held: `holding` says until when.
+    /// Give the caller its lease. `LeaseMachine.holding` has the validity and the fencing token.
     case granted
-    /// The lock was not obtained and will not be.
+    /// End the call without the lock.
     case failed(AcquireFailure)
-    /// Validity has moved forward. `requested` tells an asked-for extension from an automatic one.
+    /// Publish the lease's later validity. `requested` is false for an automatic extension.
     case extended(requested: Bool)
-    /// The larger fencing token is the lease's now.
+    /// Publish the lease's larger fencing token.
     case raised
-    /// Validity stands where it stood.
+    /// Report that an extension or a raise has failed. The lease's validity is unchanged.
     case extensionFailed(ExtensionFailure, requested: Bool)
-    /// The holder must stop now, while the lock is still valid: it will not be extended any more.
+    /// Tell the holder to stop its work now, because the lease will not be extended again.
     case mustStop
-    /// The lease is over without a release, because its validity ended. Final.
+    /// Report that the lease's validity has ended without a release. No effect follows this one.
     case lost
 }
 
-/// A request of a round, as every node gets it.
+/// The request of a round. All nodes of the round get the same one.
 package enum NodeRequest: Hashable, Sendable {
+    /// Store the token under the lock's key if the lock is free.
     case acquire(token: LockToken, ttl: Nanoseconds, fencing: Bool)
-    /// Take the lock, or stand in line for it and take it when it is handed over. Also gives back what the
-    /// token `insteadOf` has: a place in line, or the lock itself.
+    /// Take the lock if it is free, and join its wait queue otherwise.
+    ///
+    /// The node first releases whatever the token `insteadOf` has there: a queue entry, or the lock itself.
     case enqueue(token: LockToken, ttl: Nanoseconds, insteadOf: LockToken?, fencing: Bool)
-    /// Phase 2 of a fenced acquire: store the agreed counter beside the key, if the key is ours.
+    /// Store the agreed fencing token in the lock's counter, if the key has this token.
     case raise(token: LockToken, fence: UInt64)
+    /// Reset the ttl of the key if it has this token, or restore the key if the node has lost it.
     case extend(token: LockToken, ttl: Nanoseconds)
-    /// Say whose key the lock has.
+    /// Read the value of the lock's key.
     case probeHolder
 }
 
+/// Why a call did not get its lock.
 package enum AcquireFailure: Hashable, Sendable {
-    /// Enough nodes answered, and somebody else's lock is on too many of them.
+    /// Enough nodes answered, but other clients' keys left no quorum.
     case contended
-    /// Too many nodes did not answer or could not serve.
+    /// Too many nodes did not answer or could not vote.
     case unreachable
-    /// A quorum granted, but so late that nothing of the validity is left before the holder would have to stop.
+    /// A quorum granted the lock, but so late that the holder would have had to stop at once.
     case expired
     case cancelled
 }
 
+/// Why an extension or a raise failed.
 package enum ExtensionFailure: Hashable, Sendable {
-    /// Another client may have the lock, or an operator took it away. The holder is told to stop.
+    /// Another client may have the lock, or an operator released it by force. The holder is told to stop.
     case refused
-    /// Some nodes hold another value, and the others make no quorum. Worth another try inside the validity.
+    /// Some nodes store another client's key, and the others are no quorum. A retry within the validity may succeed.
     case contended
-    /// Too many nodes did not answer or could not serve. Worth another try inside the validity.
+    /// Too many nodes did not answer or could not vote. A retry within the validity may succeed.
     case unreachable
-    /// The lease is not held any more, or its end has already been told.
+    /// The lease has ended, or its holder has already been told to stop.
     case notHeld
-    /// Another extension is under way; they are made one at a time.
+    /// Another extension is in flight, and a lease makes only one at a time.
     case underWay
 }

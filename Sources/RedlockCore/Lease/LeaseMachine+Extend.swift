@@ -1,11 +1,17 @@
-/// Extensions of a held lease, and how it is lost (Protocol.md#client-states).
+/// Extending a held lease, and losing it (Protocol.md#client-states).
+///
+/// An extension is a round like an attempt, with the lease's token. It counts only if a quorum confirms it before the
+/// old validity ends (C6). A failed extension changes nothing, and is retried while there is time. If none succeeds,
+/// the holder is told to stop one safety margin before the lease is lost.
 extension LeaseMachine {
+    // MARK: Beginning a round
+
     mutating func requestExtension(to ttl: Nanoseconds, _ step: inout Step) {
         guard let holding = holdingToChange(&step) else { return }
         extend(holding, to: ttl, requested: true, &step)
     }
 
-    /// Stores a larger fencing token on a quorum before the holder gets it, as for a new lease. Validity stays as it is.
+    /// Stores a larger fencing token on a quorum before the holder may use it. The lease's validity does not change.
     mutating func requestRaise(to fence: UInt64, _ step: inout Step) {
         guard var holding = holdingToChange(&step) else { return }
         let round = openRound(asking: holding.mayHold.intersection(step.availability.reachable))
@@ -17,7 +23,7 @@ extension LeaseMachine {
         step.effects.append(.send(pending.request(with: holding.token), to: round.asked, round: round.id))
     }
 
-    /// The lease, if the holder may change it now.
+    /// Returns the held lease if its holder may extend or raise it now. Otherwise, reports why not and returns nil.
     private func holdingToChange(_ step: inout Step) -> Holding? {
         guard case .held(let holding) = state, !holding.isToldToStop else {
             step.effects.append(.extensionFailed(.notHeld, requested: true))
@@ -30,9 +36,10 @@ extension LeaseMachine {
         return holding
     }
 
-    /// Asks every node, even those that did not grant the lock. A node that lost the key stores it again, for no less than the lease has left.
+    /// Sends an extension to every reachable node, including those that did not grant the lock.
     private mutating func extend(_ holding: Holding, to ttl: Nanoseconds, requested: Bool, _ step: inout Step) {
         var holding = holding
+        // A node that has lost the key restores it with this ttl, which must cover what is left of the lease.
         let ttlOfRest = parameters.drift.ttl(covering: holding.validUntil - step.now)
         let ttl = max(ttl, min(ttlOfRest, holding.longestTTL))
         let round = openRound(asking: parameters.quorum.everyone.intersection(step.availability.reachable))
@@ -41,9 +48,9 @@ extension LeaseMachine {
         let pending = Extension(startedAt: step.now, ttl: ttl, deadline: deadline, requested: requested, round: round)
         holding.restoreAt = .distantFuture
         guard round.outcome == .pending else { return fail(pending, of: holding, &step) }
-        // Also where it is refused: the holder then comes first in line there.
+        // Even a node that refuses needs the release later, because it puts the holder at the head of its wait queue (L7).
         holding.mayHold = holding.mayHold.union(round.asked)
-        holding.continuity.begin(round.id, deadline: deadline, validUntil: holding.validUntil)
+        holding.continuity.beginRound(round.id, deadline: deadline, validUntil: holding.validUntil)
         holding.pending = pending
         holding.extendAt = nil
         holding.longestTTL = max(holding.longestTTL, ttl)
@@ -51,72 +58,86 @@ extension LeaseMachine {
         step.effects.append(.send(pending.request(with: holding.token), to: round.asked, round: round.id))
     }
 
+    // MARK: Counting its votes
+
+    /// Acts on the tally of an extension or a raise after each vote.
     mutating func decide(_ pending: Extension, of holding: Holding, _ step: inout Step) {
         var holding = holding
         switch pending.round.outcome {
         case .pending where pending.round.isAnswered && !pending.requested:
-            // The nodes that refused may be free a moment later, and the missing ones may be silent. Leave time for another round.
+            // The nodes that refused may be free a moment later, and the missing ones may be silent. Leave time for
+            // another round before the holder must stop.
             let halfway = step.now + (holding.stopAt - step.now) / 2
             holding.pending?.deadline = min(pending.deadline, halfway)
             state = .held(holding)
         case .pending:
             state = .held(holding)
-        case .won where pending.fence > 0:
+        case .won where pending.isRaise:
             holding.fence = pending.fence
             holding.pending = nil
             state = .held(holding)
             step.effects.append(.raised)
-        // A node that never had the key refuses to raise its counter. That proves nothing.
-        case .lost where pending.fence > 0:
+        case .lost where pending.isRaise:
+            // A node that never had the key refuses a raise, so refusals do not prove that the lock is gone.
             fail(pending, of: holding, &step)
         case .lost where pending.round.isRefusedByQuorum:
             stopAsTaken(pending, of: holding, &step)
         case .lost where pending.round.mayBeRefusedByQuorum:
-            // The extension failed, but the missing answers may prove that the lock is gone.
+            // The extension has failed, but the missing answers may still prove that the lock is gone.
             state = .held(holding)
         case .lost:
             fail(pending, of: holding, &step)
-        case .won where holding.continuity.areDoubted:
-            // The missing answers may still prove that nobody else had the lock.
-            guard pending.round.outstanding.isEmpty else { return state = .held(holding) }
+        case .won where holding.continuity.isInDoubt && !pending.round.outstanding.isEmpty:
+            // The missing answers may still prove that nobody else has held the lock (C20).
+            state = .held(holding)
+        case .won where holding.continuity.isInDoubt:
             stopAsTaken(pending, of: holding, &step)
         case .won:
-            // `handle` has made sure that now < the old validUntil. Otherwise, another client could have held the lock in between
-            // (C6). The new end is never before the old one (C5).
-            let end = parameters.drift.validUntil(start: pending.startedAt, ttl: pending.ttl)
-            holding.validUntil = max(holding.validUntil, end)
-            holding.stopAt = holding.validUntil - parameters.safetyMargin
-            holding.pending = nil
-            holding.failedExtensions = 0
-            planExtension(of: &holding, ttl: pending.ttl, from: pending.startedAt)
-            state = .held(holding)
-            step.effects.append(.extended(requested: pending.requested))
+            accept(pending, of: holding, &step)
         }
     }
 
-    /// The lease stays valid until its old end, and may be extended again.
+    /// Moves the lease's validity forward after a quorum has confirmed an extension.
+    ///
+    /// `handle` has made sure that the old validity has not ended. Otherwise, another client could have held the lock
+    /// in between (C6).
+    private mutating func accept(_ pending: Extension, of holding: Holding, _ step: inout Step) {
+        var holding = holding
+        let end = parameters.drift.validUntil(start: pending.startedAt, ttl: pending.ttl)
+        // Nodes never shorten a key's life, so the validity does not shrink either (C5).
+        holding.validUntil = max(holding.validUntil, end)
+        holding.stopAt = holding.validUntil - parameters.safetyMargin
+        holding.pending = nil
+        holding.failedExtensions = 0
+        planExtension(of: &holding, ttl: pending.ttl, from: pending.startedAt)
+        state = .held(holding)
+        step.effects.append(.extended(requested: pending.requested))
+    }
+
+    /// Ends a round that found no quorum, and plans a retry. The lease stays valid until its old end.
     private mutating func fail(_ pending: Extension, of holding: Holding, _ step: inout Step) {
         var holding = holding
         holding.pending = nil
         lastTally = pending.round
-        if pending.fence == 0 { holding.failedExtensions += 1 }
-        if pending.fence == 0, let plan = parameters.autoExtension {
-            // As long as a round may take, but at most an eighth of the ttl.
-            let chance = min(parameters.attemptTimeout, parameters.ttl / 8)
+        if !pending.isRaise { holding.failedExtensions += 1 }
+        if !pending.isRaise, let plan = parameters.autoExtension {
+            let timeForRound = min(parameters.attemptTimeout, parameters.ttl / 8)
             let wait = plan.backoff(
-                ttl: parameters.ttl, failures: holding.failedExtensions, within: holding.stopAt - step.now, chance: chance,
-                random: jitter.next()
-            )
-            holding.extendAt = mayExtend(holding, at: step.now + wait, under: plan)
+                ttl: parameters.ttl,
+                failures: holding.failedExtensions,
+                within: holding.stopAt - step.now,
+                chance: timeForRound,
+                random: jitter.next())
+            holding.extendAt = mayExtend(holding, at: step.now + wait, under: plan) ? step.now + wait : nil
         }
         state = .held(holding)
         step.effects.append(.extensionFailed(pending.round.isOutage ? .unreachable : .contended, requested: pending.requested))
     }
 
-    /// Another client may hold the lock, or have held it, so the holder is told to stop. No later extension can succeed.
+    /// Tells the holder to stop because another client holds the lock, or may have held it in the meantime.
     ///
-    /// It may still be at work, and may be the only one. So the nodes keep what they have of its keys until it gives them back, or until the
-    /// end of its validity.
+    /// The remaining keys are not released yet. The holder may still be at work, and they may be all that keeps others
+    /// out, so they stay until the holder releases the lease or its validity ends.
     private mutating func stopAsTaken(_ pending: Extension, of holding: Holding, _ step: inout Step) {
         var holding = holding
         holding.pending = nil
@@ -125,21 +146,27 @@ extension LeaseMachine {
         tellToStop(holding, &step)
     }
 
-    /// The next extension begins a third of the ttl after `start`. With a large margin, it begins at most halfway to the moment
-    /// when the holder must stop.
+    // MARK: Timers
+
+    /// Plans the next automatic extension, a third of the ttl after `start`.
+    ///
+    /// With a large safety margin, the extension begins earlier: at the latest halfway to the moment when the holder must stop.
     mutating func planExtension(of holding: inout Holding, ttl: Nanoseconds, from start: Instant) {
         let random = jitter.next()
         guard let plan = parameters.autoExtension else { return }
-        let halfway = max((holding.stopAt - start) / 2, .milliseconds(5))
-        let next = plan.inStep(start + min(plan.interval(ttl: ttl, random: random), halfway), ttl: ttl)
-        holding.extendAt = mayExtend(holding, at: next, under: plan)
+        let halfway = max((holding.stopAt - start) / 2, AutoExtension.shortestInterval)
+        let interval = min(plan.interval(ttl: ttl, random: random), halfway)
+        let next = plan.inStep(start + interval, ttl: ttl)
+        holding.extendAt = mayExtend(holding, at: next, under: plan) ? next : nil
     }
 
-    private func mayExtend(_ holding: Holding, at instant: Instant, under plan: AutoExtension) -> Instant? {
-        if let limit = plan.maximumHold, instant >= holding.since + limit { return nil }
-        return instant < holding.stopAt ? instant : nil
+    /// Whether an automatic extension may begin at `instant`: within `maximumHold`, and before the holder must stop.
+    private func mayExtend(_ holding: Holding, at instant: Instant, under plan: AutoExtension) -> Bool {
+        if let limit = plan.maximumHold, instant >= holding.since + limit { return false }
+        return instant < holding.stopAt
     }
 
+    /// Handles whichever deadline of a held lease has come: the order to stop, a round's timeout, or the next round.
     mutating func wake(_ holding: Holding, _ step: inout Step) {
         if !holding.isToldToStop, step.now >= holding.stopAt {
             return tellToStop(holding, &step)
@@ -148,12 +175,13 @@ extension LeaseMachine {
             pending.round.close()
             return fail(pending, of: holding, &step)
         }
-        guard holding.pending == nil, step.now >= holding.nextRound else { return }
-        // This may have come late, when the time for an extension has passed.
-        if let plan = parameters.autoExtension, mayExtend(holding, at: step.now, under: plan) != nil {
+        guard holding.pending == nil, step.now >= holding.nextRoundAt else { return }
+        // Checked again, because the timer may have been late.
+        if let plan = parameters.autoExtension, mayExtend(holding, at: step.now, under: plan) {
             extend(holding, to: parameters.ttl, requested: false, &step)
         } else if step.now >= holding.restoreAt {
-            extend(holding, to: .zero, requested: false, &step)  // the lease does not become longer
+            // A ttl of zero restores lost keys without prolonging the lease.
+            extend(holding, to: .zero, requested: false, &step)
         } else {
             var holding = holding
             holding.extendAt = nil
@@ -161,34 +189,27 @@ extension LeaseMachine {
         }
     }
 
-    /// The last moment for the holder to stop in time. The lease is never extended after this.
+    // MARK: Loss
+
+    /// Tells the holder to stop its work. The lease stays valid until its end, but is never extended again.
     mutating func tellToStop(_ holding: Holding, _ step: inout Step) {
         var holding = holding
         if let pending = holding.pending {
             step.effects.append(.extensionFailed(.notHeld, requested: pending.requested))
         }
         holding.pending = nil
-        (holding.extendAt, holding.restoreAt) = (nil, .distantFuture)
+        holding.extendAt = nil
+        holding.restoreAt = .distantFuture
         holding.isToldToStop = true
         state = .held(holding)
         step.effects.append(.mustStop)
     }
 
-    /// The lease ended without a release. Its keys are deleted where nodes can be reached, and expire elsewhere.
+    /// Ends a lease whose validity ran out without a release. Its keys are deleted on reachable nodes, and expire elsewhere.
     mutating func lose(_ holding: Holding, _ step: inout Step) {
-        var holding = holding
         if !holding.isToldToStop { tellToStop(holding, &step) }
-        if case .held(let told) = state { holding = told }
         state = .ended(.lost)
-        step.effects.append(
-            .release(
-                token: holding.token, to: holding.mayHold, until: releaseDeadline(ttl: holding.longestTTL, at: step.now)))
+        releaseKeys(of: holding, &step)
         step.effects.append(.lost)
-    }
-}
-
-extension LeaseMachine.Extension {
-    func request(with token: LockToken) -> NodeRequest {
-        fence > 0 ? .raise(token: token, fence: fence) : .extend(token: token, ttl: ttl)
     }
 }

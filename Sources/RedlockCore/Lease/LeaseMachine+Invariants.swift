@@ -1,11 +1,12 @@
-/// Checks that must hold after every step, in release builds too.
+/// The safety invariants of a lease, checked after every transition, in release builds too.
 ///
 /// No node, network or clock can make them fail. If one does, this target has a bug, and going on could tell a client that it holds
 /// a lock that it does not hold.
 extension LeaseMachine {
-    /// The parts of a state that the checks compare. Copying the whole state twice for each vote took a tenth of a lane's time.
-    struct Mark {
-        enum Kind { case idle, voting, inLine, raising, looking, backingOff, queued, held, ended }
+    /// The parts of a state that the invariants compare. Copying the whole state twice for each vote would take a tenth
+    /// of the coordinator's time.
+    struct Summary {
+        enum Kind { case idle, voting, queuedAtNodes, raising, probingHolders, backingOff, queuedLocally, held, ended }
 
         var kind: Kind
         var token = LockToken(high: 0, low: 0)
@@ -15,12 +16,12 @@ extension LeaseMachine {
         var isToldToStop = false
         var end: End?
 
-        /// An attempt whose votes are counted, in either round.
-        var isAttempt: Bool { [.voting, .inLine, .raising].contains(kind) }
+        /// Whether the state has an attempt whose votes are being counted.
+        var isAttempt: Bool { [.voting, .queuedAtNodes, .raising].contains(kind) }
     }
 
     func checkInvariants(
-        before old: Mark, after new: Mark, of event: LeaseEvent, now: Instant, newEffects: ArraySlice<LeaseEffect>
+        before old: Summary, after new: Summary, of event: LeaseEvent, now: Instant, newEffects: ArraySlice<LeaseEffect>
     ) {
         switch (old.kind, new.kind) {
         case (.ended, _):
@@ -31,7 +32,7 @@ extension LeaseMachine {
             precondition(new.token == old.token && new.fence >= old.fence, "a held lease changed its token")
             precondition(new.isToldToStop || !old.isToldToStop, "a holder was told to stop and then to go on")
             precondition(old.mayHold.isSubset(of: new.mayHold), "a node that may hold the key was forgotten")
-        case (.voting, .held), (.inLine, .held), (.raising, .held):
+        case (.voting, .held), (.queuedAtNodes, .held), (.raising, .held):
             precondition(now < old.validUntil && new.validUntil == old.validUntil, "a lease was granted past its validity")
             precondition((lastTally?.granted.count ?? 0) >= parameters.quorum.needed, "a lease was granted without a quorum")
             precondition(!parameters.fencing || new.fence > 0, "a fenced lease was granted without a fencing token")
@@ -43,16 +44,16 @@ extension LeaseMachine {
             break
         }
         precondition(new.kind != .held || now < new.validUntil, "a lease past its validity is still held")
-        checkTakenBack(before: old, after: new, of: event, newEffects: newEffects)
+        checkRolledBack(before: old, after: new, of: event, newEffects: newEffects)
     }
 
-    /// Without a release, the key would block other clients until its ttl ends.
-    private func checkTakenBack(before old: Mark, after new: Mark, of event: LeaseEvent, newEffects: ArraySlice<LeaseEffect>) {
-        guard [.ended, .looking, .backingOff, .queued].contains(new.kind) else { return }
-        var left = old.mayHold
-        // Because of this event, the node stores nothing of ours.
-        if old.kind != .inLine, case .voted(let node, .refused, _) = event { left.remove(node) }
-        guard old.kind == .held || old.isAttempt && !left.isEmpty else { return }
+    /// Checks that a lease that abandons a token also releases it. Otherwise, its keys would block others until their ttl ends.
+    private func checkRolledBack(before old: Summary, after new: Summary, of event: LeaseEvent, newEffects: ArraySlice<LeaseEffect>) {
+        guard [.ended, .probingHolders, .backingOff, .queuedLocally].contains(new.kind) else { return }
+        var mayHold = old.mayHold
+        // A node that has just refused the attempt stores nothing of ours, unless it has put the token into its wait queue.
+        if old.kind != .queuedAtNodes, case .voted(let node, .refused, _) = event { mayHold.remove(node) }
+        guard old.kind == .held || (old.isAttempt && !mayHold.isEmpty) else { return }
         let token = old.token
         let released = newEffects.contains { if case .release(token, _, _) = $0 { true } else { false } }
         precondition(released, "keys were left behind without a release")
@@ -60,23 +61,23 @@ extension LeaseMachine {
 }
 
 extension LeaseMachine.State {
-    var mark: LeaseMachine.Mark {
-        func mark(_ kind: LeaseMachine.Mark.Kind, _ attempt: LeaseMachine.Attempt) -> LeaseMachine.Mark {
-            LeaseMachine.Mark(kind: kind, token: attempt.token, validUntil: attempt.validUntil, mayHold: attempt.round.mayHold)
+    var summary: LeaseMachine.Summary {
+        func summarize(_ kind: LeaseMachine.Summary.Kind, _ attempt: LeaseMachine.Attempt) -> LeaseMachine.Summary {
+            LeaseMachine.Summary(kind: kind, token: attempt.token, validUntil: attempt.validUntil, mayHold: attempt.round.mayHold)
         }
         return switch self {
-        case .idle: LeaseMachine.Mark(kind: .idle)
-        case .voting(let attempt): mark(.voting, attempt)
-        case .raising(let attempt, _): mark(.raising, attempt)
-        case .probingHolders: LeaseMachine.Mark(kind: .looking)
-        case .backingOff: LeaseMachine.Mark(kind: .backingOff)
-        case .queuedLocally: LeaseMachine.Mark(kind: .queued)
-        case .queuedAtNodes(let place): mark(.inLine, place.attempt)
+        case .idle: LeaseMachine.Summary(kind: .idle)
+        case .voting(let attempt): summarize(.voting, attempt)
+        case .raising(let attempt, _): summarize(.raising, attempt)
+        case .probingHolders: LeaseMachine.Summary(kind: .probingHolders)
+        case .backingOff: LeaseMachine.Summary(kind: .backingOff)
+        case .queuedLocally: LeaseMachine.Summary(kind: .queuedLocally)
+        case .queuedAtNodes(let entry): summarize(.queuedAtNodes, entry.attempt)
         case .held(let holding):
-            LeaseMachine.Mark(
+            LeaseMachine.Summary(
                 kind: .held, token: holding.token, fence: holding.fence, validUntil: holding.validUntil, mayHold: holding.mayHold,
                 isToldToStop: holding.isToldToStop)
-        case .ended(let end): LeaseMachine.Mark(kind: .ended, end: end)
+        case .ended(let end): LeaseMachine.Summary(kind: .ended, end: end)
         }
     }
 }

@@ -1,49 +1,55 @@
-/// A node lost the key of a held lease, or could not be reached (Protocol.md#lost-keys).
+/// Restoring the key of a held lease on nodes that lack it (Protocol.md#lost-keys).
+///
+/// A lease on a bare quorum is lost with the next node failure. So when a node returns, or reports that it has no key,
+/// the lease sends an extension early, which stores the key there. `KeyContinuity` decides whether that is safe.
 extension LeaseMachine {
-    /// How soon the key is stored at a node that lacks it, because it was not asked or somebody who waits had the lock there for a moment.
-    static let soon = Nanoseconds.milliseconds(500)
+    /// How soon the key is restored on a node that was not asked for it, or where a waiting client briefly had the lock.
+    static let restoreDelay = Nanoseconds.milliseconds(500)
 
-    /// A node is back. It may have forgotten the key, or let it expire.
-    mutating func plan(toStoreAt instant: Instant) {
+    /// Plans to restore the key because a node has returned, and may have forgotten the key or let it expire.
+    mutating func planRestore(at instant: Instant) {
         guard parameters.restores, case .held(var holding) = state, !holding.isToldToStop else { return }
         holding.restoreAt = min(holding.restoreAt, instant)
         state = .held(holding)
     }
 
-    /// Notes what an answer says about the key at that node, even if it came after its round was decided.
-    func learn(_ vote: Vote, of node: NodeID, in round: RoundID, _ holding: inout Holding, at now: Instant) {
+    /// Records what a vote says about the lease's key on that node, even if the vote's round is already decided.
+    func trackKey(after vote: Vote, of node: NodeID, in round: RoundID, _ holding: inout Holding, at now: Instant) {
         switch vote {
-        case .granted: holding.continuity.keeps(node, in: round)
+        case .granted:
+            holding.continuity.recordKey(on: node, in: round)
         case .restored, .refused:
-            let isDoubtful = holding.continuity.lost(node, in: round, isUnderWay: holding.pending != nil, at: now)
-            if vote == .restored { holding.continuity.keeps(node, in: round) }
+            let raisesDoubt = holding.continuity.recordLostKey(on: node, in: round, isRoundOpen: holding.pending != nil, at: now)
+            if vote == .restored { holding.continuity.recordKey(on: node, in: round) }
             guard !holding.isToldToStop else { return }
-            if isDoubtful {
+            if raisesDoubt {
+                // Only another round can settle whether somebody else has held the lock, so it begins at once.
                 holding.restoreAt = now
             } else if vote == .refused, parameters.restores {
-                holding.restoreAt = min(holding.restoreAt, now + Self.soon)
+                holding.restoreAt = min(holding.restoreAt, now + Self.restoreDelay)
             }
-        case .ignored: holding.continuity.restarted(node, in: round)
-        case .unknown: holding.continuity.forget(node)
-        case .failed, .found: break
+        case .ignored:
+            holding.continuity.recordQuarantine(of: node, in: round)
+        case .unknown:
+            holding.continuity.forget(node)
+        case .failed, .found:
+            break
         }
     }
 
-    /// A vote that came after its round was decided. Holders get grants only. This happens all the time, so it must cost little.
+    /// Records a vote that arrived after its round was decided. For a held lease, the vote must be a grant.
+    ///
+    /// Every round has such votes, from the nodes beyond the quorum, so drivers may call this instead of the slower `handle`.
     package mutating func learnLate(_ vote: Vote, of node: NodeID, in round: RoundID) {
         switch state {
         case .held(var holding):
-            holding.continuity.keeps(node, in: round)
+            holding.continuity.recordKey(on: node, in: round)
             state = .held(holding)
         case .raising(var attempt, let raise) where attempt.round.id == round:
             attempt.round.record(vote, from: node)
             state = .raising(attempt, raise)
-        default: break
+        default:
+            break
         }
     }
-}
-
-extension LeaseMachine.Holding {
-    /// When the next extension begins.
-    var nextRound: Instant { min(extendAt ?? .distantFuture, restoreAt) }
 }

@@ -1,45 +1,49 @@
-/// How long a call goes on while too few nodes can vote.
+/// How long a call goes on during an outage, while too few nodes can vote.
 ///
-/// Without a limit for that, an outage is a part of the wait for the lock. With one, the wait stands still during the outage, and goes on
-/// after it. `giveUpAt` is then the end of whichever is running.
+/// By default, an outage simply uses up the call's waiting time. With `waitingForNodes`, the call has two budgets: its
+/// wait for the holder is suspended during an outage, and each outage may last for `waitingForNodes`. `giveUpAt` is
+/// always the end of whichever budget is running.
 extension LeaseMachine {
+    /// An outage as one call sees it.
     package struct Outage: Hashable, Sendable {
-        /// When the call met it.
+        /// When the outage began for this call.
         package let since: Instant
-        /// How long it may wait for another holder when the outage is over.
-        let left: Nanoseconds
+        /// How much longer the call may wait for the holder once the outage is over.
+        let remainingWait: Nanoseconds
     }
 
-    /// Too few nodes can vote.
+    /// Switches the call's deadline to its `waitingForNodes` limit, if it has one.
     ///
-    /// - Parameter hadContact: whether nodes have answered this call before, or could have. They may only have lost a connection then, which is
-    ///   made anew within the time of an attempt.
-    mutating func meetOutage(since: Instant, hadContact: Bool) {
-        guard let patience = parameters.waitingForNodes, let giveUpAt = parameters.giveUpAt else { return }
-        let outage = outage ?? Outage(since: since, left: max(giveUpAt - since, parameters.attemptTimeout))
+    /// - Parameter hadContact: whether the nodes were connected during this call. A connection may then only have
+    ///   broken, so the call allows at least one attempt timeout for replacing it.
+    mutating func enterOutage(since: Instant, hadContact: Bool) {
+        guard let limit = parameters.waitingForNodes, let giveUpAt = parameters.giveUpAt else { return }
+        let outage = outage ?? Outage(since: since, remainingWait: max(giveUpAt - since, parameters.attemptTimeout))
         self.outage = outage
-        giveUp(at: outage.since + (hadContact ? max(patience, parameters.attemptTimeout) : patience))
+        giveUp(at: outage.since + (hadContact ? max(limit, parameters.attemptTimeout) : limit))
     }
 
-    /// Enough nodes have answered.
+    /// Resumes the wait for the holder, because a quorum of nodes answers again.
     mutating func endOutage(at now: Instant) {
         guard let outage else { return }
         self.outage = nil
-        giveUp(at: now + outage.left)
+        giveUp(at: now + outage.remainingWait)
     }
 
-    /// Lets a lease that waits behind another one follow the nodes' health, because it asks no node itself.
+    /// Enters or ends an outage by the client's account of the nodes' health. A locally queued lease sends no requests
+    /// from which it could learn that.
     mutating func followNodeHealth(_ step: inout Step) {
         guard parameters.waitingForNodes != nil else { return }
-        defer { heardAt = step.now }
+        defer { lastContactAt = step.now }
         guard let since = step.availability.outageSince else { return endOutage(at: step.now) }
-        // The outage that the lease knows has ended if the present one began after its last look.
-        if since > heardAt { endOutage(at: since) }
-        meetOutage(since: since, hadContact: false)
+        // If the current outage began after the last review, the one that the lease knows has ended in between.
+        if since > lastContactAt { endOutage(at: since) }
+        enterOutage(since: since, hadContact: false)
     }
 
-    /// Whether a call that gives up now does so for want of nodes, whatever they said earlier.
+    /// Whether too few nodes can vote now. A call that gives up then reports `unreachable`, whatever they said earlier.
     func isInOutage(_ step: Step) -> Bool { step.availability.outageSince != nil }
 
-    var nextHealthReview: Instant { heardAt + parameters.attemptTimeout }
+    /// When a locally queued lease next reads the nodes' health.
+    var nextHealthReview: Instant { lastContactAt + parameters.attemptTimeout }
 }

@@ -1,33 +1,45 @@
-/// voting → looking → backingOff or ended (Protocol.md#ties).
+/// Breaking ties: `voting` → `probingHolders` → `backingOff` or `ended` (Protocol.md#ties).
 ///
-/// If several clients ask at the same moment, each may get some nodes, and none enough. Nobody may be told then that another client has the
-/// lock, because everyone would be told so.
+/// If several clients ask at the same moment, each may get some nodes and none a quorum. If all of them then reported
+/// `contended`, a job that must run once would run nowhere. So before a call gives up, it reads the key on every node.
+/// It reports `contended` only if one value is on a quorum, and otherwise retries after a random backoff.
+///
+/// For example, A, B and C each get one of three nodes, and roll back. Each finds no value on two nodes and backs off.
+/// A's backoff is the shortest, so A gets the lock. B and C are refused again, find A's value on a quorum, and give up.
 extension LeaseMachine {
-    /// Whose keys the nodes have.
+    /// A round that reads the lock's key on each node, to find out whether any client has a quorum.
     package struct HolderProbe: Hashable, Sendable {
         let round: RoundID
         package internal(set) var deadline: Instant
+        /// The nodes that have not answered yet.
         var outstanding: NodeSet
-        /// How many nodes have said whose key they have, or that they have none.
+        /// How many nodes have reported their value, or that they have no key.
         var answers = 0
-        /// A hash of the value that each node has; 0 for none. No array, because copying a machine would cost more with one.
-        var found = SIMD32<UInt32>()
+        /// A hash of each node's value, or 0 for no key. An array would make every copy of the machine more expensive.
+        var valueHashes = SIMD32<UInt32>()
 
         mutating func record(_ vote: Vote, from node: NodeID) {
             guard outstanding.contains(node) else { return }
             outstanding.remove(node)
             guard case .found(let value) = vote else { return }
-            found[node.index] = UInt32(truncatingIfNeeded: value)
+            valueHashes[node.index] = UInt32(truncatingIfNeeded: value)
             answers += 1
         }
 
-        /// How many nodes the client with the most nodes has.
-        var most: Int {
-            found.indices.reduce(0) { most, node in found[node] == 0 ? most : max(most, found.indices.count { found[$0] == found[node] }) }
+        /// The largest number of nodes that store the same value.
+        var largestShare: Int {
+            var largest = 0
+            for node in valueHashes.indices where valueHashes[node] != 0 {
+                let share = valueHashes.indices.count { valueHashes[$0] == valueHashes[node] }
+                largest = max(largest, share)
+            }
+            return largest
         }
     }
 
-    /// The wait for the lock is over. That may be in the middle of a tie, or when nodes have just handed the lock over.
+    /// Ends a call whose waiting time is over.
+    ///
+    /// The deadline may fall into a tie or a handover, so a waiting call probes for a holder before it reports `contended`.
     mutating func endWait(_ failure: AcquireFailure, _ step: inout Step) {
         if failure == .contended, isInOutage(step) { return end(.unreachable, &step) }
         guard parameters.waits, parameters.giveUpAt != nil, failure == .contended else { return end(failure, &step) }
@@ -36,35 +48,39 @@ extension LeaseMachine {
         probeHolders(&step)
     }
 
-    /// Whether the call waits no longer for a holder, and only tries again because it has found none.
+    /// Whether the call does not wait for a holder, and retries only because it was refused and found none.
     var isBreakingTie: Bool { !parameters.waits && lastFailure == .contended }
 
-    /// Keeps a call from giving up in a tie because a silent node has used up the time of its attempt.
+    /// Gives a call half an attempt timeout to break a tie, even if a silent node has used up the time of its attempt.
     mutating func leaveTimeToBreakTie(at now: Instant) { giveUp(notBefore: now + parameters.attemptTimeout / 2) }
 
-    /// When a round of a tie-break ends that a quorum has answered without deciding it. The other nodes may have gone silent, and a quorum
-    /// is enough for the next round.
+    /// When to end a tie-breaking round that a quorum has answered without deciding it.
+    ///
+    /// The remaining nodes may be silent, and the quorum is enough for the next round.
     func deadlineForStragglers(at now: Instant) -> Instant { now + parameters.attemptTimeout / 8 }
 
-    /// Asks behind the releases of the attempt, so its own keys are gone.
+    /// Reads the lock's key on every node. The reads follow the rollback on each connection, so our own keys are gone.
     mutating func probeHolders(_ step: inout Step) {
-        let nodes = parameters.quorum.everyone.intersection(step.availability.reachable).intersection(step.availability.voters)
+        let nodes = reachableVoters(step)
         let deadline = min(step.now + parameters.attemptTimeout, parameters.giveUpAt ?? .distantFuture)
-        let look = HolderProbe(round: takeNumber(), deadline: deadline, outstanding: nodes)
-        if !nodes.isEmpty { step.effects.append(.send(.probeHolder, to: nodes, round: look.round)) }
-        decide(look, &step)
+        let probe = HolderProbe(round: takeNumber(), deadline: deadline, outstanding: nodes)
+        if !nodes.isEmpty { step.effects.append(.send(.probeHolder, to: nodes, round: probe.round)) }
+        decide(probe, &step)
     }
 
-    mutating func decide(_ look: HolderProbe, _ step: inout Step) {
-        if look.most >= parameters.quorum.needed {
+    /// Acts on a probe after each answer: gives up if a client has a quorum, and retries if none can have one.
+    mutating func decide(_ probe: HolderProbe, _ step: inout Step) {
+        let largestShare = probe.largestShare
+        if largestShare >= parameters.quorum.needed {
             end(.contended, &step)
-        } else if look.most + look.outstanding.count < parameters.quorum.needed {
-            // Nobody has the lock, so one of those who asked must get it: each tries again after a random wait.
+        } else if largestShare + probe.outstanding.count < parameters.quorum.needed {
             backOff(orEndWith: .contended, &step)
         } else {
-            var look = look
-            if look.answers >= parameters.quorum.needed { look.deadline = min(look.deadline, deadlineForStragglers(at: step.now)) }
-            state = .probingHolders(look)
+            var probe = probe
+            if probe.answers >= parameters.quorum.needed {
+                probe.deadline = min(probe.deadline, deadlineForStragglers(at: step.now))
+            }
+            state = .probingHolders(probe)
         }
     }
 }

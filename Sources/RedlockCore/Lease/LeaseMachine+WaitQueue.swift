@@ -1,10 +1,22 @@
-/// queued → inLine → held (Protocol.md#waiting-in-line).
+/// Waiting for a lock in order: `queuedLocally` → `queuedAtNodes` → `held` (Protocol.md#wait-queue).
 ///
-/// A refused lease stays in line at every node, and the node's grant comes later. Only the first of a process stands there; the
-/// others wait behind it in the process.
+/// Retrying at random starves some clients and loads the nodes. Instead, a refused lease enqueues itself at every node,
+/// ordered by the time of its first request. When the holder releases the lock, each node stores the token of the head
+/// of its queue and publishes a handover, which counts as that node's vote.
+///
+/// There are two levels. The leases of one client wait in a local queue, and only its head is enqueued at the nodes.
+///
+/// A queue entry is an attempt whose votes arrive late, so its validity runs from the request and not from the handover
+/// (L2). The entry is therefore renewed about once a second with a new token, which also proves that the client is alive.
+///
+/// For example, A holds the lock and B enqueues at nodes 1 to 3. A releases, nodes 1 and 2 hand the lock over, and B
+/// holds it without sending anything. If only node 1 had chosen B, B would renew its entry after two round trips. That
+/// returns node 1's vote, and every node then serves its head again.
 extension LeaseMachine {
-    /// How soon a place is taken anew while too few nodes can tell that they handed the lock over. After the first time, the waits are longer.
-    private static let polling = Nanoseconds.milliseconds(10)
+    /// The first renewal interval of a client that has to poll, because too few nodes can notify it of a handover.
+    private static let firstPollingInterval = Nanoseconds.milliseconds(10)
+
+    // MARK: The local queue
 
     mutating func queueLocally(seed: UInt64) {
         guard case .idle = state else { return }
@@ -12,129 +24,185 @@ extension LeaseMachine {
         state = .queuedLocally
     }
 
+    /// When a locally queued lease must be woken: at the call's deadline, and in between to follow the nodes' health.
+    var wakeAtInLocalQueue: Instant? {
+        guard parameters.waitingForNodes != nil else { return parameters.giveUpAt }
+        return min(parameters.giveUpAt ?? .distantFuture, nextHealthReview)
+    }
+
+    /// Ends a locally queued call if its deadline has come. It has sent nothing, so the nodes' health decides its error.
+    mutating func wakeInLocalQueue(_ step: inout Step) {
+        followNodeHealth(&step)
+        guard let giveUpAt = parameters.giveUpAt, step.now >= giveUpAt else { return }
+        let lacksNodes = isInOutage(step) || step.availability.reachable.count < parameters.quorum.needed
+        end(lacksNodes ? .unreachable : .contended, &step)
+    }
+
+    /// Makes the lease the head of its client's queue, so that it enqueues at the nodes.
     mutating func promoteToHead(_ token: LockToken, _ step: inout Step) {
         guard case .queuedLocally = state else { return }
-        // An outage has lasted as long for this lease as for the one before it.
+        // An outage that began while the lease was queued counts against its limit, too.
         followNodeHealth(&step)
         if outage != nil, let giveUpAt = parameters.giveUpAt, step.now >= giveUpAt { return end(.unreachable, &step) }
         isHeadOfLocalQueue = true
         enqueueOrAttempt(token, &step)
     }
 
-    /// Tries after random waits if too few nodes let it stand in line: because rights are missing, for example.
+    // MARK: The nodes' queues
+
+    /// Enqueues at the nodes, or falls back to a plain attempt if too few allow that, as when ACL permissions are missing.
     mutating func enqueueOrAttempt(_ token: LockToken, _ step: inout Step) {
-        let places = step.availability.canEnqueue.intersection(parameters.quorum.everyone)
-        if places.count >= parameters.quorum.needed { enqueue(token, &step) } else { attempt(token, &step) }
-    }
-
-    /// Stands in line at every node whose votes count.
-    mutating func enqueue(_ token: LockToken, splits: Int = 0, insteadOf old: Attempt? = nil, _ step: inout Step) {
-        let voters = parameters.quorum.everyone.intersection(step.availability.reachable).intersection(step.availability.voters)
-        let round = openRound(asking: voters, fenced: parameters.fencing, isInWaitQueue: true)
-        let validUntil = parameters.drift.validUntil(start: step.now, ttl: parameters.ttl)
-        if old == nil { (attempts, heardAt) = (attempts + 1, step.now) }
-        guard round.outcome == .pending else {
-            let nothing = Attempt(token: token, validUntil: validUntil, deadline: step.now, isCutShort: false, round: round)
-            return fail(old ?? nothing, because: .unreachable, &step)
+        let nodesWithQueue = step.availability.canEnqueue.intersection(parameters.quorum.everyone)
+        if nodesWithQueue.count >= parameters.quorum.needed {
+            enqueue(token, &step)
+        } else {
+            attempt(token, &step)
         }
-        let listens = step.availability.subscribed.intersection(round.asked).count >= parameters.quorum.needed
-        let shortest = min(Self.polling, shortestRenewal)
-        let wait =
-            listens
-            ? random(from: longestRest / 2, to: longestRest) : old == nil ? shortest : random(from: shortest, to: shortestRenewal)
-        let attempt = Attempt(
-            token: token, validUntil: validUntil,
-            deadline: min(step.now + wait, parameters.giveUpAt ?? .distantFuture), isCutShort: false, round: round)
-        state = .queuedAtNodes(QueueEntry(attempt: attempt, former: old?.token, splits: splits))
-        step.effects.append(
-            .send(
-                .enqueue(token: token, ttl: parameters.ttl, insteadOf: old?.token, fencing: parameters.fencing), to: round.asked,
-                round: round.id))
-        // Nodes that do not get the new token must not keep the old one.
-        if let old { rollBack(old, from: old.round.mayHold.subtracting(round.asked), &step) }
     }
 
-    /// A node handed the lock over. It counts like an answer, but only for the present token: the former ones are given back.
+    /// Enqueues `token` at every node whose votes count.
+    ///
+    /// - Parameter previous: the entry that this one renews. The same request releases its token.
+    private mutating func enqueue(_ token: LockToken, splits: Int = 0, replacing previous: Attempt? = nil, _ step: inout Step) {
+        let round = openRound(asking: reachableVoters(step), fenced: parameters.fencing, isInWaitQueue: true)
+        let validUntil = parameters.drift.validUntil(start: step.now, ttl: parameters.ttl)
+        if previous == nil {
+            attempts += 1
+            lastContactAt = step.now
+        }
+        guard round.outcome == .pending else {
+            let unsent = Attempt(token: token, validUntil: validUntil, deadline: step.now, isCutShort: false, round: round)
+            return fail(previous ?? unsent, because: .unreachable, &step)
+        }
+        let isSubscribed = step.availability.subscribed.intersection(round.asked).count >= parameters.quorum.needed
+        let renewAt = step.now + renewalInterval(isSubscribed: isSubscribed, isFirstEntry: previous == nil)
+        let deadline = min(renewAt, parameters.giveUpAt ?? .distantFuture)
+        let attempt = Attempt(token: token, validUntil: validUntil, deadline: deadline, isCutShort: false, round: round)
+        state = .queuedAtNodes(QueueEntry(attempt: attempt, previousToken: previous?.token, splits: splits))
+        let request = enqueueRequest(token: token, replacing: previous?.token)
+        step.effects.append(.send(request, to: round.asked, round: round.id))
+        // Nodes that do not get the new token must not keep the previous one.
+        if let previous { rollBack(previous, from: previous.round.mayHold.subtracting(round.asked), &step) }
+    }
+
+    func enqueueRequest(token: LockToken, replacing previous: LockToken?) -> NodeRequest {
+        .enqueue(token: token, ttl: parameters.ttl, insteadOf: previous, fencing: parameters.fencing)
+    }
+
+    /// The nodes that can be asked now, and whose votes for a new lock count.
+    func reachableVoters(_ step: Step) -> NodeSet {
+        parameters.quorum.everyone.intersection(step.availability.reachable).intersection(step.availability.voters)
+    }
+
+    /// Counts a node's handover as its vote. Only the current token counts, because earlier ones were released (L1).
     mutating func receiveHandover(from node: NodeID, _ token: LockToken, _ vote: Vote, _ step: inout Step) {
         switch state {
-        case .queuedAtNodes(var place) where place.attempt.token == token:
-            place.attempt.round.record(vote, from: node)
-            decide(place, &step)
+        case .queuedAtNodes(var entry) where entry.attempt.token == token:
+            entry.attempt.round.record(vote, from: node)
+            decide(entry, &step)
         case .raising(let attempt, _) where attempt.token == token:
             count(vote, of: node, in: attempt.round.id, &step)
         case .held(let holding) where holding.token == token:
-            count(vote, of: node, in: holding.continuity.grant, &step)
-        default: break  // the token was given back
+            count(vote, of: node, in: holding.continuity.grantRound, &step)
+        default:
+            break
         }
     }
 
-    mutating func decide(_ place: QueueEntry, _ step: inout Step) {
-        var attempt = place.attempt
-        switch attempt.round.outcome {
+    /// Acts on a queue entry's tally after each answer or handover.
+    mutating func decide(_ entry: QueueEntry, _ step: inout Step) {
+        var entry = entry
+        let round = entry.attempt.round
+        switch round.outcome {
         case .pending:
-            var place = place
-            if !attempt.round.granted.isEmpty { place.attempt.deadline = min(attempt.deadline, step.now + patience(with: place)) }
-            state = .queuedAtNodes(place)
+            if !round.granted.isEmpty {
+                entry.attempt.deadline = min(entry.attempt.deadline, step.now + splitTimeout(of: entry))
+            }
+            state = .queuedAtNodes(entry)
         case .lost:
-            guard !attempt.round.failed.isEmpty, !isInOutage(step) else { return fail(attempt, because: .unreachable, &step) }
-            // Errors, and not silence: rights are missing, for example, or a node was restarted.
-            // The last failure says more, unless it was silence that is over.
-            let wereSilent = lastTally?.failed.isEmpty == true && attempt.round.failed.count > parameters.quorum.spare
-            fail(attempt, because: wereSilent ? .contended : lastFailure ?? .contended, &step)
-        case .won where step.now >= usableUntil(attempt):
-            // Too late to be of use. The place is taken anew at once.
-            var place = place
-            place.attempt.deadline = step.now
-            state = .queuedAtNodes(place)
-        case .won where parameters.fencing && attempt.round.fenceHolders.count < parameters.quorum.needed:
-            attempt.deadline = min(step.now + parameters.attemptTimeout, attempt.validUntil)
-            raise(attempt, &step)
+            fail(entry.attempt, because: failure(ofLostEnqueue: round, step), &step)
+        case .won where step.now >= usableUntil(entry.attempt):
+            // The handover came too late to be of use (L6), so the entry is renewed at once.
+            entry.attempt.deadline = step.now
+            state = .queuedAtNodes(entry)
+        case .won where parameters.fencing && round.fenceHolders.count < parameters.quorum.needed:
+            entry.attempt.deadline = min(step.now + parameters.attemptTimeout, entry.attempt.validUntil)
+            raise(entry.attempt, &step)
         case .won:
-            hold(attempt, &step)
+            hold(entry.attempt, &step)
         }
     }
 
-    /// How long to wait for the other nodes after the first has handed the lock over. Then every node is asked again, and gives its
-    /// vote to the first in line. All have the same order, so a split ends at one client.
-    private mutating func patience(with place: QueueEntry) -> Nanoseconds {
-        let wait = max(.milliseconds(2), (place.roundTrip ?? .zero) * 2) * (Int64(1) << Int64(min(place.splits, 20)))
-        return random(from: wait / 2, to: wait * 3 / 2)
+    /// Why an enqueue round can no longer reach a quorum.
+    ///
+    /// Nodes that answer with errors, as after a restart or without the ACL permissions for the queue, say nothing about
+    /// the lock. So the previous failure stands, unless it was a timeout and the nodes now answer.
+    private func failure(ofLostEnqueue round: VotingRound, _ step: Step) -> AcquireFailure {
+        if round.failed.isEmpty || isInOutage(step) { return .unreachable }
+        let previousRoundTimedOut = lastTally?.failed.isEmpty == true
+        if previousRoundTimedOut, round.failed.count > parameters.quorum.spare { return .contended }
+        return lastFailure ?? .contended
     }
 
-    /// How long a client that is told about the lock may leave its place alone. Each request costs all nodes and this process work, and there may be
-    /// a thousand clients. But the lease is shorter by this time, and the place is lost after two seconds.
-    private var longestRest: Nanoseconds { max(min(parameters.renewal * 3, parameters.ttl / 20), shortestRenewal * 2) }
+    /// Renews a queue entry with a new token, or withdraws it if the call's deadline has come.
+    mutating func renew(_ entry: QueueEntry, _ token: LockToken, _ step: inout Step) {
+        var round = entry.attempt.round
+        if round.isAnswered {
+            lastContactAt = step.now
+            endOutage(at: step.now)
+        }
+        // A silence shorter than an attempt is no outage: a connection may only have broken, and is being replaced.
+        if round.isAnswered || step.now - lastContactAt >= parameters.attemptTimeout {
+            round.close()
+            lastFailure = round.isOutage ? .unreachable : .contended
+            lastTally = round
+            if round.isOutage { enterOutage(since: lastContactAt, hadContact: true) }
+        }
+        if let giveUpAt = parameters.giveUpAt, step.now >= giveUpAt {
+            rollBack(entry.attempt, &step)
+            return endWait(lastFailure ?? .contended, &step)
+        }
+        let splits = entry.attempt.round.granted.isEmpty ? 0 : entry.splits + 1
+        enqueue(token, splits: splits, replacing: entry.attempt, &step)
+    }
 
-    private var shortestRenewal: Nanoseconds { min(parameters.renewal, parameters.ttl / 2) / 2 }
-
-    /// Whether too few nodes answer to say who has the lock.
+    /// Whether the lease's latest round reached too few nodes to learn who has the lock.
     package var isCutOff: Bool {
-        if case .queuedAtNodes(let place) = state, place.attempt.round.isAnswered { return false }
+        if case .queuedAtNodes(let entry) = state, entry.attempt.round.isAnswered { return false }
         return lastFailure == .unreachable
     }
 
-    /// Takes the place anew, or gives it up at the end of the wait.
-    mutating func renew(_ place: QueueEntry, _ token: LockToken, _ step: inout Step) {
-        // Nodes that have not answered for a short time may only have lost a connection, which is made anew.
-        var round = place.attempt.round
-        if round.isAnswered {
-            heardAt = step.now
-            endOutage(at: step.now)
-        }
-        if round.isAnswered || step.now - heardAt >= parameters.attemptTimeout {
-            round.close()
-            (lastFailure, lastTally) = (round.isOutage ? .unreachable : .contended, round)
-            if round.isOutage { meetOutage(since: heardAt, hadContact: true) }
-        }
-        if let giveUpAt = parameters.giveUpAt, step.now >= giveUpAt {
-            rollBack(place.attempt, &step)
-            return endWait(lastFailure ?? .contended, &step)
-        }
-        let splits = place.attempt.round.granted.isEmpty ? 0 : place.splits + 1
-        enqueue(token, splits: splits, insteadOf: place.attempt, &step)
+    // MARK: Intervals
+
+    /// How long to wait for the other nodes after the first one has handed the lock over. Doubles with each split.
+    ///
+    /// After that time the entry is renewed, and every node serves its head again. All nodes have the same order, so a
+    /// split ends with one client.
+    private mutating func splitTimeout(of entry: QueueEntry) -> Nanoseconds {
+        let base = max(.milliseconds(2), (entry.roundTrip ?? .zero) * 2)
+        let timeout = base.doubled(times: min(entry.splits, 20))
+        return random(from: timeout / 2, to: timeout * 3 / 2)
     }
 
+    /// How long a new queue entry is left alone. A client that gets no handover messages must poll, and so renews sooner.
+    private mutating func renewalInterval(isSubscribed: Bool, isFirstEntry: Bool) -> Nanoseconds {
+        if isSubscribed { return random(from: longestRenewalInterval / 2, to: longestRenewalInterval) }
+        let shortest = min(Self.firstPollingInterval, longestPollingInterval)
+        if isFirstEntry { return shortest }
+        return random(from: shortest, to: longestPollingInterval)
+    }
+
+    /// The longest renewal interval of a subscribed client.
+    ///
+    /// Each renewal costs every node work, and a thousand clients may wait. On the other hand, the entry's age is lost
+    /// from the lease's validity, and nodes drop an entry after two seconds.
+    private var longestRenewalInterval: Nanoseconds {
+        max(min(parameters.renewal * 3, parameters.ttl / 20), longestPollingInterval * 2)
+    }
+
+    private var longestPollingInterval: Nanoseconds { min(parameters.renewal, parameters.ttl / 2) / 2 }
+
     private mutating func random(from shortest: Nanoseconds, to longest: Nanoseconds) -> Nanoseconds {
-        shortest + Nanoseconds(Int64(jitter.next() % UInt64(max((longest - shortest).count, 0) + 1)))
+        shortest + (longest - shortest).randomPart(using: jitter.next())
     }
 }

@@ -1,150 +1,76 @@
-/// One lease, from the request to its end (Protocol.md#client-states). It decides everything and does nothing.
+/// The Redlock algorithm for one lease, from the request to its end, as a pure state machine (Protocol.md#client-states).
 ///
-/// A plain value without a clock, randomness or I/O. `handle` takes one event and its time, and adds what must be done to a list.
-/// The driver calls it with `.woke` at `wakeAt`.
+/// The machine has no clock, randomness or I/O. Its driver passes in each event with the current time, performs the
+/// effects that come back, and sends `.woke` when `wakeAt` has come. So the simulator and the explorer run exactly the
+/// decisions that ship.
+///
+/// The transitions are in the extensions:
+///
+/// - `+Acquire`: votes, validity and the fencing round
+/// - `+Rollback`: undoing a failed or cancelled attempt
+/// - `+Retry`, `+Ties`, `+Outage`: what follows a failed attempt
+/// - `+WaitQueue`: waiting at the nodes for a handover
+/// - `+Extend`, `+LostKeys`, `+Release`: the life of a held lease
 package struct LeaseMachine: Hashable, Sendable {
     package private(set) var parameters: LeaseParameters
     package internal(set) var state: State = .idle
     package internal(set) var attempts = 0
-    /// The votes that decided the last attempt, for reports.
+    /// The votes that decided the last attempt or extension, for error messages.
     package internal(set) var lastTally: VotingRound?
     /// Why the last complete attempt failed.
     package internal(set) var lastFailure: AcquireFailure?
 
-    /// The first of its process that waits for this lock.
+    /// Whether this lease is the first of its client's leases that wait for the lock. Only that one enqueues at the nodes.
     var isHeadOfLocalQueue = false
-    /// Too few nodes can vote. Noted only if the call has a limit for that.
+    /// The current outage, during which too few nodes can vote. Tracked only if the call has a `waitingForNodes` limit.
     package internal(set) var outage: Outage?
-    /// When a quorum last answered a request for a place in line, or when the first of these was sent. In a queue: when it last looked ahead.
-    var heardAt = Instant.distantPast
+    /// The earliest instant at which a new outage can have begun for this lease.
+    ///
+    /// While queued at the nodes, this is when a quorum last answered, or when the first request was sent. While
+    /// queued locally, it is when the lease last read the nodes' health.
+    var lastContactAt = Instant.distantPast
     var jitter = Jitter(seed: 0)
-    /// The number of the next round. A machine that replaces this one continues from it.
+    /// The ID of the next round. A machine that reuses this one's slot continues from it.
     package private(set) var nextNumber: RoundID
 
-    /// - Parameter firstRound: the number of the first round. Machines that share a queue of replies must not use the same numbers.
-    package init(terms: LeaseParameters, firstRound: RoundID = RoundID(0)) {
-        self.parameters = terms
+    /// Creates an idle machine.
+    ///
+    /// - Parameter firstRound: the ID of the first round. Machines whose replies could be confused must not share IDs.
+    package init(parameters: LeaseParameters, firstRound: RoundID = RoundID(0)) {
+        self.parameters = parameters
         self.nextNumber = firstRound
     }
 
-    /// Sets the number of the first round, before the machine begins.
+    /// Sets the ID of the first round. Has no effect once the machine has started.
     package mutating func begin(at firstRound: RoundID) {
         guard case .idle = state else { return }
         nextNumber = firstRound
     }
 
-    /// Lets the wait for the lock last until `instant` at least.
-    mutating func giveUp(notBefore instant: Instant) {
-        parameters.giveUpAt = parameters.giveUpAt.map { max($0, instant) }
-    }
+    // MARK: Events
 
-    mutating func giveUp(at instant: Instant) { parameters.giveUpAt = instant }
-
-    /// Turns the lease into that of a caller that does not wait, with the time of one attempt to break a tie.
-    mutating func stopWaiting() {
-        parameters.waits = false
-        parameters.queues = false
-        isHeadOfLocalQueue = false
-        parameters.giveUpAt = parameters.giveUpAt.map { $0 + parameters.attemptTimeout }
-    }
-
-    package enum State: Hashable, Sendable {
-        /// Made, not asked for. Can transition to: voting, queued, backingOff, ended.
-        case idle
-        /// Waiting for votes. Can transition to: raising, held, looking, queued, backingOff, ended.
-        case voting(Attempt)
-        /// A quorum granted the lock, and now stores its fencing token. Can transition to: held, looking, queued, backingOff, ended.
-        case raising(Attempt, VotingRound)
-        /// An attempt came away empty. Looks whether anybody has the lock. Can transition to: backingOff, ended.
-        case probingHolders(HolderProbe)
-        /// An attempt failed and was undone. Can transition to: voting, inLine, looking, backingOff, ended.
-        case backingOff(until: Instant)
-        /// Waits until the lane calls it up to stand in line at the nodes. Can transition to: inLine, backingOff, ended.
-        case queuedLocally
-        /// In line at the nodes, which hand the lock over one by one. Can transition to: inLine, raising, held, looking, backingOff, ended.
-        case queuedAtNodes(QueueEntry)
-        /// Held, perhaps while an extension is under way. Can transition to: held, ended.
-        case held(Holding)
-        /// Final.
-        case ended(End)
-    }
-
-    package enum End: Hashable, Sendable { case released, lost, notObtained(AcquireFailure) }
-
-    /// One attempt, with its own token.
-    package struct Attempt: Hashable, Sendable {
-        package let token: LockToken
-        package let validUntil: Instant
-        package internal(set) var deadline: Instant
-        /// The attempt has less time than usual, because the wait for the lock ends.
-        let isCutShort: Bool
-        package var round: VotingRound
-    }
-
-    /// When a grant is useless, because the holder would have to stop at once.
-    func usableUntil(_ attempt: Attempt) -> Instant { attempt.validUntil - parameters.safetyMargin }
-
-    /// A place in line at the nodes. It is taken anew now and then, each time with another token.
-    package struct QueueEntry: Hashable, Sendable {
-        package internal(set) var attempt: Attempt
-        /// The token that had the place before.
-        let former: LockToken?
-        /// How many times in a row some nodes had handed the lock over, and not enough of them.
-        let splits: Int
-        /// How long the first answer took.
-        var roundTrip: Nanoseconds?
-    }
-
-    package struct Holding: Hashable, Sendable {
-        package let token: LockToken
-        package internal(set) var fence: UInt64
-        package let since: Instant
-        package internal(set) var validUntil: Instant
-        /// When the holder is told to stop, before `validUntil`.
-        package internal(set) var stopAt: Instant
-        /// The nodes that may store the key, and the longest ttl they may have got.
-        var mayHold: NodeSet
-        var failedExtensions = 0
-        var longestTTL: Nanoseconds
-        var extendAt: Instant?
-        /// When to store the key again because a node lacks it, if no extension comes before.
-        var restoreAt = Instant.distantFuture
-        var continuity: KeyContinuity
-        /// The holder was told to stop. The lease is never extended after that.
-        package internal(set) var isToldToStop = false
-        var pending: Extension?
-    }
-
-    /// An extension under way, or a larger fencing token.
-    struct Extension: Hashable, Sendable {
-        let startedAt: Instant
-        let ttl: Nanoseconds
-        /// The fencing token to store; 0 for an extension.
-        var fence: UInt64 = 0
-        var deadline: Instant
-        let requested: Bool
-        var round: VotingRound
-    }
-
-    /// One event's circumstances, and what comes of it.
+    /// The context of one transition: its inputs besides the event, and the effects that it has produced so far.
     struct Step {
         let now: Instant
         let availability: NodeAvailability
         var effects: [LeaseEffect]
     }
 
-    /// Applies `event` at `now`, which must be read after what the event reports. This is the only entry.
+    /// Applies an event, and appends the resulting effects to `effects`.
     ///
-    /// - Parameter reach: the nodes that take requests now. The others are not asked, and count as down.
+    /// - Parameters:
+    ///   - now: the current time, read after the event happened. An earlier reading could grant an expired lease (C21).
+    ///   - availability: the nodes that accept requests now. The others are not asked, and count as down.
     @discardableResult
     package mutating func handle(
         _ event: LeaseEvent, at now: Instant, availability: NodeAvailability = .everyone, into effects: inout [LeaseEffect]
     ) -> Status {
-        let before = state.mark
-        let firstNew = effects.count
+        let before = state.summary
+        let firstNewEffect = effects.count
         var step = Step(now: now, availability: availability, effects: [])
+        // Swapped and not copied, so that the caller's buffer is reused.
         swap(&step.effects, &effects)
-        // Time ends a lease, whatever the event is. The code below never sees a lease that is over.
+        // Expiry comes before every event, so no transition ever sees a lease whose validity has ended.
         if before.kind == .held, now >= before.validUntil, case .held(let holding) = state { lose(holding, &step) }
         switch event {
         case .started(let token, let seed): start(token, seed: seed, &step)
@@ -153,7 +79,7 @@ package struct LeaseMachine: Hashable, Sendable {
         case .handedOver(let node, let token, let vote): receiveHandover(from: node, token, vote, &step)
         case .voted(let node, let vote, let round): count(vote, of: node, in: round, &step)
         case .woke(let fresh): wake(fresh, &step)
-        case .nodeReturned(let restoreAt): plan(toStoreAt: restoreAt)
+        case .nodeReturned(let restoreAt): planRestore(at: restoreAt)
         case .extensionRequested(let ttl): requestExtension(to: ttl, &step)
         case .raiseRequested(let fence): requestRaise(to: fence, &step)
         case .releaseRequested: release(&step)
@@ -161,77 +87,28 @@ package struct LeaseMachine: Hashable, Sendable {
         case .shutDown: shutDown(&step)
         }
         swap(&step.effects, &effects)
-        checkInvariants(before: before, after: state.mark, of: event, now: now, newEffects: effects[firstNew...])
+        checkInvariants(before: before, after: state.summary, of: event, now: now, newEffects: effects[firstNewEffect...])
         return status
     }
 
-    /// Everything the driver needs after an event. A machine is large, and each separate access may copy it.
-    package struct Status: Hashable, Sendable {
-        /// When to call with `.woke`, if nothing happens before.
-        package var wakeAt: Instant?
-        /// The round whose answers still matter.
-        package var openRound: RoundID?
-        package var isEnded = false
-        /// Whether an extension is under way. A second one must wait.
-        package var isExtending = false
-        /// Whether the next attempt begins at `wakeAt`.
-        package var isBackingOff = false
-        /// Whether the lease waits to be called up.
-        package var isQueuedLocally = false
-        package var isHeld = false
-    }
-
-    package var status: Status {
-        var status = state.status
-        if status.isQueuedLocally {
-            status.wakeAt =
-                parameters.waitingForNodes == nil ? parameters.giveUpAt : min(parameters.giveUpAt ?? .distantFuture, nextHealthReview)
-        }
-        return status
-    }
-    package var wakeAt: Instant? { status.wakeAt }
-
-    /// The lease while it is held. To know whether it is valid, compare a fresh clock: `now < validUntil`.
-    package var holding: Holding? {
-        if case .held(let holding) = state { holding } else { nil }
-    }
-
-    package var isEnded: Bool { status.isEnded }
-    package var isExtending: Bool { status.isExtending }
-    package func isOpen(_ round: RoundID) -> Bool { status.openRound == round }
-
-    /// The request of an open round, to send it again to a node that forgot the script.
-    package func request(ofRound round: RoundID) -> NodeRequest? {
-        guard isOpen(round) else { return nil }
-        switch state {
-        case .voting(let attempt): return .acquire(token: attempt.token, ttl: parameters.ttl, fencing: parameters.fencing)
-        case .queuedAtNodes(let place):
-            return .enqueue(token: place.attempt.token, ttl: parameters.ttl, insteadOf: place.former, fencing: parameters.fencing)
-        case .raising(let attempt, _): return .raise(token: attempt.token, fence: attempt.round.fence)
-        case .held(let holding): return holding.pending?.request(with: holding.token)
-        case .probingHolders: return .probeHolder
-        case .idle, .backingOff, .queuedLocally, .ended: return nil
-        }
-    }
-
-    /// Counts a vote if its round is still open, and acts on the result.
+    /// Counts a vote if its round is still open, and acts on the round's outcome.
     mutating func count(_ vote: Vote, of node: NodeID, in id: RoundID, _ step: inout Step) {
         switch state {
         case .voting(var attempt) where attempt.round.id == id:
             attempt.round.record(vote, from: node)
             decide(attempt, &step)
-        case .queuedAtNodes(var place) where place.attempt.round.id == id:
-            if place.roundTrip == nil { place.roundTrip = step.now - start(of: place.attempt) }
-            place.attempt.round.record(vote, from: node)
-            decide(place, &step)
+        case .queuedAtNodes(var entry) where entry.attempt.round.id == id:
+            if entry.roundTrip == nil { entry.roundTrip = step.now - start(of: entry.attempt) }
+            entry.attempt.round.record(vote, from: node)
+            decide(entry, &step)
         case .raising(let attempt, var round) where round.id == id:
             round.record(vote, from: node)
             decide(attempt, raising: round, &step)
-        case .probingHolders(var look) where look.round == id:
-            look.record(vote, from: node)
-            decide(look, &step)
+        case .probingHolders(var probe) where probe.round == id:
+            probe.record(vote, from: node)
+            decide(probe, &step)
         case .held(var holding):
-            learn(vote, of: node, in: id, &holding, at: step.now)
+            trackKey(after: vote, of: node, in: id, &holding, at: step.now)
             guard var pending = holding.pending, pending.round.id == id else {
                 state = .held(holding)
                 return
@@ -240,66 +117,73 @@ package struct LeaseMachine: Hashable, Sendable {
             holding.pending = pending
             decide(pending, of: holding, &step)
         default:
-            // Its round is over.
             learnLate(vote, of: node, in: id)
         }
     }
 
-    /// A deadline has come. The state says which.
+    /// Handles the deadline of the current state, if it has come.
     private mutating func wake(_ fresh: LockToken, _ step: inout Step) {
         switch state {
         case .voting(let attempt) where step.now >= attempt.deadline, .raising(let attempt, _) where step.now >= attempt.deadline:
             timeOut(attempt, &step)
-        case .probingHolders(let look) where step.now >= look.deadline:
+        case .probingHolders(let probe) where step.now >= probe.deadline:
             backOff(orEndWith: .contended, &step)
         case .backingOff(let until) where step.now >= until:
-            tryAgain(fresh, &step)
+            retry(fresh, &step)
         case .queuedLocally:
-            followNodeHealth(&step)
-            guard let giveUpAt = parameters.giveUpAt, step.now >= giveUpAt else { return }
-            let lacksNodes = isInOutage(step) || step.availability.reachable.count < parameters.quorum.needed
-            end(lacksNodes ? .unreachable : .contended, &step)
-        case .queuedAtNodes(let place) where step.now >= place.attempt.deadline:
-            renew(place, fresh, &step)
+            wakeInLocalQueue(&step)
+        case .queuedAtNodes(let entry) where step.now >= entry.attempt.deadline:
+            renew(entry, fresh, &step)
         case .held(let holding):
             wake(holding, &step)
         default:
-            break  // woken early, or for something that has since been overtaken
+            // The timer was early, or was set for a state that has since been left.
+            break
         }
     }
 
-    /// Opens a round. With too few nodes for a quorum it asks nobody, and is lost at once.
+    // MARK: Rounds
+
+    /// Opens a round. If `nodes` are too few for a quorum, the round asks nobody and is lost at once.
     mutating func openRound(asking nodes: NodeSet, fenced: Bool = false, isInWaitQueue: Bool = false) -> VotingRound {
-        VotingRound(
-            id: takeNumber(), quorum: parameters.quorum, asked: nodes.count < parameters.quorum.needed ? .empty : nodes, fenced: fenced,
-            isInWaitQueue: isInWaitQueue)
+        let quorum = parameters.quorum
+        let asked = nodes.count < quorum.needed ? .empty : nodes
+        return VotingRound(id: takeNumber(), quorum: quorum, asked: asked, fenced: fenced, isInWaitQueue: isInWaitQueue)
     }
 
-    /// The number of a new message. Everything that a lease sends has one, so that no answer is taken for another's.
+    /// Allocates the ID for a new request. Every request of a lease has its own, so no reply is matched to the wrong one.
     package mutating func takeNumber() -> RoundID {
         defer { nextNumber = nextNumber.next }
         return nextNumber
     }
-}
 
-extension LeaseMachine.State {
-    var status: LeaseMachine.Status {
-        switch self {
-        case .idle: LeaseMachine.Status()
-        case .voting(let attempt): LeaseMachine.Status(wakeAt: attempt.deadline, openRound: attempt.round.id)
-        case .raising(let attempt, let round): LeaseMachine.Status(wakeAt: attempt.deadline, openRound: round.id)
-        case .probingHolders(let look): LeaseMachine.Status(wakeAt: look.deadline, openRound: look.round)
-        case .backingOff(let until): LeaseMachine.Status(wakeAt: until, isBackingOff: true)
-        case .queuedLocally: LeaseMachine.Status(isQueuedLocally: true)
-        case .queuedAtNodes(let place): LeaseMachine.Status(wakeAt: place.attempt.deadline, openRound: place.attempt.round.id)
-        case .held(let holding):
-            LeaseMachine.Status(
-                wakeAt: min(
-                    holding.isToldToStop ? holding.validUntil : min(holding.stopAt, holding.validUntil),
-                    holding.pending?.deadline ?? .distantFuture,
-                    holding.pending == nil ? holding.nextRound : .distantFuture),
-                openRound: holding.pending?.round.id, isExtending: holding.pending != nil, isHeld: true)
-        case .ended: LeaseMachine.Status(isEnded: true)
+    /// The request of an open round, for resending it to a node that answered `NOSCRIPT`; nil if the round is over.
+    package func request(ofRound round: RoundID) -> NodeRequest? {
+        guard isOpen(round) else { return nil }
+        switch state {
+        case .voting(let attempt): return acquireRequest(token: attempt.token)
+        case .queuedAtNodes(let entry): return enqueueRequest(token: entry.attempt.token, replacing: entry.previousToken)
+        case .raising(let attempt, _): return .raise(token: attempt.token, fence: attempt.round.fence)
+        case .held(let holding): return holding.pending?.request(with: holding.token)
+        case .probingHolders: return .probeHolder
+        case .idle, .backingOff, .queuedLocally, .ended: return nil
         }
+    }
+
+    // MARK: The call's deadline
+
+    /// Postpones the call's deadline to `instant`, unless the deadline is later already.
+    mutating func giveUp(notBefore instant: Instant) {
+        parameters.giveUpAt = parameters.giveUpAt.map { max($0, instant) }
+    }
+
+    mutating func giveUp(at instant: Instant) { parameters.giveUpAt = instant }
+
+    /// Turns a waiting call into one that does not wait, and gives it one attempt timeout to break a tie.
+    mutating func stopWaiting() {
+        parameters.waits = false
+        parameters.queues = false
+        isHeadOfLocalQueue = false
+        parameters.giveUpAt = parameters.giveUpAt.map { $0 + parameters.attemptTimeout }
     }
 }

@@ -1,75 +1,43 @@
-/// What a lease was asked for. Only the ttl may change later, by an extension.
+/// The settings of one lease, taken from the caller's arguments and the client's configuration.
 package struct LeaseParameters: Hashable, Sendable {
-    /// Whole milliseconds, as Redis counts them.
+    /// The time to live of the lease's keys, in whole milliseconds as Redis counts it.
     package var ttl: Nanoseconds
     package var drift = DriftBound()
-    /// How long one round may take; never more than the validity that it asks for.
+    /// How long one round may wait for votes. A round also ends with the validity that it asks for.
     package var attemptTimeout: Nanoseconds
     package var retry = RetrySchedule()
     /// How long before the end of validity the holder is told to stop.
     package var safetyMargin = Nanoseconds.zero
-    /// When to stop trying; nil for a single attempt.
+    /// The call's deadline, after which no attempt begins; nil for a single attempt.
     package var giveUpAt: Instant?
-    /// How long to go on while too few nodes can vote. That time then does not count as waiting. Nil if an outage is a part of the wait.
+    /// How long the call tolerates an outage, which then does not count as waiting; nil if outages use up the waiting time.
     package var waitingForNodes: Nanoseconds?
-    /// Whether a lock that somebody else holds is waited for. If not, only attempts whose connections broke are repeated.
+    /// Whether the call waits for another holder. If not, it retries only after broken connections and ties.
     package var waits = true
-    /// Whether a refused lease stands in line. If not, it tries again after random waits.
+    /// Whether a refused lease joins the wait queue. If not, it retries after random backoffs.
     package var queues = false
-    /// Whether nodes store a key again that they have lost. They need a script for that.
+    /// Whether extensions restore keys that nodes have lost, which needs server-side scripts.
     package var restores = true
-    /// How often a place in line is taken anew at the latest, so that the nodes believe that the client is still there.
+    /// The base interval for renewing a queue entry, from which the nodes know that its client is alive.
     package var renewal = Nanoseconds.milliseconds(500)
     package var quorum: Quorum
-    /// How the lease extends itself; nil if the caller extends it.
+    /// How the lease extends itself; nil if only the holder extends it.
     package var autoExtension: AutoExtension?
-    /// Whether grants carry a fencing token (Protocol.md#fencing-tokens).
+    /// Whether the lease gets a fencing token (Protocol.md#fencing-tokens).
     package var fencing = false
 
     package init(quorum: Quorum, ttl: Nanoseconds, attemptTimeout: Nanoseconds) {
-        (self.quorum, self.ttl, self.attemptTimeout) = (quorum, ttl, attemptTimeout)
+        self.quorum = quorum
+        self.ttl = ttl
+        self.attemptTimeout = attemptTimeout
     }
 
-    /// When an attempt must end because the wait for the lock does; nil if only its own time limits it.
+    /// When the call's deadline ends an attempt; nil if only the attempt timeout does.
     ///
-    /// The first attempt may take one attempt timeout longer, so that a caller can take a lock without waiting.
+    /// The first attempt may overrun the deadline by one attempt timeout, so that a very short wait can still get a free lock.
     func latestEnd(ofAttempt number: Int) -> Instant? {
         if number > 1 { return giveUpAt }
-        return waits ? giveUpAt.map { $0 + attemptTimeout } : nil
-    }
-}
-
-package struct AutoExtension: Hashable, Sendable {
-    /// No extension begins later than this after the grant; nil if there is no limit.
-    package var maximumHold: Nanoseconds?
-
-    package init(maximumHold: Nanoseconds? = nil) { self.maximumHold = maximumHold }
-
-    /// The time from one extension to the next: a third of the ttl, or up to a tenth of that less. The random part spreads leases
-    /// that were taken together.
-    package func interval(ttl: Nanoseconds, random: UInt64) -> Nanoseconds {
-        ttl / 3 - spread(ttl / 30, random)
-    }
-
-    /// The last multiple of ttl/512 before `instant`. So leases that are due at about the same time are extended in one batch.
-    package func inStep(_ instant: Instant, ttl: Nanoseconds) -> Instant {
-        instant - Nanoseconds(instant.nanoseconds % max(ttl.count / 512, 1))
-    }
-
-    /// The wait after a failed extension: from ttl/64 to ttl/8, doubling, and at least 5 ms.
-    ///
-    /// - Parameters:
-    ///   - left: the time until the holder is told to stop. The wait is cut so that one more try can succeed before.
-    ///   - chance: how long that try needs.
-    package func backoff(
-        ttl: Nanoseconds, failures: Int, within left: Nanoseconds, chance: Nanoseconds, random: UInt64
-    ) -> Nanoseconds {
-        let floor = max(ttl / 64, .milliseconds(5))
-        let bound = max(min(floor * (Int64(1) << Int64(min(failures, 20))), ttl / 8), floor)
-        return max(min(floor + spread(bound - floor, random), left - chance), floor)
-    }
-
-    private func spread(_ width: Nanoseconds, _ random: UInt64) -> Nanoseconds {
-        Nanoseconds(Int64(random % UInt64(max(width.count, 0) + 1)))
+        guard waits, let giveUpAt else { return nil }
+        return giveUpAt + attemptTimeout
     }
 }

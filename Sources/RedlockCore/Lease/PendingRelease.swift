@@ -1,22 +1,22 @@
-/// The deletion of a key that nodes still have to confirm, or that ends when the key has expired.
+/// A release or rollback that some nodes have not confirmed yet. It is dropped once their keys must have expired.
 ///
 /// A lost connection must not leave a key behind. While the connection lives, the release is written behind the request that it
 /// undoes. If it breaks, the release is sent once more on the next one (Protocol.md#client-states).
 package struct PendingRelease: Hashable, Sendable {
     package let token: LockToken
-    /// Tells its answers from those to the lease's other messages.
+    /// The ID that distinguishes replies to this release from replies to the lease's other requests.
     package let number: RoundID
-    /// How long a caller waits for the release.
+    /// When a caller of `release` stops waiting for confirmations. The release itself goes on in the background.
     package let confirmedBy: Instant
-    /// When the nodes have expired the key anyway.
+    /// When the release is no longer resent, because the key has expired on every node.
     package let until: Instant
-    /// Whether the lock was held with this token. If not, nothing needs to stay taken.
+    /// Whether the lock was held with this token. Only then does `atLeast` keep the key; a rollback always deletes it.
     package var wasHeld = false
     private let quorum: Quorum
     private let asked: NodeSet
-    /// Nodes that have not answered yet.
+    /// The nodes that have not confirmed the release yet.
     package private(set) var owed: NodeSet
-    /// Nodes that answered. Whatever they said, the key with this token is gone there.
+    /// The nodes that have confirmed the release, so that no key with this token is left on them.
     package private(set) var answered = NodeSet.empty
 
     package init(token: LockToken, number: RoundID, to nodes: NodeSet, confirmedBy: Instant, until: Instant, quorum: Quorum) {
@@ -36,12 +36,12 @@ package struct PendingRelease: Hashable, Sendable {
         answered.insert(node)
     }
 
-    /// The node could not delete the key, so it stays there until it expires.
+    /// Records that a node answered the release with an error, so the key stays there until it expires.
     package mutating func giveUp(on node: NodeID) {
         owed.remove(node)
     }
 
-    /// Whether all nodes have answered or given up.
+    /// Whether every node has confirmed the release or failed it, so that nothing needs to be resent.
     package var isSettled: Bool { owed.isEmpty }
 
     /// Whether so many nodes have deleted the key that another client can get a quorum.

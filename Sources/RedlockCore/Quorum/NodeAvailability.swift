@@ -1,22 +1,28 @@
-/// Which nodes take requests at the moment.
+/// Which nodes accept which kinds of requests at the moment. The coordinator passes this to `LeaseMachine` with each event.
 package struct NodeAvailability: Hashable, Sendable {
-    /// They take new attempts.
+    /// The nodes that have capacity for new attempts.
     package var canAttempt: NodeSet
-    /// They take the requests on which a lease depends, which have room of their own.
+    /// The nodes that accept extensions, raises, probes and queue renewals. These have reserved capacity, so that a
+    /// flood of new attempts cannot cost a lease.
     package var reachable: NodeSet
-    /// Their votes count. The others may have forgotten locks, so they are asked only to keep locks, and not for new ones: a waiting
-    /// client would take the place of the holder there.
+    /// The nodes whose votes for a new lock count.
+    ///
+    /// Quarantined nodes get extensions but no new attempts, because a waiting client would take the holder's place there.
     package var voters: NodeSet
-    /// They let this client stand in line.
+    /// The nodes that allow this client to join their wait queues.
     package var canEnqueue: NodeSet
-    /// They can tell this client at once that it has the lock. It has to ask the others again and again.
+    /// The nodes on which this client is subscribed to handovers. The other nodes must be polled.
     package var subscribed: NodeSet
-    /// Since when too few nodes can vote; nil if there is no outage.
+    /// When the current outage began, during which too few nodes can vote; nil if there is none.
     package var outageSince: Instant?
 
-    /// Every request reaches these nodes, and no request the others.
+    /// Creates an availability in which these nodes accept every kind of request, and the others none.
     package init(_ nodes: NodeSet) {
-        (canAttempt, reachable, voters, canEnqueue, subscribed) = (nodes, nodes, nodes, nodes, nodes)
+        canAttempt = nodes
+        reachable = nodes
+        voters = nodes
+        canEnqueue = nodes
+        subscribed = nodes
     }
 
     package static let everyone = NodeAvailability(.all(NodeSet.capacity))

@@ -22,7 +22,7 @@ package struct NodeSet: Hashable, Sendable {
 
     package static let empty = NodeSet()
 
-    /// The first `count` nodes.
+    /// The set of the first `count` nodes, which is all nodes of a configuration with that many.
     package static func all(_ count: Int) -> NodeSet { NodeSet(bits: count >= capacity ? .max : (1 << UInt32(count)) - 1) }
 
     package var count: Int { bits.nonzeroBitCount }
@@ -40,7 +40,7 @@ package struct NodeSet: Hashable, Sendable {
 }
 
 extension NodeSet: Sequence, IteratorProtocol {
-    /// Takes out the member with the lowest index.
+    /// Removes and returns the node with the lowest index.
     package mutating func next() -> NodeID? {
         guard bits != 0 else { return nil }
         let index = bits.trailingZeroBitCount

@@ -1,4 +1,4 @@
-/// The number of a round. It keeps an answer to an earlier round from being counted in a later one.
+/// Identifies a round of a lease, so that a late answer to one round is never counted in the next.
 package struct RoundID: Hashable, Sendable {
     package var number: UInt32
 
@@ -6,32 +6,33 @@ package struct RoundID: Hashable, Sendable {
 
     package var next: RoundID { RoundID(number &+ 1) }
 
-    /// The numbers begin again from 0 after the largest one.
+    /// Compares two IDs by serial number arithmetic, because they wrap around.
     func isBefore(_ other: RoundID) -> Bool { Int32(bitPattern: number &- other.number) < 0 }
 }
 
-/// Counts the votes of one round, and says whether it is decided.
+/// The tally of one round, in which the same request went to several nodes. Decides whether a quorum has granted it.
 ///
 /// A node's first answer is final. Answers of nodes that were not asked are ignored.
 package struct VotingRound: Hashable, Sendable {
-    /// The largest fencing token that was proposed, and the nodes that proposed it.
+    /// The largest fencing token that the granting nodes proposed.
     package private(set) var fence: UInt64 = 0
+    /// The nodes that proposed `fence`, and so have stored it.
     package private(set) var fenceHolders = NodeSet.empty
 
-    /// Nodes the request was written to.
+    /// The nodes to which the round's request was written.
     package let asked: NodeSet
     package private(set) var granted = NodeSet.empty
     package private(set) var refused = NodeSet.empty
     package private(set) var failed = NodeSet.empty
     package private(set) var unknown = NodeSet.empty
-    /// Those of the failed nodes whose votes no client counts.
+    /// The subset of `failed` that is quarantined, so that no client counts those votes.
     package private(set) var ignored = NodeSet.empty
 
     package let id: RoundID
     package let quorum: Quorum
-    /// Whether this round needs fencing tokens. A grant without one is then worthless.
+    /// Whether the round needs fencing tokens. A grant without one then counts as a failure.
     package let fenced: Bool
-    /// Whether the client stands in line. A refusal then means "not yet", and a grant may follow.
+    /// Whether the request joins the nodes' wait queues. A refusal then means "not yet", and a handover may follow.
     package let isInWaitQueue: Bool
 
     package init(id: RoundID, quorum: Quorum, asked: NodeSet, fenced: Bool = false, isInWaitQueue: Bool = false) {
@@ -44,24 +45,26 @@ package struct VotingRound: Hashable, Sendable {
 
     package enum Outcome: Hashable, Sendable { case pending, won, lost }
 
-    /// Won with the votes of a quorum. Lost as soon as a quorum is impossible.
+    /// The result so far: a round is won with the grants of a quorum, and lost as soon as a quorum is impossible.
     package var outcome: Outcome {
         if granted.count >= quorum.needed { return .won }
-        return granted.count + outstanding.count + (isInWaitQueue ? refused.count : 0) < quorum.needed ? .lost : .pending
+        let mayStillGrant = isInWaitQueue ? outstanding.union(refused) : outstanding
+        return granted.count + mayStillGrant.count < quorum.needed ? .lost : .pending
     }
 
-    /// Nodes that have not answered yet.
+    /// The nodes that were asked and have not answered yet.
     package var outstanding: NodeSet {
         asked.subtracting(granted.union(refused).union(failed).union(unknown))
     }
 
-    /// Whether a quorum has said who has the lock.
+    /// Whether a quorum of nodes has granted or refused the request, so that there is no outage.
     var isAnswered: Bool { granted.count + refused.count >= quorum.needed }
 
-    /// Nodes that may store our key: all that were asked, except those that refused for good.
+    /// The nodes that may store our token, and so need a rollback: all that were asked, except those that refused
+    /// without queueing it.
     package var mayHold: NodeSet { isInWaitQueue ? asked : asked.subtracting(refused) }
 
-    /// Whether a lost round means that nodes were down. Otherwise, another client's lock was in the way.
+    /// Whether so many nodes are down or have failed that no quorum can answer. If not, a lost round met other clients' keys.
     package var isOutage: Bool { quorum.nodes - granted.count - refused.count - outstanding.count > quorum.spare }
 
     package mutating func record(_ vote: Vote, from node: NodeID) {
@@ -73,9 +76,12 @@ package struct VotingRound: Hashable, Sendable {
         case .granted(let proposal):
             let isWon = granted.count >= quorum.needed
             granted.insert(node)
-            // Others may know the fencing token already.
+            // The fencing token is fixed once the round is won, because it may already be in use.
             guard !isWon else { return }
-            if proposal > fence { (fence, fenceHolders) = (proposal, .empty) }
+            if proposal > fence {
+                fence = proposal
+                fenceHolders = .empty
+            }
             if proposal == fence { fenceHolders.insert(node) }
         case .restored: granted.insert(node)
         case .refused: refused.insert(node)
@@ -87,13 +93,13 @@ package struct VotingRound: Hashable, Sendable {
         }
     }
 
-    /// Whether a quorum refused. For an extension this proves that the lock was taken away.
+    /// Whether a quorum of nodes has refused the request. For an extension, this proves that the lock is gone.
     package var isRefusedByQuorum: Bool { refused.count >= quorum.needed }
 
     /// Whether the missing answers can still complete a quorum of refusals.
     package var mayBeRefusedByQuorum: Bool { refused.count + outstanding.count >= quorum.needed }
 
-    /// Ends the round: nodes that have not answered are `unknown`.
+    /// Closes the round at its deadline. Nodes that have not answered count as `unknown`.
     package mutating func close() {
         unknown = unknown.union(outstanding)
     }

@@ -1,4 +1,5 @@
-/// How much faster a node's clock may run than a client's, and the time that a lease gives up for that (Protocol.md#time).
+/// The drift allowance: how much of its ttl a lease gives up because a node's clock may run faster than the client's
+/// (Protocol.md#time).
 ///
 ///     drift(ttl)    = ttl · driftFactor + 2 ms
 ///     validity(ttl) = ttl − ttl/13 − drift(ttl)
@@ -9,7 +10,8 @@
 package struct DriftBound: Hashable, Sendable {
     package var partsPerMillion: Int64
     package var constant: Nanoseconds
-    /// False only in models that count time in whole ticks. No client can turn the allowance off.
+    /// Whether the allowance includes the thirteenth for slewing. False only in models that count time in whole ticks;
+    /// no client can turn it off.
     package var allowsForSlew: Bool
 
     package init(partsPerMillion: Int64 = 10_000, constant: Nanoseconds = .milliseconds(2), allowsForSlew: Bool = true) {
@@ -18,7 +20,7 @@ package struct DriftBound: Hashable, Sendable {
         self.allowsForSlew = allowsForSlew
     }
 
-    /// A bound of `factor`: 0.01 for one percent. Rounded up.
+    /// Creates a bound from a drift factor, such as 0.01 for one percent. The factor is rounded up to whole parts per million.
     package init(factor: Double) {
         self.init(partsPerMillion: Int64((factor * 1_000_000).rounded(.up)))
     }
@@ -33,18 +35,22 @@ package struct DriftBound: Hashable, Sendable {
     /// How much a node's clock may gain or lose on ours in `span` without being stepped: by drift and by slewing.
     package func divergence(over span: Nanoseconds) -> Nanoseconds { drift(over: span) + slew(span, dividedBy: 12) }
 
-    /// The time that a lease of `ttl` gives up for clocks (C1, C1b).
+    /// How much of `ttl` a lease gives up for clock drift and slewing (C1, C1b).
     package func allowance(for ttl: Nanoseconds) -> Nanoseconds { drift(over: ttl) + slew(ttl, dividedBy: 13) }
 
     /// How long a lease of `ttl` is valid, counted from its request.
     package func validity(of ttl: Nanoseconds) -> Nanoseconds { ttl - allowance(for: ttl) }
 
-    /// The end of a lease's validity. `start` must be read before the first byte of its requests is written (Protocol.md#time). So
-    /// the time until the votes arrive is subtracted too.
+    /// The end of a lease's validity.
+    ///
+    /// `start` must be read before the first byte of the lease's requests is written, so that the time until the votes
+    /// arrive is subtracted too (Protocol.md#time).
     package func validUntil(start: Instant, ttl: Nanoseconds) -> Instant { start + validity(of: ttl) }
 
-    /// A ttl in whole milliseconds whose validity is at least `validity`, and at most 2 ms longer than it has to be.
+    /// The inverse of `validity(of:)`: a ttl in whole milliseconds whose validity is at least `validity`. It is at most
+    /// 2 ms longer than necessary.
     package func ttl(covering validity: Nanoseconds) -> Nanoseconds {
+        // A common denominator of the thirteenth and the parts per million.
         let whole: Int128 = 13_000_000
         let validShare = whole - 13 * Int128(partsPerMillion) - (allowsForSlew ? 1_000_000 : 0)
         // The allowance has two terms that are rounded up to the nanosecond.

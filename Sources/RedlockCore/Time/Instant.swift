@@ -16,7 +16,7 @@ package struct Instant: Hashable, Comparable, Sendable {
     package static func - (a: Instant, b: Nanoseconds) -> Instant { Instant(nanoseconds: saturating(a.nanoseconds, minus: b.count)) }
     package static func - (a: Instant, b: Instant) -> Nanoseconds { Nanoseconds(saturating(a.nanoseconds, minus: b.nanoseconds)) }
 
-    /// Later than any instant that a clock returns.
+    /// An instant later than any that a clock returns, used for "never".
     package static let distantFuture = Instant(nanoseconds: .max)
     package static let distantPast = Instant(nanoseconds: .min)
 }
@@ -43,12 +43,12 @@ package struct Nanoseconds: Hashable, Comparable, Sendable {
         return Nanoseconds(overflow ? (b == 0 ? 0 : .max) : quotient)
     }
 
-    /// Whole milliseconds, rounded down, as Redis expects them.
+    /// The span in whole milliseconds, rounded down, as Redis expects it.
     package var wholeMilliseconds: Int64 { count / 1_000_000 }
 }
 
 extension Nanoseconds: CustomStringConvertible {
-    /// In the largest unit without a fraction: `10 s`, `500 ms`, `1500 µs`, `7 ns`.
+    /// The span in the largest unit that needs no fraction: `10 s`, `500 ms`, `1500 µs`, `7 ns`.
     package var description: String {
         for (size, unit) in [(Int64(1_000_000_000), "s"), (1_000_000, "ms"), (1_000, "µs")] where count % size == 0 {
             return "\(count / size) \(unit)"

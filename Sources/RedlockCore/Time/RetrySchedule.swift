@@ -1,41 +1,54 @@
-/// When to try again after a failed attempt. Each wait is random, and the longest possible one doubles.
+/// Exponential backoff with full jitter, for retrying attempts and connections.
 ///
-/// With equal waits, clients would split the votes again and again.
+/// With equal delays, competing clients would split the votes again and again.
 package struct RetrySchedule: Hashable, Sendable {
-    /// The longest possible wait after the first failure.
+    /// The upper bound of the delay after the first failure. It doubles with each further failure.
     package let base: Nanoseconds
-    /// The longest possible wait after any number of failures.
+    /// The upper bound of the delay after any number of failures.
     package let cap: Nanoseconds
 
-    /// At least a microsecond each, because a delay of zero would retry in a tight loop.
+    /// Creates a schedule. Both bounds are raised to a microsecond, because a delay of zero would retry in a busy loop.
     package init(base: Nanoseconds = .milliseconds(1), cap: Nanoseconds = .milliseconds(200)) {
         self.base = max(base, Nanoseconds(1_000))
         self.cap = max(cap, Nanoseconds(1_000))
     }
 
-    /// A random wait for this number of failures.
+    /// A random delay before the next retry.
     ///
-    /// - Parameter left: the time left for trying; no wait is longer. Nil is returned if less than `base` is left.
+    /// - Parameter left: the time until the caller's deadline, which no delay exceeds.
+    /// - Returns: nil if less than `base` is left, so that the caller should give up.
     package func delay(afterFailures failures: Int, within left: Nanoseconds = Nanoseconds(.max), random: UInt64) -> Nanoseconds? {
         guard left >= max(base, Nanoseconds(1)) else { return nil }
-        let bound = max(min(longest(afterFailures: failures), left).count, 0)
-        return Nanoseconds(Int64(random % (UInt64(bound) + 1)))
+        let bound = min(longest(afterFailures: failures), left)
+        return bound.randomPart(using: random)
     }
 
-    /// The same for connections. Half of the longest wait is fixed, so that a node that refuses at once is not asked in a tight loop.
+    /// A random delay before reconnecting. It is at least half of the upper bound ("equal jitter"), so that a node that
+    /// refuses connections at once is not dialed in a busy loop.
     package func steadyDelay(afterFailures failures: Int, random: UInt64) -> Nanoseconds {
         let longest = longest(afterFailures: failures)
         return longest / 2 + (delay(afterFailures: failures, random: random) ?? longest) / 2
     }
 
     private func longest(afterFailures failures: Int) -> Nanoseconds {
-        min(base * (Int64(1) << Int64(min(max(failures - 1, 0), 40))), cap)
+        let doublings = min(max(failures - 1, 0), 40)
+        return min(base.doubled(times: doublings), cap)
     }
 }
 
-/// A small pseudo-random sequence (SplitMix64), seeded from outside.
+extension Nanoseconds {
+    /// This span multiplied by 2 to the power of `times`, which must be below 63.
+    func doubled(times: Int) -> Nanoseconds { self * (Int64(1) << Int64(times)) }
+
+    /// A span between zero and this one, both included, chosen by `random`. Zero if this span is negative.
+    func randomPart(using random: UInt64) -> Nanoseconds {
+        Nanoseconds(Int64(random % (UInt64(max(count, 0)) + 1)))
+    }
+}
+
+/// A small seeded pseudo-random generator (SplitMix64) for spreading retries.
 ///
-/// Good enough to spread retries. Never use it for tokens.
+/// Its output is predictable, so it must never be used for lock tokens.
 package struct Jitter: Hashable, Sendable {
     package var state: UInt64
 

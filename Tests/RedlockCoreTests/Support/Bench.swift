@@ -8,7 +8,7 @@ struct Bench {
     /// The nodes that can be reached.
     var availability = NodeAvailability.everyone
 
-    init(_ terms: LeaseParameters) { machine = LeaseMachine(terms: terms) }
+    init(_ terms: LeaseParameters) { machine = LeaseMachine(parameters: terms) }
 
     /// Handles one event and returns what it caused.
     @discardableResult

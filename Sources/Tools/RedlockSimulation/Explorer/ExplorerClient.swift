@@ -62,10 +62,10 @@ extension ExplorerClient {
         switch action {
         case .asks(let hint):
             let token = fresh(scope)
-            machine = LeaseMachine(terms: terms, firstRound: RoundID(UInt32(10 * attemptsLeft)))
+            machine = LeaseMachine(parameters: terms, firstRound: RoundID(UInt32(10 * attemptsLeft)))
             handle(.started(token: token, seed: 0), at: tick, scope, hint: hint, &step)
         case .follows:
-            machine = LeaseMachine(terms: terms, firstRound: RoundID(UInt32(10 * attemptsLeft)))
+            machine = LeaseMachine(parameters: terms, firstRound: RoundID(UInt32(10 * attemptsLeft)))
             handle(.queuedLocally(seed: 0), at: tick, scope, &step)
         case .wakes:
             // Each attempt and each renewal needs a token of its own.

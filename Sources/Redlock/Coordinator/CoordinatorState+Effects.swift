@@ -1,0 +1,132 @@
+import Logging
+import RedlockCore
+import RedlockNode
+import Synchronization
+
+/// Passes events to a lease's `LeaseMachine`, and performs the effects that it returns.
+extension CoordinatorState {
+    /// Applies one event to a lease, and performs the resulting effects. Must run inside a tick, which writes the requests.
+    ///
+    /// - Parameter availability: overrides which nodes the lease may ask.
+    mutating func step(_ record: LeaseRecord, _ event: LeaseEvent, at now: Instant, availability: NodeAvailability? = nil) {
+        guard record.runtime.isOpen else { return }
+        nodeGroup.updateAvailability(at: now)
+        var availability = availability ?? nodeGroup.availability
+        // An outage counts against a call's limit only from the call's own start.
+        if let since = availability.outageSince { availability.outageSince = max(since, record.requestedAt) }
+        effects.removeAll(keepingCapacity: true)
+        record.runtime.apply(event, at: now, availability: availability, into: &effects)
+        for index in effects.indices { perform(effects[index], of: record, at: now) }
+        if record.runtime.status.isEnded { finish(record, at: now) }
+        if let length = leases.settle(record) { metrics?.note(.joinedWaitQueue(length: length)) }
+    }
+
+    /// Answers the calls that still wait for a lease that has ended.
+    private func finish(_ record: LeaseRecord, at now: Instant) {
+        if let since = record.runtime.heldSince { metrics?.ended(since: since, at: now) }
+        if record.runtime.releases.isEmpty { record.runtime.resumeReleaseCall() }
+        while !record.runtime.changeRequests.isEmpty {
+            record.runtime.resumeChangeCall(with: .failure(error(.notHeld, record, at: now)))
+        }
+    }
+
+    private mutating func perform(_ effect: LeaseEffect, of record: LeaseRecord, at now: Instant) {
+        switch effect {
+        case .send(let request, let nodes, let round):
+            if !record.runtime.status.isHeld { noteAcquisitionRequest(request, of: record, at: now) }
+            send(request, to: nodes, round: round, of: record, at: now)
+        case .release(let token, let nodes, let until):
+            sendRelease(of: token, for: record, to: nodes, until: until, at: now)
+        case .granted:
+            coordinator.statistics.withLock { $0.granted += 1 }
+            record.publishValidity()
+            leases.markHeld(record, since: now)
+            metrics?.acquired(record, at: now)
+            record.runtime.acquireCall.take()?.resume(returning: .success(()))
+        case .failed(let failure):
+            metrics?.acquired(record, failure: shutdown.hasBegun ? .shutDown : failure.code, at: now)
+            record.runtime.acquireCall.take()?.resume(returning: .failure(error(failure, record, at: now)))
+        case .extended(let requested):
+            coordinator.statistics.withLock { $0.extended += 1 }
+            metrics?.note(.extended(left: record.validUntil - now))
+            record.publishValidity()
+            record.runtime.lastExtensionFailure = nil
+            if requested { record.runtime.resumeChangeCall(with: .success(())) }
+        case .raised:
+            record.publishValidity()
+            record.runtime.resumeChangeCall(with: .success(()))
+        case .extensionFailed(let failure, let requested):
+            noteExtensionFailure(failure, of: record)
+            if requested { record.runtime.resumeChangeCall(with: .failure(error(failure, record, at: now))) }
+        case .mustStop:
+            tellHolderToStop(record, at: now)
+        case .lost:
+            if record.phase != .released { record.end(.lost) }
+            // A refused lease was counted as lost when its holder was told to stop.
+            if !record.runtime.wasRefusedExtension { noteLoss(of: record) }
+        }
+    }
+
+    /// Updates the statistics and the trace for a request of a lease that is not held yet.
+    private func noteAcquisitionRequest(_ request: NodeRequest, of record: LeaseRecord, at now: Instant) {
+        switch request {
+        case .acquire, .enqueue:
+            record.runtime.nodesWithForeignKey = .empty
+            record.journal?.note("attempt", at: now)
+        case .raise:
+            coordinator.statistics.withLock { $0.raised += 1 }
+            metrics?.note(.raised)
+        case .extend, .probeHolder:
+            break
+        }
+    }
+
+    private func noteExtensionFailure(_ failure: ExtensionFailure, of record: LeaseRecord) {
+        // These two failures are local, and say nothing about the nodes.
+        guard failure != .notHeld, failure != .underWay else { return }
+        coordinator.statistics.withLock { $0.failedExtensions += 1 }
+        metrics?.note(.extensionFailed(failure))
+        record.runtime.lastExtensionFailure = failure
+        // Another client may already hold the lock, so the lease must not look valid to its holder.
+        if failure == .refused { record.end(.lost) }
+    }
+
+    /// Notifies the lease's observers of the loss, which cancels the body of a `withLock`.
+    private func tellHolderToStop(_ record: LeaseRecord, at now: Instant) {
+        if record.phase == .held { record.end(.mustStop) }
+        let pause = pauses.pause(over: record.stopAt, ttl: record.ttl, at: now)
+        let loss = shutdown.hasBegun ? .shutDown : nodeGroup.loss(of: record, after: pause, at: now)
+        metrics?.note(.lost(loss))
+        let error = shutdown.hasBegun ? record.shutDownError : nodeGroup.error(.lost, record, at: now).adding("\(loss)")
+        record.notifyObservers(of: loss, error: error)
+        if record.runtime.wasRefusedExtension { noteLoss(of: record) }
+    }
+
+    /// Counts and logs a lost lease. The log may be the only timely sign, because a body that ignores cancellation goes on.
+    private func noteLoss(of record: LeaseRecord) {
+        coordinator.statistics.withLock { $0.lost += 1 }
+        guard record.phase != .released else { return }
+        logger.log(
+            .warning, "a lease ended before its holder released it; another client may work at the same time",
+            resource: record.resource, reason: "\(record.loss ?? .notExtended)")
+    }
+
+    // MARK: Errors
+
+    private func error(_ failure: AcquireFailure, _ record: LeaseRecord, at now: Instant) -> RedlockError {
+        if shutdown.hasBegun { return record.shutDownError }
+        guard failure == .contended else { return nodeGroup.error(failure.code, record, at: now) }
+        // A locally queued lease has asked no node, so its error uses what the head of its queue has learned.
+        let head = leases.head(of: record.key)?.runtime
+        let nodesWithForeignKey = record.runtime.nodesWithForeignKey.union(head?.nodesWithForeignKey ?? .empty)
+        let isForeignKey = nodesWithForeignKey.count > configuration.quorum.spare
+        let holder = record.runtime.otherHolderName ?? head?.otherHolderName
+        return nodeGroup.error(.contended, record, heldBy: holder, isForeignKey: isForeignKey, at: now)
+    }
+
+    private func error(_ failure: ExtensionFailure, _ record: LeaseRecord, at now: Instant) -> RedlockError {
+        if shutdown.hasBegun { return record.shutDownError }
+        let error = nodeGroup.error(failure.code, record, at: now)
+        return failure == .refused ? error.adding("\(LeaseLoss.refused)") : error
+    }
+}

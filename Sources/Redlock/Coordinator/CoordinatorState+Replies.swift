@@ -1,0 +1,144 @@
+import RedlockCore
+import RedlockNode
+
+/// Handles what the node clients report: votes, handovers, reconnections and clock steps.
+extension CoordinatorState {
+    /// The time between two leases' restores after a node has returned, which limits them to 20,000 a second.
+    private static let restoreSpacing = Nanoseconds(50_000)
+
+    // MARK: Replies
+
+    /// Routes a node's replies to their leases. A reply without a vote is a `NOSCRIPT` error.
+    mutating func receive(_ answers: [NodeAnswer], from id: NodeID) {
+        requests.busySince = nil
+        nodeGroup.health.recordAnswer(from: id)
+        tick { state in
+            for answer in answers {
+                if answer.ticket.kind.isRelease {
+                    state.receiveReleaseReply(answer.vote, answer.ticket, from: id)
+                } else if let vote = answer.vote {
+                    state.count(vote, answer.ticket, from: id)
+                } else {
+                    state.resendWithScript(answer.ticket, to: id)
+                }
+            }
+        }
+    }
+
+    /// Passes one node's vote to its lease.
+    private mutating func count(_ vote: Vote, _ ticket: NodeTicket, from id: NodeID) {
+        // An enqueue request also releases the lease's previous token.
+        if ticket.kind.isEnqueue { receiveReleaseReply(vote, ticket, from: id) }
+        let round = RoundID(ticket.round)
+        guard let record = leases[ticket.lease] else { return }
+        if record.runtime.status.openRound != round {
+            // The votes beyond a quorum arrive after their round is decided, and most need no full step.
+            switch vote {
+            case .granted: return record.runtime.machine.learnLate(vote, of: id, in: round)
+            case .found: return
+            default: guard record.runtime.status.isHeld else { return }
+            }
+        }
+        // The clock is read after the vote has arrived, because a lease is granted only if it is still valid now (C21).
+        let now = environment.now()
+        if !record.runtime.status.isHeld { record.journal?.note("answer", id, vote, at: now) }
+        if case .granted = vote, ticket.kind.takesLock {
+            deliver(grant: .voted(id, vote, round), of: id, to: record, at: now)
+        } else {
+            step(record, .voted(id, vote, round), at: now)
+        }
+    }
+
+    /// Resends a request with the script's source to a node that answered `NOSCRIPT`, if the round is still open.
+    private mutating func resendWithScript(_ ticket: NodeTicket, to node: NodeID) {
+        guard let record = leases[ticket.lease], nodeGroup.nodes[node.index].isUp,
+            let request = record.runtime.machine.request(ofRound: RoundID(ticket.round))
+        else {
+            // The queue entry is no longer wanted, but the token that it was to release may still have the lock.
+            if ticket.kind.isEnqueue { receiveReleaseReply(.failed, ticket, from: node) }
+            return
+        }
+        addToBatch(request, of: record, as: .source, to: NodeSet([node]), ticket)
+    }
+
+    /// Handles a node's reply to a request that releases a token: a release, or the renewal of a queue entry.
+    ///
+    /// - Parameter vote: nil if the node answered `NOSCRIPT`.
+    private mutating func receiveReleaseReply(_ vote: Vote?, _ ticket: NodeTicket, from node: NodeID) {
+        guard let record = leases[ticket.lease],
+            let index = record.runtime.releases.firstIndex(where: { $0.number.number == ticket.round })
+        else { return }
+        switch vote {
+        case .failed where ticket.kind.isEnqueue:
+            // The enqueue script did not run, but a plain release may.
+            addToBatch(record.runtime.releases[index], of: record, to: NodeSet([node]))
+        case nil:
+            addToBatch(record.runtime.releases[index], of: record, as: .source, to: NodeSet([node]))
+        case .unknown, .found:
+            // The release stays pending, and is resent when the node has reconnected.
+            break
+        default:
+            let isSettled = record.runtime.recordReleaseReply(at: index, from: node, isDeleted: vote != .failed)
+            if isSettled { leases.reschedule(record) }
+        }
+    }
+
+    // MARK: Handovers
+
+    /// Passes a node's handover messages to the leases that waited for them.
+    ///
+    /// - Parameter runID: the run ID of the server process that published the messages.
+    mutating func receive(_ handovers: [Handover], from id: NodeID, runID: String?) {
+        let now = environment.now()
+        let node = nodeGroup.nodes[id.index]
+        // A handover is a vote, so it counts only if it comes from the connected server process, and that process may vote (L5).
+        guard node.isUp, node.refusal == nil, node.identity?.runID == runID, node.quarantineEnd(at: now) == nil else { return }
+        tick { state in
+            for handover in handovers {
+                guard let record = state.leases[handover.lease] else { continue }
+                record.journal?.note("handover", id, at: now)
+                let grant = LeaseEvent.handedOver(id, token: handover.token, .granted(fence: handover.fence))
+                state.deliver(grant: grant, of: id, to: record, at: now)
+            }
+        }
+    }
+
+    // MARK: Changes of a node
+
+    mutating func connectionChanged(of id: NodeID, isUp: Bool) {
+        tick { state in
+            let now = state.environment.now()
+            state.nodeGroup.connectionChanged(of: id, isUp: isUp, at: now)
+            if isUp {
+                state.resendPendingReleases(to: id)
+                state.restoreHeldKeys(at: now)
+            }
+        }
+    }
+
+    mutating func clockStepped(on id: NodeID, by step: Nanoseconds) {
+        nodeGroup.warnOfClockStep(on: id, by: step)
+        // A step forward may have expired keys early. Extending every lease now tells each holder whether it still has its lock.
+        guard step > .zero else { return }
+        coordinator.onLoop { $0.tick { state in state.restoreHeldKeys(at: state.environment.now()) } }
+    }
+
+    /// Sends a reconnected node all releases that it has not confirmed.
+    private mutating func resendPendingReleases(to node: NodeID) {
+        for record in leases.all {
+            for release in record.runtime.releases where release.owed.contains(node) {
+                addToBatch(release, of: record, to: NodeSet([node]))
+            }
+        }
+    }
+
+    /// Lets every held lease restore its key, because a node may have lost keys. The leases take turns, to spread the load.
+    private mutating func restoreHeldKeys(at now: Instant) {
+        guard leases.openCount > 0 else { return }
+        var restoreAt = now
+        for record in leases.all where record.runtime.status.isHeld {
+            step(record, .nodeReturned(restoreAt: restoreAt), at: now)
+            restoreAt = restoreAt + Self.restoreSpacing
+        }
+    }
+}

@@ -1,0 +1,136 @@
+import DequeModule
+import RedlockCore
+import RedlockNode
+
+/// Decides when each lease takes its next step: after flow control, at a deadline, or when its turn has come.
+extension CoordinatorState {
+    // MARK: Attempts
+
+    /// Begins a lease's next attempt, or postpones it while the client connects or the nodes are overloaded.
+    ///
+    /// An attempt that began anyway would spend its timeout and its validity in the nodes' input queues.
+    mutating func attempt(_ record: LeaseRecord, at now: Instant) {
+        if leases.postponed.isEmpty, nodeGroup.acceptsAttempts(at: now) {
+            beginAttempt(record, at: now)
+        } else {
+            leases.postpone(record)
+        }
+    }
+
+    /// Begins postponed attempts, oldest first, for as long as the nodes keep up and the tick has time.
+    mutating func beginPostponedAttempts() {
+        guard !leases.postponed.isEmpty else { return }
+        var now = environment.now()
+        let end = now + RequestQueue.longestTick
+        while now < end, nodeGroup.acceptsAttempts(at: now), let record = leases.postponed.popFirst() {
+            beginAttempt(record, at: now)
+            now = environment.now()
+        }
+    }
+
+    private mutating func beginAttempt(_ record: LeaseRecord, at now: Instant, availability: NodeAvailability? = nil) {
+        let token = tokens.next()
+        let isFirst = record.runtime.machine.attempts == 0
+        let event: LeaseEvent = isFirst ? .started(token: token, seed: jitter.next()) : .woke(fresh: token)
+        step(record, event, at: now, availability: availability)
+    }
+
+    // MARK: Deadlines
+
+    /// Handles a lease whose deadline in the timer wheel has come.
+    mutating func wake(_ record: LeaseRecord, at now: Instant) {
+        record.runtime.dropExpiredReleases(at: now)
+        deliverDueGrants(to: record, at: now)
+        if record.runtime.isBehindFirstAttempt, now >= record.waitsUntil {
+            // Nobody knows yet whether the lock is taken, so the call must not give up without asking the nodes.
+            leases.firstAttempts.removeFollower(record)
+            attempt(record, at: now)
+        } else if record.runtime.isPostponed, now >= record.latestStart {
+            leases.postponed.remove(record)
+            // If the nodes are still overloaded, the attempt asks none of them and fails. It would only delay other requests.
+            beginAttempt(record, at: now, availability: nodeGroup.acceptsAttempts(at: now) ? nil : .nobody)
+        } else if !record.runtime.isPostponed, let wakeAt = record.runtime.wakeAt, now >= wakeAt {
+            wakeMachine(of: record, at: now)
+        } else {
+            leases.reschedule(record)
+        }
+    }
+
+    private mutating func wakeMachine(of record: LeaseRecord, at now: Instant) {
+        if record.runtime.status.isBackingOff {
+            attempt(record, at: now)
+        } else {
+            let token = tokens.next()
+            let availability: NodeAvailability? = isBehindRejectedHead(record, at: now) ? .nobody : nil
+            step(record, .woke(fresh: token), at: now, availability: availability)
+        }
+    }
+
+    /// Whether a locally queued lease waits behind one whose requests healthy nodes answer with errors.
+    ///
+    /// Nodes can fail for one lock alone, as when an ACL forbids its key. The nodes' health does not show that, and a
+    /// queued lease sends nothing, so it must give up as `unreachable` for the same reason as the head of its queue.
+    private mutating func isBehindRejectedHead(_ record: LeaseRecord, at now: Instant) -> Bool {
+        guard record.runtime.status.isQueuedLocally, let head = leases.head(of: record.key)?.runtime.machine else { return false }
+        // Answers that were merely lost say nothing about the nodes now.
+        guard head.isCutOff, head.lastTally?.failed.isEmpty == false else { return false }
+        nodeGroup.updateAvailability(at: now)
+        return nodeGroup.health.outageSince == nil
+    }
+
+    // MARK: Turns
+
+    /// Resumes the leases that another step has unblocked: calls behind a first attempt, new heads of wait queues, and
+    /// leases whose holder has requested another extension.
+    mutating func resumeUnblockedLeases() {
+        while true {
+            if let record = leases.finishedFirstAttempts.popFirst() {
+                resumeFollowers(of: record, at: environment.now())
+            } else if let record = leases.nextUnblocked() {
+                resume(record, at: environment.now())
+            } else {
+                return
+            }
+        }
+    }
+
+    private mutating func resume(_ record: LeaseRecord, at now: Instant) {
+        if record.runtime.status.isQueuedLocally {
+            promoteToHead(record, at: now)
+        } else {
+            beginNextChange(of: record, at: now)
+        }
+    }
+
+    /// Resumes the calls that waited for the result of the first attempt of `first`.
+    private mutating func resumeFollowers(of first: LeaseRecord, at now: Instant) {
+        let isTaken = first.runtime.heldSince != nil || leases.head(of: first.key) != nil
+        if isTaken {
+            for record in leases.firstAttempts.removeFollowers(of: first.key) {
+                step(record, .queuedLocally(seed: jitter.next()), at: now)
+            }
+        } else if first.runtime.machine.lastFailure == .unreachable {
+            // All at once. One after the other, each call would wait for the timeouts of all calls before it.
+            for record in leases.firstAttempts.removeFollowers(of: first.key) { attempt(record, at: now) }
+        } else if let record = leases.firstAttempts.promoteFollower(of: first.key) {
+            attempt(record, at: now)
+        }
+    }
+
+    /// Lets the new head of a local wait queue enqueue at the nodes.
+    private mutating func promoteToHead(_ record: LeaseRecord, at now: Instant) {
+        guard !shutdown.hasBegun else { return }
+        nodeGroup.handovers.open(on: coordinator)
+        // All clients order the queue by the nodes' clocks. Until a node has reported its time, our wall clock stands in.
+        let origin = Instant(nanoseconds: 0)
+        let clockOffset = nodeGroup.clockOffset ?? Nanoseconds(1_000) * environment.wallClock() - (now - origin)
+        record.runtime.waitsSince = (record.startedAt + clockOffset - origin).wholeMilliseconds
+        step(record, .promotedToHead(fresh: tokens.next()), at: now)
+    }
+
+    /// Begins the holder's oldest requested extension or raise, unless one is in flight.
+    mutating func beginNextChange(of record: LeaseRecord, at now: Instant) {
+        guard let next = record.runtime.changeRequests.first, !record.runtime.status.isExtending else { return }
+        step(record, next.event, at: now)
+    }
+}

@@ -1,0 +1,107 @@
+import RedlockCore
+import RedlockNode
+
+/// Encodes the leases' requests and releases into the tick's batch, which `NodeGroup` writes to the nodes.
+extension CoordinatorState {
+    /// After how long a lease's extensions also restore its fencing counter. Counters expire or are lost in a restart,
+    /// and a lease that has been held for this long may be held for weeks.
+    private static let counterRefreshAge = Nanoseconds.seconds(60)
+
+    // MARK: Requests
+
+    /// Adds the request of a new round to the batch.
+    mutating func send(_ request: NodeRequest, to nodes: NodeSet, round: RoundID, of record: LeaseRecord, at now: Instant) {
+        guard let id = record.runtime.id else { return }
+        nodeGroup.capacity -= 1
+        nodeGroup.shortenReplacementTimeout(to: record.runtime.machine.parameters.attemptTimeout / 4)
+        if case .enqueue(_, let ttl, let previousToken, _) = request {
+            // One node is asked for the holder's name, which the error needs if the wait is in vain.
+            let probe = NodeTicket(.probeHolder, lease: id, round: record.runtime.machine.takeNumber().number)
+            addToBatch(.probeHolder, of: record, to: NodeSet(nodes.prefix(1)), probe)
+            if let previousToken {
+                // The enqueue request itself releases the previous token. It is tracked in case that request is lost.
+                let until = record.runtime.machine.releaseDeadline(ttl: ttl, at: now)
+                let release = PendingRelease(
+                    token: previousToken, number: round, to: nodes, confirmedBy: until, until: until, quorum: configuration.quorum)
+                leases.track(release, of: record)
+            }
+        }
+        let ticket = NodeTicket(request.ticketKind(isShared: record.isShared), lease: id, round: round.number)
+        addToBatch(request, of: record, to: nodes, ticket)
+    }
+
+    mutating func addToBatch(
+        _ request: NodeRequest, of record: LeaseRecord, as form: CommandBatch.ScriptForm = .digest, to nodes: NodeSet, _ ticket: NodeTicket
+    ) {
+        // All nodes get the same hint, so that they usually propose the same fencing token and no second round is needed.
+        let hint = ticket.kind == .fencedAcquire || ticket.kind == .fencedEnqueue ? environment.wallClock() : 0
+        let refreshesCounter = record.fence > 0 && record.runtime.isHeld(for: Self.counterRefreshAge, at: environment.now())
+        let fence = refreshesCounter ? record.fence : 0
+        func add(to nodes: NodeSet, at position: QueuePosition? = nil) {
+            guard !nodes.isEmpty else { return }
+            nodeGroup.batch.append(
+                request, key: record.key, isShared: record.isShared, fences: configuration.fences, hint: hint,
+                fence: fence, at: position, as: form, to: nodes, ticket)
+        }
+        guard ticket.kind.isEnqueue, var position = queuePosition(of: record) else { return add(to: nodes) }
+        // Each node must know whether this client is subscribed there, because it skips a subscriber that has gone.
+        add(to: nodes.subtracting(nodeGroup.handovers.subscribed), at: position)
+        position.listens = true
+        add(to: nodes.intersection(nodeGroup.handovers.subscribed), at: position)
+    }
+
+    /// The lease's position in the nodes' wait queues; nil if it has never been enqueued there.
+    private func queuePosition(of record: LeaseRecord) -> QueuePosition? {
+        guard let id = record.runtime.id, let since = record.runtime.waitsSince else { return nil }
+        return QueuePosition(inbox: nodeGroup.handovers.id, lease: id, since: since)
+    }
+
+    // MARK: Releases and rollbacks
+
+    /// Adds the release or rollback of a token to the batch, and tracks it until the nodes confirm it or its keys expire.
+    ///
+    /// The coordinator owns the release, so neither a cancelled task nor a lost connection leaves a key behind.
+    mutating func sendRelease(of token: LockToken, for record: LeaseRecord, to nodes: NodeSet, until: Instant, at now: Instant) {
+        // After the connections are closed, the key can only expire.
+        guard !shutdown.isOver else { return record.runtime.resumeReleaseCall() }
+        var release = PendingRelease(
+            token: token, number: record.runtime.machine.takeNumber(), to: nodes, confirmedBy: now + configuration.attemptTimeout,
+            until: until, quorum: configuration.quorum)
+        release.wasHeld = record.runtime.heldSince != nil
+        leases.track(release, of: record)
+        addToBatch(release, of: record, to: nodes)
+    }
+
+    /// Adds a release for those of `nodes` that are connected. The others get it when they reconnect.
+    mutating func addToBatch(
+        _ release: PendingRelease, of record: LeaseRecord, as form: CommandBatch.ScriptForm = .digest, to nodes: NodeSet
+    ) {
+        let connected = nodes.intersection(nodeGroup.up)
+        guard let id = record.runtime.id, !connected.isEmpty else { return }
+        nodeGroup.batch.append(
+            releaseOf: release.token, standingAs: queuePosition(of: record)?.member,
+            keepingFor: release.wasHeld ? remainingMinimumHold(of: record) : .zero,
+            key: record.key, isShared: record.isShared, as: form, to: connected,
+            NodeTicket(.release, lease: id, round: release.number.number))
+    }
+
+    /// How long the nodes must keep the key of a released lock, so that it stays taken for `atLeast` after the grant.
+    private func remainingMinimumHold(of record: LeaseRecord) -> Nanoseconds {
+        guard record.atLeast > .zero, !record.runtime.isUnused, let since = record.runtime.heldSince else { return .zero }
+        let remaining = since + record.atLeast - environment.now()
+        return remaining > .zero ? remaining + configuration.drift.drift(over: remaining) : .zero
+    }
+}
+
+extension NodeRequest {
+    fileprivate func ticketKind(isShared: Bool) -> NodeTicket.Kind {
+        switch self {
+        case .acquire where isShared: .acquireShared
+        case .acquire(_, _, let fencing): fencing ? .fencedAcquire : .acquire
+        case .enqueue(_, _, _, let fencing): fencing ? .fencedEnqueue : .enqueue
+        case .raise: .raise
+        case .extend: .extend
+        case .probeHolder: .probeHolder
+        }
+    }
+}

@@ -1,0 +1,56 @@
+import RedlockCore
+
+/// The requests that a coordinator has taken from its mailbox, handed out in chunks.
+///
+/// SwiftNIO reads no socket while it has tasks to run. So a flood of requests is interrupted every few milliseconds;
+/// otherwise, the replies to its first requests would be read after their timeouts.
+struct RequestQueue {
+    /// How long the coordinator may handle requests before it lets the event loop read replies.
+    static let longestTick = Nanoseconds.milliseconds(5)
+    /// How many requests are handled between two readings of the clock.
+    private static let chunkSize = 64
+
+    private var requests: [CoordinatorRequest] = []
+    private var handled = 0
+    /// Since when the coordinator has handled requests without reading a reply; nil if it has just read one.
+    var busySince: Instant?
+    /// Whether the coordinator takes no requests until the event loop has had a chance to read replies.
+    var isPaused = false
+
+    /// Takes the mailbox's requests, unless some are left over from an interrupted tick.
+    ///
+    /// - Returns: whether there are leftovers. The caller must then come back for the mailbox, because the requests that
+    ///   are still in it do not wake the event loop again.
+    mutating func refill(from mailbox: Mailbox) -> Bool {
+        guard requests.isEmpty else { return true }
+        mailbox.moveRequests(into: &requests)
+        return false
+    }
+
+    /// The next chunk of requests: nil if all are handled, and empty if the coordinator must pause to read replies.
+    mutating func next(at now: Instant) -> ArraySlice<CoordinatorRequest>? {
+        guard handled < requests.count else {
+            requests.removeAll(keepingCapacity: true)
+            handled = 0
+            return nil
+        }
+        let since = busySince ?? now
+        guard now - since < Self.longestTick else {
+            isPaused = true
+            busySince = nil
+            return []
+        }
+        busySince = since
+        let first = handled
+        handled = min(first + Self.chunkSize, requests.count)
+        return requests[first..<handled]
+    }
+
+    /// Removes and returns the requests that have not been handed out.
+    mutating func takeRest() -> ArraySlice<CoordinatorRequest> {
+        let rest = requests[handled...]
+        requests = []
+        handled = 0
+        return rest
+    }
+}

@@ -1,0 +1,88 @@
+/// What follows a failed attempt: the wait queue, a probe for the holder, a retry after a random backoff, or the end of
+/// the call.
+extension LeaseMachine {
+    /// Rolls back a failed attempt, and decides how the call goes on.
+    ///
+    /// - Parameter unanswered: the nodes whose answers were lost; by default, those of the attempt's first round.
+    mutating func fail(_ attempt: Attempt, because failure: AcquireFailure, unanswered: NodeSet? = nil, _ step: inout Step) {
+        rollBack(attempt, &step)
+        record(failure, of: attempt)
+        if failure != .unreachable { endOutage(at: step.now) }
+        switch failure {
+        case .contended:
+            continueAfterRefusal(of: attempt, &step)
+        case .unreachable:
+            let lostAnswers = !(unanswered ?? attempt.round.unknown).isEmpty
+            continueWithoutQuorum(after: attempt, lostAnswers: lostAnswers, &step)
+        case .expired, .cancelled:
+            if parameters.waits {
+                backOff(orEndWith: failure, &step)
+            } else {
+                end(lastFailure ?? failure, &step)
+            }
+        }
+    }
+
+    /// Remembers why an attempt failed, for the error at the end of the call.
+    ///
+    /// An attempt that the call's deadline cut short says nothing about the nodes, so the previous reason stands.
+    private mutating func record(_ failure: AcquireFailure, of attempt: Attempt) {
+        guard !attempt.isCutShort || lastFailure == nil || failure == .contended || outage != nil else { return }
+        lastFailure = failure
+        lastTally = attempt.round
+    }
+
+    /// Continues a call whose attempt met the keys of other clients.
+    private mutating func continueAfterRefusal(of attempt: Attempt, _ step: inout Step) {
+        if parameters.queues, !isHeadOfLocalQueue, let giveUpAt = parameters.giveUpAt, step.now < giveUpAt {
+            state = .queuedLocally
+        } else if parameters.waits {
+            backOff(orEndWith: .contended, &step)
+        } else {
+            // The refusal may come from a tie that nobody has won, so even a call that does not wait needs time to break it.
+            if attempts == 1 {
+                giveUp(notBefore: attempt.deadline)
+                leaveTimeToBreakTie(at: step.now)
+            }
+            probeHolders(&step)
+        }
+    }
+
+    /// Continues a call whose attempt reached too few nodes.
+    ///
+    /// - Parameter lostAnswers: whether a node was asked and did not answer. Its connection may only have broken, so
+    ///   even a call that does not wait retries, within the time that its first attempt had.
+    private mutating func continueWithoutQuorum(after attempt: Attempt, lostAnswers: Bool, _ step: inout Step) {
+        if lostAnswers, attempts == 1 { giveUp(notBefore: attempt.deadline) }
+        enterOutage(since: max(start(of: attempt), lastContactAt), hadContact: lostAnswers || isHeadOfLocalQueue)
+        if parameters.waits || lostAnswers || attempts > 1 || outage != nil {
+            backOff(orEndWith: .unreachable, &step)
+        } else {
+            end(lastFailure ?? .unreachable, &step)
+        }
+    }
+
+    /// Plans the next attempt after a random backoff, or ends the wait if no attempt fits in before the call's deadline.
+    mutating func backOff(orEndWith failure: AcquireFailure, _ step: inout Step) {
+        guard let giveUpAt = parameters.giveUpAt,
+            let wait = parameters.retry.delay(afterFailures: attempts, within: giveUpAt - step.now, random: jitter.next())
+        else { return endWait(lastFailure ?? failure, &step) }
+        state = .backingOff(until: step.now + wait)
+    }
+
+    /// Begins the next attempt after a backoff, unless the timer was so late that the call's deadline has passed.
+    mutating func retry(_ token: LockToken, _ step: inout Step) {
+        if let giveUpAt = parameters.giveUpAt, step.now >= giveUpAt { return endWait(lastFailure ?? .contended, &step) }
+        if isHeadOfLocalQueue {
+            enqueueOrAttempt(token, &step)
+        } else {
+            attempt(token, &step)
+        }
+    }
+
+    /// Ends the call without the lock.
+    mutating func end(_ failure: AcquireFailure, _ step: inout Step) {
+        state = .ended(.notObtained(failure))
+        step.effects.append(.failed(failure))
+    }
+}

@@ -1,0 +1,160 @@
+extension LeaseMachine {
+    /// The states of a lease (Protocol.md#client-states).
+    package enum State: Hashable, Sendable {
+        /// The lease has not been requested yet.
+        ///
+        /// Next: `voting`, `queuedLocally`, `backingOff`, `ended`.
+        case idle
+        /// An attempt waits for the nodes' votes.
+        ///
+        /// Next: `raising`, `held`, `probingHolders`, `queuedLocally`, `backingOff`, `ended`.
+        case voting(Attempt)
+        /// A quorum has granted the lock, and a second round stores the agreed fencing token.
+        ///
+        /// Next: `held`, `probingHolders`, `queuedLocally`, `backingOff`, `ended`.
+        case raising(Attempt, VotingRound)
+        /// The call would give up as `contended`, and first asks the nodes whether any client has a quorum.
+        ///
+        /// Next: `backingOff`, `ended`.
+        case probingHolders(HolderProbe)
+        /// An attempt has failed and was rolled back. The next one begins at `until`.
+        ///
+        /// Next: `voting`, `queuedAtNodes`, `probingHolders`, `backingOff`, `ended`.
+        case backingOff(until: Instant)
+        /// The lease waits in its client's own queue until the coordinator promotes it to the head.
+        ///
+        /// Next: `voting`, `queuedAtNodes`, `backingOff`, `ended`.
+        case queuedLocally
+        /// The lease is in the nodes' wait queues, and each node hands the lock over when its turn comes.
+        ///
+        /// Next: `queuedAtNodes`, `raising`, `held`, `probingHolders`, `backingOff`, `ended`.
+        case queuedAtNodes(QueueEntry)
+        /// The lock is held. An extension may be in flight.
+        ///
+        /// Next: `held`, `ended`.
+        case held(Holding)
+        /// The lease is over, and no event changes its state again.
+        case ended(End)
+    }
+
+    /// How a lease ended.
+    package enum End: Hashable, Sendable { case released, lost, notObtained(AcquireFailure) }
+
+    /// One attempt to get a quorum for the lock. Each attempt has a token of its own (C2).
+    package struct Attempt: Hashable, Sendable {
+        package let token: LockToken
+        /// The end of the lease's validity if this attempt succeeds. Fixed before the first request is sent (C1).
+        package let validUntil: Instant
+        /// When the attempt stops waiting for votes.
+        package internal(set) var deadline: Instant
+        /// Whether the call's deadline leaves this attempt less than a full attempt timeout.
+        let isCutShort: Bool
+        package var round: VotingRound
+    }
+
+    /// A lease's entry in the nodes' wait queues. The entry is renewed periodically, each time with a new token (L3).
+    package struct QueueEntry: Hashable, Sendable {
+        package internal(set) var attempt: Attempt
+        /// The token that this entry replaces at the nodes; nil for the lease's first entry.
+        let previousToken: LockToken?
+        /// How many renewals in a row ended with a handover from some nodes, but from fewer than a quorum.
+        let splits: Int
+        /// How long the first node took to answer the enqueue request; nil before any answer.
+        var roundTrip: Nanoseconds?
+    }
+
+    /// The state of a lease that holds its lock.
+    package struct Holding: Hashable, Sendable {
+        package let token: LockToken
+        /// The fencing token, or 0 without fencing.
+        package internal(set) var fence: UInt64
+        /// When the lock was granted.
+        package let since: Instant
+        package internal(set) var validUntil: Instant
+        /// When the holder is told to stop: one safety margin before `validUntil`.
+        package internal(set) var stopAt: Instant
+        /// The nodes that may store the lease's key, and so must get its release.
+        var mayHold: NodeSet
+        /// How many extensions have failed since the last successful one.
+        var failedExtensions = 0
+        /// The longest ttl that was sent to any node, which bounds how long a key can outlive the lease.
+        var longestTTL: Nanoseconds
+        /// When the next automatic extension begins; nil if none is planned.
+        var extendAt: Instant?
+        /// When to restore the key on nodes that lack it, unless an extension does so earlier.
+        var restoreAt = Instant.distantFuture
+        var continuity: KeyContinuity
+        /// Whether the holder was told to stop. The lease is never extended after that.
+        package internal(set) var isToldToStop = false
+        /// The extension or raise whose votes are being counted.
+        var pending: Extension?
+
+        /// When the next extension round begins, whether to prolong the lease or only to restore its key.
+        var nextRoundAt: Instant { min(extendAt ?? .distantFuture, restoreAt) }
+
+        /// The earliest deadline of the held lease: its expiry, the order to stop, a round's timeout, or the next round.
+        var wakeAt: Instant {
+            let end = isToldToStop ? validUntil : min(stopAt, validUntil)
+            return min(end, pending?.deadline ?? nextRoundAt)
+        }
+    }
+
+    /// A round of a held lease, which either extends the ttl or raises the fencing token.
+    struct Extension: Hashable, Sendable {
+        let startedAt: Instant
+        let ttl: Nanoseconds
+        /// The fencing token that a raise stores; 0 if the round extends the ttl.
+        var fence: UInt64 = 0
+        var deadline: Instant
+        /// Whether the holder asked for this round and waits for its result. False for automatic extensions.
+        let requested: Bool
+        var round: VotingRound
+
+        var isRaise: Bool { fence > 0 }
+
+        func request(with token: LockToken) -> NodeRequest {
+            isRaise ? .raise(token: token, fence: fence) : .extend(token: token, ttl: ttl)
+        }
+    }
+
+    /// A small summary of the machine for its driver. The machine is large, and each separate access may copy it.
+    package struct Status: Hashable, Sendable {
+        /// When the driver must send `.woke` if no other event comes first; nil if the machine has no deadline.
+        package var wakeAt: Instant?
+        /// The round whose votes are being counted.
+        package var openRound: RoundID?
+        package var isEnded = false
+        /// Whether an extension or a raise is in flight. A second one must wait for it.
+        package var isExtending = false
+        /// Whether the lease waits to retry, so that its next attempt begins at `wakeAt`.
+        package var isBackingOff = false
+        /// Whether the lease waits to be promoted to the head of its client's queue.
+        package var isQueuedLocally = false
+        package var isHeld = false
+    }
+
+    package var status: Status {
+        switch state {
+        case .idle: Status()
+        case .voting(let attempt): Status(wakeAt: attempt.deadline, openRound: attempt.round.id)
+        case .raising(let attempt, let round): Status(wakeAt: attempt.deadline, openRound: round.id)
+        case .probingHolders(let probe): Status(wakeAt: probe.deadline, openRound: probe.round)
+        case .backingOff(let until): Status(wakeAt: until, isBackingOff: true)
+        case .queuedLocally: Status(wakeAt: wakeAtInLocalQueue, isQueuedLocally: true)
+        case .queuedAtNodes(let entry): Status(wakeAt: entry.attempt.deadline, openRound: entry.attempt.round.id)
+        case .held(let holding):
+            Status(wakeAt: holding.wakeAt, openRound: holding.pending?.round.id, isExtending: holding.pending != nil, isHeld: true)
+        case .ended: Status(isEnded: true)
+        }
+    }
+
+    package var wakeAt: Instant? { status.wakeAt }
+    package var isEnded: Bool { status.isEnded }
+    package var isExtending: Bool { status.isExtending }
+    package func isOpen(_ round: RoundID) -> Bool { status.openRound == round }
+
+    /// The state of the lease while it is held. The lease is valid only if a fresh clock reading is before `validUntil`.
+    package var holding: Holding? {
+        if case .held(let holding) = state { holding } else { nil }
+    }
+}
