@@ -30,15 +30,28 @@ extension LeaseMachine {
         giveUp(at: now + outage.remainingWait)
     }
 
+    /// Ends a call as `unreachable` when its waiting time is over, unless it has yet to use its `waitingForNodes` limit.
+    mutating func endWaitInOutage(_ step: inout Step) {
+        guard parameters.waitingForNodes != nil, parameters.giveUpAt != nil, outage == nil else { return end(.unreachable, &step) }
+        enterOutage(since: step.availability.outageSince ?? step.now, hadContact: false)
+        backOff(orEndWith: .unreachable, &step)
+    }
+
     /// Enters or ends an outage by the client's account of the nodes' health. A locally queued lease sends no requests
     /// from which it could learn that.
     mutating func followNodeHealth(_ step: inout Step) {
         guard parameters.waitingForNodes != nil else { return }
         defer { lastContactAt = step.now }
-        guard let since = step.availability.outageSince else { return endOutage(at: step.now) }
-        // If the current outage began after the last review, the one that the lease knows has ended in between.
-        if since > lastContactAt { endOutage(at: since) }
-        enterOutage(since: since, hadContact: false)
+        if let since = step.availability.outageSince {
+            // If the current outage began after the last review, the one that the lease knows has ended in between.
+            if since > lastContactAt { endOutage(at: since) }
+            enterOutage(since: since, hadContact: false)
+        } else if step.availability.reachable.count < parameters.quorum.needed {
+            // No outage is declared while broken connections are being replaced, but the lock cannot be taken then either.
+            enterOutage(since: step.now, hadContact: true)
+        } else {
+            endOutage(at: step.now)
+        }
     }
 
     /// Whether too few nodes can vote now. A call that gives up then reports `unreachable`, whatever they said earlier.

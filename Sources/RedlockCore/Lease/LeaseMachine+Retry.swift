@@ -54,7 +54,11 @@ extension LeaseMachine {
     ///   even a call that does not wait retries, within the time that its first attempt had.
     private mutating func continueWithoutQuorum(after attempt: Attempt, lostAnswers: Bool, _ step: inout Step) {
         if lostAnswers, attempts == 1 { giveUp(notBefore: attempt.deadline) }
-        enterOutage(since: max(start(of: attempt), lastContactAt), hadContact: lostAnswers || isHeadOfLocalQueue)
+        // An attempt that the call's deadline cut short may time out with healthy nodes. Taking that for an outage would
+        // renew the call's time again and again.
+        if !attempt.isCutShort || outage != nil || isInOutage(step) {
+            enterOutage(since: max(start(of: attempt), lastContactAt), hadContact: lostAnswers || isHeadOfLocalQueue)
+        }
         if parameters.waits || lostAnswers || attempts > 1 || outage != nil {
             backOff(orEndWith: .unreachable, &step)
         } else {

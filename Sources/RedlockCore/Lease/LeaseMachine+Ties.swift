@@ -41,7 +41,7 @@ extension LeaseMachine {
     ///
     /// The deadline may fall into a tie or a handover, so a waiting call probes for a holder before it reports `contended`.
     mutating func endWait(_ failure: AcquireFailure, _ step: inout Step) {
-        if failure == .contended, isInOutage(step) { return end(.unreachable, &step) }
+        if failure == .unreachable || (failure == .contended && isInOutage(step)) { return endWaitInOutage(&step) }
         guard parameters.waits, parameters.giveUpAt != nil, failure == .contended else { return end(failure, &step) }
         stopWaiting()
         leaveTimeToBreakTie(at: step.now)

@@ -1,0 +1,51 @@
+import RedlockCore
+import Testing
+
+/// A call with `waitingForNodes` gives up neither before nor long after its time.
+struct OutageBudgetTests {
+    private static func parameters(queues: Bool = false) -> LeaseParameters {
+        var parameters = LeaseParameters.usual(giveUpAt: .ms(100), queues: queues)
+        parameters.waitingForNodes = .seconds(8)
+        return parameters
+    }
+
+    @Test("An attempt that the deadline cuts short is no outage, and does not renew the call's time")
+    func cutShort() {
+        var bench = Bench(Self.parameters())
+        bench.start()
+        bench.votes([0, 1], .refused, at: .ms(1))
+        #expect(bench.wakeOnTime().requests.count == 1)
+        #expect(bench.machine.wakeAt == .ms(100))
+        #expect(bench.wakeOnTime().requests == [.probeHolder])
+        #expect(bench.machine.outage == nil)
+        #expect(bench.votes([0, 1], .found(7), at: .ms(101)) == [.failed(.contended)])
+    }
+
+    @Test("A wait that ends in an outage goes on for the outage's limit")
+    func waitEndsInOutage() {
+        var bench = Bench(Self.parameters())
+        bench.start()
+        bench.votes([0, 1], .refused, at: .ms(1))
+        bench.availability = .nobody
+        bench.availability.outageSince = .ms(50)
+        var now = Instant.ms(100)
+        bench.wake(at: now)
+        while let wakeAt = bench.machine.wakeAt {
+            now = wakeAt
+            bench.wakeOnTime()
+        }
+        #expect(bench.machine.state == .ended(.notObtained(.unreachable)))
+        #expect((.ms(8_049)...Instant.ms(8_050)).contains(now))
+    }
+
+    @Test("A locally queued call outlasts a reconnection at its deadline")
+    func queuedDuringReconnection() {
+        var bench = Bench(Self.parameters(queues: true))
+        bench.handle(.queuedLocally(seed: 1), at: .ms(0))
+        bench.availability = .nobody
+        #expect(bench.wake(at: .ms(100)).isEmpty)
+        bench.availability = .everyone
+        #expect(bench.handle(.promotedToHead(fresh: .a), at: .ms(200)).requests.count == 1)
+        #expect(bench.votes([0, 1], at: .ms(201)) == [.granted])
+    }
+}
