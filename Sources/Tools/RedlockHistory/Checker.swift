@@ -30,6 +30,8 @@ struct Search {
     /// In the order of the grants, and by their numbers.
     let leases: [HeldLease]
     let byID: [Int: HeldLease]
+    /// Nil in a history without `Operation.What.configured`.
+    let truth: GroundTruth?
     var evidence: [Evidence] = []
     /// Why the history does not say enough to tell.
     var unknown: String?
@@ -37,6 +39,7 @@ struct Search {
     init(_ history: History) {
         (self.history, operations, leases) = (history, history.operations, history.leases)
         byID = Dictionary(leases.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        truth = GroundTruth(operations)
     }
 
     mutating func found(_ sentence: String, at instant: Instant, _ leases: Int...) {
@@ -90,7 +93,7 @@ package struct Judgement: Hashable, Sendable {
     package static func checkers(without missing: Set<Need> = [], margin: Nanoseconds = .zero) -> [Checker] {
         let all: [Checker] = [
             .mutualExclusion, .continuity, .fencing, .foreignRelease, .lossTold(margin: margin), .orphans, .resource, .entry, .removal,
-            .steadiness, .ties, .shutdown, .line, .liveness,
+            .steadiness, .ties, .shutdown, .line, .liveness, .contention, .reachability, .punctuality, .readiness,
         ]
         return all.filter { $0.needs.isDisjoint(with: missing) }
     }

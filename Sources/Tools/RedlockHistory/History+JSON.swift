@@ -46,8 +46,8 @@ extension Operation {
 extension Operation.What {
     /// Its name, and the fields that belong to it.
     fileprivate var json: String {
-        func put(_ name: String, _ fields: (String, Int64)...) -> String {
-            "\"\(name)\"" + fields.map { key, value in ",\"\(key)\":\(value)" }.joined()
+        func put(_ name: String, _ fields: (String, Int64?)...) -> String {
+            "\"\(name)\"" + fields.compactMap { key, value in value.map { ",\"\(key)\":\($0)" } }.joined()
         }
         func put(_ name: String, _ key: String, _ text: String) -> String {
             let encoder = JSONEncoder()
@@ -78,6 +78,15 @@ extension Operation.What {
         case .outside(let assumption): put("outside", "assumption", assumption.rawValue)
         case .quiet(let within): put("quiet", ("cleanWithin", within.count))
         case .healed(let liveBy, let within): put("healed", ("liveBy", liveBy.nanoseconds), ("cleanWithin", within.count))
+        case .limits(let waiting, let permits): put("limits", ("waiting", waiting?.count), ("permits", permits.map { Int64($0) }))
+        case .partOf(let lease): put("partOf", ("call", Int64(lease)))
+        case .impaired(let node, let until, let impairment):
+            put("impaired", ("node", Int64(node)), ("until", until.nanoseconds)) + ",\"impairment\":\"\(impairment.rawValue)\""
+        case .configured(let settings):
+            put(
+                "configured", ("nodes", Int64(settings.nodes)), ("attemptTimeout", settings.attemptTimeout.count),
+                ("maxTTL", settings.maxTTL.count), ("waiting", settings.waiting.count), ("waitingForNodes", settings.waitingForNodes?.count),
+                ("recovery", settings.recovery.count), ("slack", settings.slack.count))
         default: put("\(self)")
         }
     }
@@ -86,14 +95,14 @@ extension Operation.What {
     fileprivate static let plain = Dictionary(
         uniqueKeysWithValues: [
             Self.unknown, .mustStop, .lost, .released, .keepsItself, .shares, .entered, .acted, .wrote, .turnedAway, .died, .paused,
-            .resumed, .shutsDown, .hangs, .majorityServes,
+            .resumed, .shutsDown, .hangs, .majorityServes, .reportsOutage, .reportsReady,
         ].map { ("\($0)", $0) })
 }
 
 extension Operation: Decodable {
     private enum Key: String, CodingKey {
         case at, process, lease, what, resource, until, fence, reason, orderedWithin, value, cleanWithin, token, node, by, text, assumption
-        case liveBy
+        case liveBy, waiting, permits, call, impairment, nodes, attemptTimeout, maxTTL, waitingForNodes, recovery, slack
     }
 
     package init(from decoder: any Decoder) throws {
@@ -101,6 +110,7 @@ extension Operation: Decodable {
         func text(_ key: Key) throws -> String { try fields.decode(String.self, forKey: key) }
         func instant(_ key: Key = .until) throws -> Instant { Instant(nanoseconds: try fields.decode(Int64.self, forKey: key)) }
         func span(_ key: Key = .cleanWithin) throws -> Nanoseconds { Nanoseconds(try fields.decode(Int64.self, forKey: key)) }
+        func spanIfPresent(_ key: Key) throws -> Nanoseconds? { fields.contains(key) ? try span(key) : nil }
         func token(_ key: Key = .token) throws -> UInt64 { UInt64(bitPattern: try fields.decode(Int64.self, forKey: key)) }
         func node() throws -> Int { try fields.decode(Int.self, forKey: .node) }
         func wrong(_ what: String) -> DecodingError {
@@ -134,6 +144,17 @@ extension Operation: Decodable {
             what = .outside(assumption)
         case "quiet": what = .quiet(cleanWithin: try span())
         case "healed": what = .healed(liveBy: try instant(.liveBy), cleanWithin: try span())
+        case "limits": what = .limits(waiting: try spanIfPresent(.waiting), permits: try fields.decodeIfPresent(Int.self, forKey: .permits))
+        case "partOf": what = .partOf(lease: try fields.decode(Int.self, forKey: .call))
+        case "impaired":
+            guard let impairment = Impairment(rawValue: try text(.impairment)) else { throw wrong("such impairment") }
+            what = .impaired(node: try node(), until: try instant(), impairment)
+        case "configured":
+            what = .configured(
+                RunSettings(
+                    nodes: try fields.decode(Int.self, forKey: .nodes), attemptTimeout: try span(.attemptTimeout), maxTTL: try span(.maxTTL),
+                    waiting: try span(.waiting), waitingForNodes: try spanIfPresent(.waitingForNodes), recovery: try span(.recovery),
+                    slack: try span(.slack)))
         default:
             guard let plain = What.plain[name] else { throw wrong("operation \"\(name)\"") }
             what = plain

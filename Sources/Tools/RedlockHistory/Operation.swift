@@ -22,6 +22,10 @@ package struct Operation: Hashable, Sendable {
         // What a holder asked for and was told. An acquire ends in granted, refused or unknown, or has not ended.
         /// A lock was asked for.
         case acquire(resource: String)
+        /// How long the call waits for a holder; nil if it only tries. With `permits`, it wants any one permit of this semaphore.
+        case limits(waiting: Nanoseconds?, permits: Int?)
+        /// The request belongs to the call of another lease: it is one of several locks, or the permit that the call got.
+        case partOf(lease: Int)
         /// It was given, and is valid up to this instant. `fence` is 0 without fencing.
         case granted(validUntil: Instant, fence: UInt64)
         /// It was definitely not given.
@@ -70,6 +74,10 @@ package struct Operation: Hashable, Sendable {
         case closed(cleanWithin: Nanoseconds)
         /// A call in this process has not returned at the end of the run.
         case hangs
+        /// `Redlock.outage` is set from here on.
+        case reportsOutage
+        /// `Redlock.outage` is nil from here on.
+        case reportsReady
 
         // Attempts and nodes.
         /// An attempt began under this token.
@@ -86,6 +94,10 @@ package struct Operation: Hashable, Sendable {
         case left(node: Int, token: UInt64)
 
         // The world.
+        /// The settings of the run. A history that has them also tells every impairment of a node.
+        case configured(RunSettings)
+        /// A fault affects the node until then: for the operation's process, or for all processes if that is `world`.
+        case impaired(node: Int, until: Instant, Impairment)
         /// A fault began, or something else worth a line in the timeline.
         case note(String)
         /// The run went beyond what Redlock promises anything for.

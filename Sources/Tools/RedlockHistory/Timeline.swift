@@ -28,6 +28,9 @@ extension Operation.What {
         case .acquire(let resource): "asks for \(resource)"
         case .granted(let until, let fence): "GRANTED, valid until \(until.text)\(fence == 0 ? "" : ", fencing token \(fence)")"
         case .refused(let reason): "is refused: \(reason)"
+        case .limits(let waiting, let permits):
+            (waiting.map { "waits up to \($0.milliseconds) ms" } ?? "does not wait") + (permits.map { " for one of \($0) permits" } ?? "")
+        case .partOf(let lease): "belongs to the call for lease \(lease)"
         case .unknown: "will never know whether it was granted"
         case .extended(let until): "extended, valid until \(until.text)"
         case .extensionFailed(let reason): "extension failed: \(reason)"
@@ -57,6 +60,11 @@ extension Operation.What {
         case .deleted(let node, let token, let by): "node \(node) deletes the key of #\(token)\(token == by ? "" : " on behalf of #\(by)")"
         case .takenAway(let node, let token): "node \(node): an operator takes the lock away from #\(token)"
         case .left(let node, let token): "node \(node) still has the key of #\(token)"
+        case .reportsOutage: "reports an outage"
+        case .reportsReady: "reports that locks can be taken"
+        case .configured(let settings): "— \(settings.nodes) nodes, attempts of \(settings.attemptTimeout)"
+        case .impaired(let node, let until, let impairment):
+            "— node \(node) is \(impairment.rawValue) until \(until == .distantFuture ? "the end" : until.text)"
         case .note(let text): "— \(text)"
         case .outside(let assumption): "— outside the model: \(assumption.sentence)"
         case .quiet, .majorityServes: "— a majority serves all the time"

@@ -11,7 +11,7 @@ extension LockUser {
         case 4, 5: await several(waiting: patience, for: span / 2)
         case 6: await keep()
         case 7: await lead()
-        default: await permit()
+        default: await permit(of: "permit", permits: 2, ttl: ttl, waiting: patience) { span }
         }
     }
 
@@ -40,7 +40,8 @@ extension LockUser {
     /// Two resources at once, named in any order.
     func several(waiting: Duration, for span: Int64) async {
         let resources = [Self.resource(0), Self.resource(1)]
-        let ids = resources.map { ask(for: $0) }
+        let first = call(for: resources[0], waiting: waiting)
+        let ids = [first, ask(for: resources[1], asPartOf: first)]
         do {
             let names = chance(8) ? resources : resources.reversed()
             try await redlock?.withLock(names, ttl: ttl, waiting: waiting) { lease in
@@ -56,6 +57,9 @@ extension LockUser {
     /// Leads for some terms, until it has had enough.
     private func lead() async {
         let (resource, ttl) = (resource, ttl)
+        // The requests of a candidate are hidden in the library.
+        let candidacy = ask(for: resource)
+        defer { note(.unknown, candidacy) }
         let leader = Task {
             try? await redlock?.lead(resource, ttl: ttl) { term in
                 let id = ask(for: resource)
@@ -70,16 +74,32 @@ extension LockUser {
         await leader.value
     }
 
-    /// One of two permits.
-    private func permit() async {
-        let id = ask(for: "permit")
+    /// Asks for several permits of one semaphore at the same moment. Each free permit must go to one of the calls.
+    package func permitsAtOnce() async {
+        let waiting = draw { $0.pick([nil, Duration.zero, .nanoseconds(options.maxTTL / 2)]) }
+        await withTaskGroup { group in
+            for _ in 0..<draw({ $0.pick([2, 4, 8]) }) {
+                group.addTask { await permit(of: "pool", permits: 4, ttl: ttl, waiting: waiting) { options.maxTTL / 16 } }
+            }
+        }
+    }
+
+    /// Works under one permit of a semaphore.
+    ///
+    /// - Parameter waiting: nil for a call that only tries.
+    private func permit(of name: String, permits: Int, ttl: Duration, waiting: Duration?, for span: @escaping @Sendable () -> Int64) async {
+        guard let semaphore = redlock?.semaphore(name, permits: permits) else { return }
+        let id = call(for: name, waiting: waiting, permits: permits)
+        let body: @Sendable (RedlockSemaphore.Permit) async -> Void = { permit in
+            let holding = begin(permit.lease, ask(for: "\(name)#\(permit.slot)", asPartOf: id))
+            defer { holding.end() }
+            await work(under: holding, until: end(after: span()))
+        }
         do {
-            let semaphore = redlock?.semaphore("permit", permits: 2)
-            try await semaphore?.withPermit(ttl: ttl, waiting: patience) { permit in
-                let own = ask(for: "permit#\(permit.slot)")
-                let holding = begin(permit.lease, own)
-                defer { holding.end() }
-                await work(under: holding, until: end(after: span))
+            if let waiting {
+                try await semaphore.withPermit(ttl: ttl, waiting: waiting, body)
+            } else if try await semaphore.withPermitIfAvailable(ttl: ttl, body) == nil {
+                note(.refused("contended"), id)
             }
         } catch let error as RedlockError where error.code != .lost {
             refuse(id, because: error)

@@ -73,7 +73,7 @@ extension LockUser {
 
     /// Acquires, works and releases. Sometimes it extends by hand, or does not release.
     package func hold(_ resource: String, waiting: Duration?, for span: Int64, extending: Bool = false) async {
-        let id = ask(for: resource)
+        let id = call(for: resource, waiting: waiting)
         if waiting != nil { wait(id) }
         do {
             var lease: Lease?
@@ -117,6 +117,9 @@ extension LockUser {
             await sleep(draw { $0.between(0, options.maxTTL / 4) })
             // Sometimes the name only looks the same, so it is another lock.
             let name = chance(4) ? resource.replacing("\u{E9}", with: "e\u{301}") : resource
+            // The inner call takes a lock of its own if the outer one is over.
+            let innerCall = ask(for: resource)
+            defer { note(.unknown, innerCall) }
             try await redlock?.withLock(name, ttl: ttl, waiting: .zero, options: .reentrant) { inner in
                 guard inner === holding.lease else { return }
                 note(.entered, name.utf8.elementsEqual(resource.utf8) ? holding.id : 0)
@@ -132,10 +135,12 @@ extension LockUser {
         _ resource: String, _ mode: LockMode = .exclusive, waiting: Duration? = nil, standsInLine: Bool = false,
         options: LeaseOptions = .extending, _ body: @escaping @Sendable (Holding) async throws -> Void
     ) async {
-        let id = ask(for: resource)
+        let ttl = ttl
+        let waiting = waiting ?? patience
+        let id = call(for: resource, waiting: waiting)
         if standsInLine { wait(id) }
         do {
-            try await redlock?.withLock(resource, mode, ttl: ttl, waiting: waiting ?? patience, options: options) { lease in
+            try await redlock?.withLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { lease in
                 let holding = begin(lease, id)
                 defer { holding.end() }
                 try await body(holding)
@@ -151,7 +156,7 @@ extension LockUser {
             for number in 0..<draw({ $0.pick([3, 10, 40]) }) {
                 group.addTask {
                     let resource = "own/\(index)/\(number)"
-                    let id = ask(for: resource)
+                    let id = call(for: resource, waiting: nil)
                     do {
                         guard let lease = try await redlock?.tryAcquire(resource, ttl: ttl) else { return note(.refused("contended"), id) }
                         begin(lease, id).end()
@@ -229,6 +234,22 @@ extension LockUser {
     func ask(for resource: String) -> Int {
         let id = newLease()
         note(.acquire(resource: resource), id)
+        return id
+    }
+
+    /// Records a call with its limits, so that its answer and its duration are judged.
+    ///
+    /// - Parameter waiting: nil for a call that only tries.
+    func call(for resource: String, waiting: Duration?, permits: Int? = nil) -> Int {
+        let id = ask(for: resource)
+        note(.limits(waiting: waiting.map { Nanoseconds($0) }, permits: permits), id)
+        return id
+    }
+
+    /// Records a lock that belongs to `call`.
+    func ask(for resource: String, asPartOf call: Int) -> Int {
+        let id = ask(for: resource)
+        note(.partOf(lease: call), id)
         return id
     }
 

@@ -3,7 +3,8 @@ import RedlockCore
 /// One fault: it begins at `at`, and lasts `lasts` nanoseconds of virtual time.
 package struct Fault: Hashable, Sendable {
     /// To add one, write its case here and its line in `description`. `Simulator+Faults.swift` makes it happen, and ends it, at the latest
-    /// in `calmDown`. One that breaks an assumption is not `insideTheModel`, and records `.outside(…)`. Every seed is another run then: write
+    /// in `calmDown`. `Simulator+Impairments.swift` tells the checkers which nodes it affects.
+    /// One that breaks an assumption is not `insideTheModel`, and records `.outside(…)`. Every seed is another run then: write
     /// `Fixtures/seeds/digests.txt` anew, and run `simulate --mutants`, whose bounds may have changed.
     package enum Kind: String, Hashable, Sendable, CaseIterable {
         /// Processes and nodes that cannot reach each other, in one direction or in both.
@@ -114,6 +115,7 @@ extension Fault {
     /// The faults of a run. They are decided before it begins, so that they can be printed, stored and reduced.
     static func all(for options: SimulationOptions, drawing random: inout PRNG) -> [Fault] {
         if options.failsInTurn { return inTurn(options, drawing: &random) }
+        if options.hasLongOutages { return longOutages(options, drawing: &random) }
         var faults: [Fault] = []
         for _ in 0..<options.faultCount {
             let kind = random.pick(options.faults)
@@ -161,6 +163,22 @@ extension Fault {
             if isApart, (0..<options.hostile).contains(fault.at) { steps.append(fault) }
         }
         return steps
+    }
+
+    /// One node, two, a quorum or all of them fail in the same way at the same moment, several times.
+    private static func longOutages(_ options: SimulationOptions, drawing random: inout PRNG) -> [Fault] {
+        let second: Int64 = 1_000_000_000
+        var faults: [Fault] = []
+        var at = random.between(0, 4 * second)
+        for _ in 0..<options.faultCount where at < options.hostile {
+            let kind = random.pick(options.faults)
+            let lasts = random.between(second / 2, random.pick([3, 12]) * second)
+            let first = random.below(options.nodes)
+            let count = min(random.pick([1, 1, 2, Quorum(nodes: options.nodes).needed, options.nodes]), options.nodes)
+            faults += (first..<first + count).map { Fault(kind: kind, at: at, lasts: lasts, process: 0, node: $0 % options.nodes) }
+            at += lasts + random.between(4 * second, 14 * second)
+        }
+        return faults
     }
 
     /// The next fault begins when the node of the last one votes again, and holders had a second to store their keys there.

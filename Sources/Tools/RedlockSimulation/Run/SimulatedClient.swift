@@ -15,7 +15,11 @@ struct SimulatedClient: LockUser {
                 await askAtOnce()
                 continue
             }
-            await cycle()
+            switch options.workload {
+            case .mixed: await cycle()
+            case .permits: await permitsAtOnce()
+            case .queue: await queueUp()
+            }
             let (ttl, most) = (options.maxTTL, [options.maxTTL / 500, options.maxTTL / 8, options.maxTTL / 8])
             await sleep(draw { $0.between(0, $0.pick(most + [ttl, ttl * 3])) })
         }
@@ -47,6 +51,16 @@ struct SimulatedClient: LockUser {
         // A short wait ends in the middle of a tie.
         let waiting = chance(8) ? Duration.nanoseconds(draw { $0.between(1, options.delayMax * 4) }) : nil
         await hold(resource, waiting: waiting, for: options.attemptTimeout * 2, extending: true)
+    }
+
+    /// Many tasks wait for one lock, for so long that the wait queue lives through an outage and the time after it.
+    private func queueUp() async {
+        await withTaskGroup { group in
+            for _ in 0..<draw({ $0.pick([3, 12, 20]) }) {
+                let waiting = Duration.milliseconds(draw { $0.between(2_000, 30_000) })
+                group.addTask { await hold(resource, waiting: waiting, for: draw { $0.between(0, 1_500_000_000) }, extending: true) }
+            }
+        }
     }
 
     func keep() async {

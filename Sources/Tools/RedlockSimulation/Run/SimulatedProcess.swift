@@ -1,6 +1,7 @@
 import Logging
 import Redlock
 import RedlockCore
+import RedlockHistory
 import RedlockNode
 import VirtualTime
 
@@ -34,6 +35,8 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
     /// What came for it while it did not run.
     var deferred: [() -> Void] = []
     var connections: [SimulatedConnection] = []
+    /// Whether `Redlock.outage` was set at the last look; nil before the first.
+    private var reportsOutage: Bool?
     var holdings: [Holding] = []
     /// Tasks of clients that have not ended.
     var clients: [Int: Task<Void, Never>] = [:]
@@ -110,7 +113,17 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
         // All tasks that can continue now belong to this process.
         simulator.tasks.runAll()
         for holding in holdings { holding.look() }
+        recordOutage()
         if !simulator.isOver { simulator.steps?.look(at: self, now: simulator.now) }
+    }
+
+    /// Records each change of `Redlock.outage`.
+    private func recordOutage() {
+        guard let redlock, isAlive, !isShutDown else { return }
+        let isOutage = redlock.outage != nil
+        guard isOutage != reportsOutage else { return }
+        reportsOutage = isOutage
+        simulator.record(isOutage ? .reportsOutage : .reportsReady, process: index)
     }
 
     func run(_ client: @escaping @Sendable (SimulatedProcess) async -> Void) {

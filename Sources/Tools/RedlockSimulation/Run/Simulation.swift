@@ -33,7 +33,17 @@ package struct Simulation: Hashable, Sendable {
             default:
                 var corrections = PRNG(seed: ~seed &+ 2)
                 // Two of eight that no recorded seed draws.
-                if [0, 4].contains(corrections.below(8)) { options.letClocksBeCorrected(drawing: &corrections) }
+                if [0, 4].contains(corrections.below(8)) {
+                    options.letClocksBeCorrected(drawing: &corrections)
+                } else if mutant == nil, focus == nil {
+                    // A stream in which no recorded seed draws these.
+                    var outages = PRNG(seed: ~seed &+ 1355)
+                    switch outages.below(8) {
+                    case 0...2: options.haveLongOutages(drawing: &outages)
+                    case 3: options.waitForNodes(drawing: &outages)
+                    default: break
+                    }
+                }
             }
         }
         (focus ?? mutant)?.focus(&options, drawing: &random)

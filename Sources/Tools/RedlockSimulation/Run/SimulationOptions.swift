@@ -6,6 +6,9 @@ package import RedlockCore
 package struct SimulationOptions: Hashable, Sendable {
     package enum Fencing: String, Hashable, Sendable { case never, always, mixed }
 
+    /// What clients do again and again: any call, several calls for permits at once, or many calls that wait for one lock.
+    package enum Workload: String, Hashable, Sendable { case mixed, permits, queue }
+
     package var nodes = 3
     package var processes = 2
     package var clients = 1
@@ -16,6 +19,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var shortestTTL: Int64 = 100_000_000
     package var maxTTL: Int64 = 1_000_000_000
     package var attemptTimeout: Int64 = 500_000_000
+    /// The clients' setting of this name.
+    package var waitingForNodes: Int64?
     package var retryCap: Int64 = 200_000_000
     package let drift = DriftBound()
     package var stallTimeout: Int64 = 5_000_000_000
@@ -51,6 +56,7 @@ package struct SimulationOptions: Hashable, Sendable {
     /// Whether the clients use every kind of lock, and not only plain ones.
     package var usesFamily = false
     package var ignoresStop = 4
+    package var workload = Workload.mixed
 
     /// How long faults may happen.
     package var hostile: Int64 = 10_000_000_000
@@ -62,6 +68,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var newcomers = 0
     /// Whether every node has a fault, one after the other.
     package var failsInTurn = false
+    /// Whether groups of nodes fail together for seconds, with time to recover in between.
+    package var hasLongOutages = false
     /// Whether all processes ask for one lock at the same moments, and none waits for it.
     package var asksAtOnce = false
     /// Whether nodes' clocks are stepped forward and back while all clients are connected, so that these must notice.
@@ -176,6 +184,30 @@ extension SimulationOptions {
         (faults, faultCount) = ([.crash, .freeze, .isolateNode], random.below(8))
     }
 
+    /// Gives calls a limit of their own for outages.
+    mutating func waitForNodes(drawing random: inout PRNG) { waitingForNodes = random.pick([0, 1, 3, 8]) * 1_000_000_000 }
+
+    /// Lets a minority or a majority of 1, 3 or 5 nodes fail for seconds, on a fast network and with the default timeouts. Whether a
+    /// quorum can vote is then certain most of the time, so most answers can be judged.
+    mutating func haveLongOutages(drawing random: inout PRNG) {
+        let drawn = self
+        self = SimulationOptions()
+        hasLongOutages = true
+        nodes = random.pick([1, 3, 3, 3, 5])
+        processes = drawn.processes
+        fencing = drawn.fencing
+        lanes = drawn.lanes
+        usesFamily = drawn.usesFamily
+        maxTTL = 4_000_000_000
+        shortestTTL = 2_000_000_000
+        hostile = 40_000_000_000
+        faults = [.freeze, .freeze, .isolateNode, .crash, .complain]
+        faultCount = 3
+        workload = random.pick([.mixed, .permits, .queue])
+        asksAtOnce = workload == .mixed && random.chance(1, in: 2)
+        if random.chance(1, in: 2) { waitForNodes(drawing: &random) }
+    }
+
     /// Steps the clocks of any number of nodes. No client connects after that, because it could not know.
     mutating func letClocksJump(drawing random: inout PRNG) {
         (clocksJump, faults, faultCount) = (true, [.stepClock], random.below(12) + 1)
@@ -238,6 +270,8 @@ extension SimulationOptions: CustomStringConvertible {
             + (newcomers > 0 ? ", \(newcomers) new nodes" : "")
             + (asksAtOnce ? ", all ask at once" : "") + (clocksJump ? ", clocks jump" : "")
             + (clocksAreCorrected ? ", clocks are corrected" : "") + (savesEveryWrite ? ", no quarantine" : "")
+            + (hasLongOutages ? ", long outages" : "") + (workload == .mixed ? "" : ", workload \(workload.rawValue)")
+            + (waitingForNodes.map { ", waiting \(ms($0)) for nodes" } ?? "")
             + ", hostile for \(ms(hostile)), \(faultCount) faults of [\(faults.map(\.rawValue).joined(separator: " "))]"
     }
 }

@@ -9,6 +9,7 @@ extension Simulator {
     func begin(_ fault: Fault) {
         guard !isCalm else { return }
         record(.note("\(fault)"))
+        recordImpairment(by: fault)
         say("fault: \(fault)")
         let process = processes[fault.process]
         let server = servers[fault.node]
@@ -267,6 +268,7 @@ extension Simulator {
         configuration.driftFactor = mutant == .noDrift ? 0 : Double(options.drift.partsPerMillion) / 1_000_000
         configuration.quarantinesRestartedNodes = !options.savesEveryWrite && mutant != .noQuarantine
         configuration.attemptTimeout = .nanoseconds(options.attemptTimeout)
+        configuration.waitingForNodes = options.waitingForNodes.map { .nanoseconds($0) }
         configuration.backoff.base = .milliseconds(2)
         configuration.backoff.cap = .nanoseconds(max(options.retryCap, 2_000_000))
         configuration.connection.longestSilence = .nanoseconds(options.stallTimeout)

@@ -86,6 +86,7 @@ final class Simulator: @unchecked Sendable {
         tasks.capture {
             for index in 0..<options.processes { processes.append(startProcess(index)) }
             for fault in faults { queue.push(at: fault.at) { self.begin(fault) } }
+            recordSettings()
             if isQuiet { record(.quiet(cleanWithin: Nanoseconds(options.attemptTimeout) + .milliseconds(200))) }
             if sparesMajority { record(.majorityServes) }
             if options.asksAtOnce, isQuiet || sparesMajority { record(.allAskAtOnce) }
@@ -113,7 +114,7 @@ final class Simulator: @unchecked Sendable {
     }()
 
     /// Whether messages are fast enough for every lease, and clocks steady enough.
-    private var isQuick: Bool {
+    var isQuick: Bool {
         let shortest = min(options.attemptTimeout, options.shortestTTL)
         // With little room at the nodes, a burst of requests takes a round trip for each.
         let roundTrips: Int64 = options.inFlightLimit < 40 ? 96 : 16

@@ -1,0 +1,124 @@
+import RedlockCore
+
+/// The calls of a history, and the facts with which their answers are compared.
+struct GroundTruth {
+    let settings: RunSettings
+    let availability: Availability
+    let calls: [Call]
+
+    /// Nil if the history does not tell its settings.
+    init?(_ operations: [Operation]) {
+        let configured = operations.lazy.compactMap { if case .configured(let settings) = $0.what { settings } else { nil } }
+        guard let settings = configured.first else { return nil }
+        self.settings = settings
+        availability = Availability(operations, settings)
+        calls = Call.all(in: operations)
+    }
+}
+
+/// Whether what callers are told is true, and comes in time.
+extension Checker {
+    /// Nil, `contended` and "all permits are taken" need a holder, or a client ahead that gets the lock (see `Claims`).
+    ///
+    /// The claim must fall into the last seconds of the call. A call for several locks needs a claim on one of them, and a call for a
+    /// permit needs one on each permit. Refusals are not judged while stray keys may block a quorum; a failed minority is no such excuse.
+    /// In an outage that the client has had the time to notice, `contended` is wrong whoever holds the lock.
+    static let contention = Checker("contended has a holder", isLiveness: true) { search in
+        guard let truth = search.truth else { return }
+        let detection = truth.settings.detection
+        let claims = Claims(truth.calls, leases: search.byID, truth.settings)
+        for call in truth.calls where call.isJudged && call.outcome == .refused("contended") {
+            if truth.availability[call.process].outages.gaps(in: call.endedAt - detection...call.endedAt).isEmpty {
+                search.found("lease \(call.id) was refused as contended, although no quorum could vote", at: call.endedAt, call.id)
+                continue
+            }
+            let window = call.interval.suffix(lasting: detection)
+            if truth.availability.strayKeys.overlaps(window) { continue }
+            let free = call.resources.filter { !claims.isClaimed($0, in: window, against: call) }
+            guard let resource = free.first, call.wantsPermit || free.count == call.resources.count else { continue }
+            search.found("lease \(call.id) was refused as contended, although nobody had or got \(resource)", at: call.endedAt, call.id)
+        }
+    }
+
+    /// `unreachable` needs a missing quorum: at some time during the call's last two attempts, too many nodes were impaired, recovering or
+    /// quarantined for its process, or the process was paused. An outage that ended earlier is no reason.
+    static let reachability = Checker("unreachable lacks a quorum", isLiveness: true) { search in
+        guard let truth = search.truth else { return }
+        for call in truth.calls where call.isJudged && call.outcome == .refused("unreachable") {
+            if truth.availability[call.process].doubts.overlaps(call.interval.suffix(lasting: truth.settings.overtime)) { continue }
+            search.found("lease \(call.id) was refused as unreachable, although a quorum could vote", at: call.endedAt, call.id)
+        }
+    }
+
+    /// A call does not give up before its time, and returns within two attempts after it.
+    ///
+    /// Its time is `waiting`. With `waitingForNodes`, that is the time for `unreachable`, outages do not count as waiting, and the call
+    /// outlasts none of them by more than that time. Pauses of the process never count. `tryAcquire` has no waiting time, except for its
+    /// turn while the nodes are in doubt.
+    static let punctuality = Checker("calls keep their time", isLiveness: true) { search in
+        guard let truth = search.truth else { return }
+        for call in truth.calls where call.isJudged && call.outcome != .unknown {
+            let took = call.interval.length
+            let least = call.shortestDuration(truth.settings)
+            let most = call.longestDuration(truth.settings, truth.availability[call.process])
+            // The process measures time with a clock that may be off by a hundredth.
+            if took < least - least / 100 - truth.settings.slack {
+                search.found(
+                    "lease \(call.id) gave up after \(took.milliseconds) ms, and had \(least.milliseconds) ms to wait", at: call.endedAt, call.id)
+            } else if took > most + most / 100 {
+                search.found(
+                    "the call for lease \(call.id) took \(took.milliseconds) ms, and its limit was \(most.milliseconds) ms", at: call.endedAt,
+                    call.id)
+            }
+        }
+    }
+
+    /// `Redlock.outage` follows the truth: it is not nil for longer than a few seconds of an outage, and not set for longer than a few
+    /// seconds in which a quorum certainly serves.
+    static let readiness = Checker("outage follows the nodes", isLiveness: true) { search in
+        guard let truth = search.truth else { return }
+        var latest: [Int: Operation] = [:]
+        var periods: [(report: Operation, until: Instant)] = []
+        for operation in search.operations {
+            let isReport = operation.what == .reportsOutage || operation.what == .reportsReady
+            guard isReport || operation.what == .died || operation.what == .shutsDown else { continue }
+            if let report = latest.removeValue(forKey: operation.process) { periods.append((report, operation.at)) }
+            if isReport { latest[operation.process] = operation }
+        }
+        periods += latest.sorted { $0.key < $1.key }.map { ($0.value, search.history.end) }
+        for (report, until) in periods where report.at < until {
+            let view = truth.availability[report.process]
+            let isReady = report.what == .reportsReady
+            let wrong = isReady ? view.outages.parts(in: report.at...until) : view.doubts.gaps(in: report.at...until)
+            guard let period = wrong.first(where: { $0.length > truth.settings.detection }) else { continue }
+            let lie = isReady ? "no outage, although no quorum could vote" : "an outage, although a quorum could vote"
+            search.found(
+                "for \(period.length.milliseconds) ms, process \(report.process) reported \(lie)",
+                at: period.lowerBound + truth.settings.detection)
+        }
+    }
+}
+
+extension Call {
+    /// How long the call must have lasted to end as it did.
+    fileprivate func shortestDuration(_ settings: RunSettings) -> Nanoseconds {
+        switch outcome {
+        case .refused("contended"): waiting ?? .zero
+        case .refused("unreachable"): settings.waitingForNodes ?? waiting ?? .zero
+        default: .zero
+        }
+    }
+
+    /// How long the call may have lasted.
+    fileprivate func longestDuration(_ settings: RunSettings, _ view: Availability.View) -> Nanoseconds {
+        let turn = view.doubts.overlaps(interval) ? settings.waiting : .zero
+        let limit = (waiting ?? turn) + settings.overtime
+        guard let waitingForNodes = settings.waitingForNodes else { return limit + view.pauses.length(in: interval) }
+        // An outage that began before the call may have been noticed already.
+        let endsOfPatience = view.outages.parts(in: startedAt - settings.detection...interval.upperBound).compactMap { outage in
+            let end = max(outage.lowerBound + settings.detection, startedAt) + waitingForNodes + settings.overtime
+            return end < outage.upperBound ? end - startedAt : nil
+        }
+        return min(limit + view.doubts.length(in: interval), endsOfPatience.first ?? Nanoseconds(.max))
+    }
+}

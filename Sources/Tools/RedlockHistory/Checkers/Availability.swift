@@ -1,0 +1,91 @@
+import RedlockCore
+
+/// When each process could reach a quorum, according to the faults that a history records.
+///
+/// There are three answers: certainly not (`outages`), perhaps (`doubts`, which include the outages), and certainly (all other times).
+/// Checkers judge only what happened at a time with a certain answer.
+struct Availability {
+    /// The nodes as one process sees them.
+    struct View {
+        /// Too many nodes were down for a quorum, and the process was running.
+        var outages = Intervals()
+        /// Too many nodes were impaired, recovering or quarantined, or the process was paused.
+        var doubts = Intervals()
+        /// The process was paused or dead, or was catching up after that.
+        var pauses = Intervals()
+    }
+
+    private struct Fault {
+        let process: Int
+        let node: Int
+        let interval: Intervals.Interval
+        let impairment: Impairment
+    }
+
+    private var views: [Int: View] = [:]
+    /// When keys that belong to no running call or holder may have blocked a quorum: their rollback or release had not reached the nodes,
+    /// or their process was paused or dead.
+    private(set) var strayKeys = Intervals()
+
+    subscript(process: Int) -> View { views[process] ?? View() }
+
+    init(_ operations: [Operation], _ settings: RunSettings) {
+        let faults = operations.compactMap { operation -> Fault? in
+            guard case .impaired(let node, let until, let impairment) = operation.what, until >= operation.at else { return nil }
+            return Fault(process: operation.process, node: node, interval: operation.at...until, impairment: impairment)
+        }
+        let faultsByNode = Dictionary(grouping: faults, by: \.node)
+        let pauses = Self.pauses(in: operations, grace: settings.overtime)
+        var unreliable: [Int: [Intervals.Interval]] = [:]
+        for process in Set(operations.map(\.process)) where process != Operation.world {
+            let paused = Intervals(pauses[process] ?? [])
+            var down: [Intervals.Interval] = []
+            var doubtful: [Intervals.Interval] = []
+            for (node, all) in faultsByNode {
+                let own = all.filter { $0.process == process || $0.process == Operation.world }
+                let doubts = Self.doubts(from: own, paused: paused, settings).all
+                down += Intervals(own.filter { $0.impairment == .down }.map(\.interval)).all
+                doubtful += doubts
+                unreliable[node, default: []] += doubts.map { $0.extended(by: settings.keyLifetime) }
+            }
+            views[process] = View(
+                outages: Intervals(Intervals(down, depth: settings.blockingNodes).all.flatMap(paused.gaps)),
+                doubts: Intervals(Intervals(doubtful, depth: settings.blockingNodes).all + paused.all), pauses: paused)
+        }
+        let atNodes = Intervals(unreliable.values.flatMap { Intervals($0).all }, depth: settings.blockingNodes)
+        let ofTheDead = operations.filter { $0.what == .died }.map { $0.at...$0.at + settings.keyLifetime }
+        strayKeys = Intervals(atNodes.all + ofTheDead + pauses.values.joined())
+    }
+
+    /// When one node may not have served one process.
+    ///
+    /// A client counts a quarantine from when it meets the restarted server. Pauses and further faults can put that off, so the
+    /// quarantine follows the whole run of trouble that the restart is a part of.
+    private static func doubts(from faults: [Fault], paused: Intervals, _ settings: RunSettings) -> Intervals {
+        let impaired = faults.map { $0.interval.extended(by: settings.recovery) }
+        let trouble = Intervals(impaired + paused.all.map { $0.extended(by: settings.recovery) }).all
+        let quarantines = faults.filter { $0.impairment == .restarting }.map { restart in
+            let run = trouble[trouble.partitionPoint { $0.upperBound >= restart.interval.upperBound }]
+            return restart.interval.lowerBound...run.upperBound + settings.quarantine
+        }
+        return Intervals(impaired + quarantines)
+    }
+
+    /// For each process, when it was paused, dead or shutting down, and `grace` after that.
+    private static func pauses(in operations: [Operation], grace: Nanoseconds) -> [Int: [Intervals.Interval]] {
+        var pauses: [Int: [Intervals.Interval]] = [:]
+        var since: [Int: Instant] = [:]
+        for operation in operations {
+            switch operation.what {
+            case .paused, .died, .shutsDown:
+                since[operation.process] = since[operation.process] ?? operation.at
+            case .resumed:
+                let start = since.removeValue(forKey: operation.process) ?? operation.at
+                pauses[operation.process, default: []].append(min(start, operation.at)...operation.at + grace)
+            default: break
+            }
+        }
+        for (process, start) in since { pauses[process, default: []].append(start...Instant.distantFuture) }
+        return pauses
+    }
+}

@@ -1,0 +1,64 @@
+import Redlock
+import RedlockCore
+import RedlockHistory
+
+/// Tells the checkers when nodes could not vote, so that they can judge refusals and `Redlock.outage`.
+extension Simulator {
+    /// Records the settings, and the impairments that exist from the start.
+    func recordSettings() {
+        let roundTrips = isQuick ? options.delayMax * 8 : 0
+        // Timers follow the corrected clock, and the longest wait is three times `maxTTL`.
+        let slewing = options.clocksAreCorrected ? options.maxTTL * 3 / 11 : 0
+        let settings = RunSettings(
+            nodes: options.nodes, attemptTimeout: Nanoseconds(options.attemptTimeout), maxTTL: Nanoseconds(options.maxTTL),
+            waiting: Nanoseconds(configuration(of: 0).waiting), waitingForNodes: options.waitingForNodes.map { Nanoseconds($0) },
+            recovery: .seconds(3) + Nanoseconds(options.retryCap), slack: .milliseconds(5) + Nanoseconds(roundTrips + slewing))
+        record(.configured(settings))
+        if !isQuick { impair(servers.indices, .degraded, until: options.hostile + options.spike + options.delayMax * 8) }
+        if options.hasAlias { impair([options.nodes - 1], .degraded, until: .max) }
+        for fault in faults where fault.kind == .arrive { impair([fault.node], .down, until: fault.at) }
+    }
+
+    /// Records what a fault that begins now does to the nodes. The checkers see paused and dead processes by themselves.
+    func recordImpairment(by fault: Fault) {
+        let end = min(now + fault.lasts, options.hostile)
+        switch fault.kind {
+        case .cut: impair([fault.node], .down, until: end, for: fault.process)
+        case .isolateNode: impair([fault.node], .down, until: end)
+        case .isolateProcess: impair(servers.indices, .down, until: end, for: fault.process)
+        case .slow: impair([fault.node], .degraded, until: end + options.delayMax * 8, for: fault.process)
+        case .breakConnection: impair([fault.node], .degraded, until: now, for: fault.process)
+        case .breakAll: impair(servers.indices, .degraded, until: now, for: fault.process)
+        case .forget: impair(servers.indices, .degraded, until: now + options.stallTimeout, for: fault.process)
+        case .freeze, .complain:
+            impair([fault.node], .degraded, until: end)
+            impair([fault.node], .down, until: earliestRecovery(of: fault.node))
+        case .crash, .amnesia, .powerCut:
+            // Without a quarantine, or with an admission, a restarted node votes at once.
+            let isQuarantined = mutant == nil && !options.savesEveryWrite && options.newcomers == 0
+            for node in fault.kind == .powerCut ? Array(servers.indices) : [fault.node] {
+                impair([node], .restarting, until: end)
+                impair([node], .down, until: earliestRecovery(of: node) + (isQuarantined ? options.maxTTL * 9 / 10 : 0))
+            }
+        case .stepClock:
+            // Keys live longer by every step back.
+            let stepsBack = faults.filter { $0.kind == .stepClock && $0.node == fault.node }.reduce(0) { $0 + max(-$1.step, 0) }
+            impair([fault.node], .restarting, until: now + stepsBack)
+        case .pause, .suspend, .kill, .shutDown, .forgetScripts, .correctClock, .flush, .takeAway, .arrive: break
+        }
+    }
+
+    /// Faults of a server do not nest: the first one that ends may end the others, too.
+    private func earliestRecovery(of node: Int) -> Int64 {
+        let ofServers: [Fault.Kind] = [.freeze, .complain, .crash, .amnesia, .arrive]
+        let ends = faults.filter { $0.kind == .powerCut || ofServers.contains($0.kind) && $0.node == node }.map { $0.at + $0.lasts }
+        return ends.filter { $0 >= now }.reduce(options.hostile, min)
+    }
+
+    private func impair(_ nodes: some Sequence<Int>, _ impairment: Impairment, until end: Int64, for process: Int = Operation.world) {
+        // The second name of a server is degraded for the whole run, and never certainly down.
+        for node in nodes where !(options.hasAlias && node == options.nodes - 1 && impairment == .down) {
+            record(.impaired(node: node, until: Instant(nanoseconds: end), impairment), process: process)
+        }
+    }
+}
