@@ -85,7 +85,8 @@ extension Operation.What {
         case .configured(let settings):
             put(
                 "configured", ("nodes", Int64(settings.nodes)), ("attemptTimeout", settings.attemptTimeout.count),
-                ("maxTTL", settings.maxTTL.count), ("waiting", settings.waiting.count), ("waitingForNodes", settings.waitingForNodes?.count),
+                ("maxTTL", settings.maxTTL.count), ("waiting", settings.waiting.count),
+                ("waitingForNodes", settings.waitingForNodes?.count),
                 ("recovery", settings.recovery.count), ("slack", settings.slack.count))
         default: put("\(self)")
         }
@@ -152,7 +153,8 @@ extension Operation: Decodable {
         case "configured":
             what = .configured(
                 RunSettings(
-                    nodes: try fields.decode(Int.self, forKey: .nodes), attemptTimeout: try span(.attemptTimeout), maxTTL: try span(.maxTTL),
+                    nodes: try fields.decode(Int.self, forKey: .nodes), attemptTimeout: try span(.attemptTimeout),
+                    maxTTL: try span(.maxTTL),
                     waiting: try span(.waiting), waitingForNodes: try spanIfPresent(.waitingForNodes), recovery: try span(.recovery),
                     slack: try span(.slack)))
         default:

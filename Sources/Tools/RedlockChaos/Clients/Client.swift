@@ -30,6 +30,8 @@ final class Client: Sendable {
         var configuration = RedlockConfiguration(nodes: plan.nodes)
         configuration.keyPrefix = ClientPlan.keyPrefix
         configuration.maxTTL = plan.maxTTL
+        configuration.attemptTimeout = ClientPlan.attemptTimeout
+        configuration.waiting = ClientPlan.waiting
         configuration.holderName = HolderName(plan.holderName)
         configuration.quarantinesRestartedNodes = plan.quarantine
         configuration.fencing = plan.settings.fencing
@@ -56,12 +58,13 @@ final class Client: Sendable {
     }
 
     func run() async {
+        let sampling = Task { await recordOutages() }
         var done: ClientPhase?
         while true {
             let phase = phase.withLock(\.self)
             switch phase {
             case .work:
-                await cycle()
+                if options.usesFamily, draw({ $0.chance(1, in: 32) }) { await permitsAtOnce() } else { await cycle() }
                 await sleep(draw { $0.between(5_000_000, 60_000_000) })
             case .flood: await flood()
             case .cling: await snatch(sharedWithNeighbour, ttl: plan.maxTTL, waiting: .seconds(1), for: .max)
@@ -79,10 +82,24 @@ final class Client: Sendable {
                 if done != phase { file.note(.note(phase.rawValue)) }
                 await sleep(10_000_000)
             case .finish:
+                sampling.cancel()
+                await sampling.value
+                file.note(.shutsDown)
                 await redlock?.shutdown()
                 return
             }
             done = phase
+        }
+    }
+
+    /// Records each change of `Redlock.outage`, until the task is cancelled.
+    private func recordOutages() async {
+        var last: Bool?
+        while !Task.isCancelled {
+            let isOutage = redlock?.outage != nil
+            if isOutage != last { file.note(isOutage ? .reportsOutage : .reportsReady) }
+            last = isOutage
+            try? await Task.sleep(for: .milliseconds(100))
         }
     }
 

@@ -20,6 +20,10 @@ struct ClientPlan: Codable, Sendable {
     /// The file to which it appends what happens.
     var history: String
 
+    /// The clients' settings of these names, which are the library's defaults.
+    static let attemptTimeout = Duration.milliseconds(500)
+    static let waiting = Duration.seconds(10)
+
     /// How long before the end of validity a holder is told to stop: a tenth of the ttl by default.
     static func safetyMargin(_ ttl: Duration) -> Nanoseconds { Nanoseconds(ttl) / 10 }
 

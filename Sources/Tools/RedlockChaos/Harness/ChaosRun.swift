@@ -1,5 +1,6 @@
 import CommandOutput
 import Foundation
+import RedisServers
 import RedlockCore
 import RedlockHistory
 import RedlockNode
@@ -41,7 +42,14 @@ final class ChaosRun: Sendable {
             throw error
         }
         let watching = Task { await watch(arena) }
+        let pinging = Task {
+            await concurrently(Array(0..<plan.nodes)) { node in
+                await Impairments.recordStalls(of: node, in: self.log) { await arena.fleet[node].operate("PING") }
+            }
+        }
         let isComplete = await phases(arena)
+        pinging.cancel()
+        _ = await pinging.value
         let killed = await arena.stop()
         // If the run ends early, clients are in the middle of their work, which may take longer.
         if isComplete {
@@ -76,6 +84,10 @@ final class ChaosRun: Sendable {
     private func judge(_ crashes: [ClientProcesses.Crash], isComplete: Bool) -> RunResult {
         screen.say("checking \(log.clients.operations) operations")
         let now = BootClock.now()
+        log.note(.configured(Impairments.settings(of: plan)), at: log.history().operations.first?.at ?? now)
+        for operation in Impairments.of(log.faults, in: plan) + Impairments.ofStalledClients(in: log.history(), nodes: plan.nodes) {
+            log.note(operation.what, at: operation.at)
+        }
         log.note(.note("end"), at: now)
         for crash in crashes where !crash.isHarnessFailure { log.violate("no crash", crash.sentence) }
         var result = RunResult(
@@ -155,7 +167,9 @@ final class ChaosRun: Sendable {
             let detail = arena.sentence(injection)
             log.describe(number, injection, detail)
             screen.say("\(kind.name): \(detail)")
+            let completeAt = BootClock.now()
             _ = await wait(duration)
+            log.noteInForce(number, since: completeAt)
             try await injection.undo()
         } catch  where Interruption.hasCome {
             // The run says that it was.

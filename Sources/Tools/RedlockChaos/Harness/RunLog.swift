@@ -62,6 +62,12 @@ import Synchronization
         note(.note(detail))
     }
 
+    /// The fault has been complete since this instant, and is about to be undone.
+    func noteInForce(_ fault: Int, since start: Instant) {
+        let now = BootClock.now()
+        content.withLock { $0.faults[fault].inForce = start...now }
+    }
+
     func end(_ fault: Int) {
         let now = BootClock.now()
         content.withLock { $0.faults[fault].until = now }
@@ -74,6 +80,8 @@ struct FaultRecord: Sendable {
     let breaks: Assumption?
     let from: Instant
     var until: Instant?
+    /// From when the fault was complete until its undoing began.
+    var inForce: ClosedRange<Instant>?
     var detail = ""
     var nodes: [Int] = []
     var clients: [Int] = []

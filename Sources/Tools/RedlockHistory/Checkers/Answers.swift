@@ -64,10 +64,12 @@ extension Checker {
             // The process measures time with a clock that may be off by a hundredth.
             if took < least - least / 100 - truth.settings.slack {
                 search.found(
-                    "lease \(call.id) gave up after \(took.milliseconds) ms, and had \(least.milliseconds) ms to wait", at: call.endedAt, call.id)
+                    "lease \(call.id) gave up after \(took.milliseconds) ms, and had \(least.milliseconds) ms to wait", at: call.endedAt,
+                    call.id)
             } else if took > most + most / 100 {
                 search.found(
-                    "the call for lease \(call.id) took \(took.milliseconds) ms, and its limit was \(most.milliseconds) ms", at: call.endedAt,
+                    "the call for lease \(call.id) took \(took.milliseconds) ms, and its limit was \(most.milliseconds) ms",
+                    at: call.endedAt,
                     call.id)
             }
         }

@@ -9,10 +9,13 @@ extension Simulator {
         let roundTrips = isQuick ? options.delayMax * 8 : 0
         // Timers follow the corrected clock, and the longest wait is three times `maxTTL`.
         let slewing = options.clocksAreCorrected ? options.maxTTL * 3 / 11 : 0
+        // After a clock step, each of a call's last two attempts may wait two seconds for a delayed grant (C4).
+        let delayedGrants: Int64 = options.clocksJump ? 4_000_000_000 : 0
         let settings = RunSettings(
             nodes: options.nodes, attemptTimeout: Nanoseconds(options.attemptTimeout), maxTTL: Nanoseconds(options.maxTTL),
             waiting: Nanoseconds(configuration(of: 0).waiting), waitingForNodes: options.waitingForNodes.map { Nanoseconds($0) },
-            recovery: .seconds(3) + Nanoseconds(options.retryCap), slack: .milliseconds(5) + Nanoseconds(roundTrips + slewing))
+            recovery: .seconds(3) + Nanoseconds(options.retryCap),
+            slack: .milliseconds(5) + Nanoseconds(roundTrips + slewing + delayedGrants))
         record(.configured(settings))
         if !isQuick { impair(servers.indices, .degraded, until: options.hostile + options.spike + options.delayMax * 8) }
         if options.hasAlias { impair([options.nodes - 1], .degraded, until: .max) }

@@ -1,0 +1,81 @@
+import RedlockCore
+import RedlockHistory
+import RedlockNode
+
+/// Tells the checkers when nodes could not vote, so that they can judge refusals and `Redlock.outage`.
+///
+/// A real machine can stall at any time, and must raise no false alarm. So the margins are generous, and every stall that the harness or
+/// a client has seen counts as a fault.
+enum Impairments {
+    /// A stall of this length may cost an attempt if several come together.
+    private static let noticeableStall = Nanoseconds.milliseconds(100)
+
+    /// Faults after which a node has to wait for no quarantine.
+    private static let withoutRestart = names(
+        .pause, .pauseLong, .slow, .slice, .reset, .forget, .oneWay, .partition, .deaf, .lostMessage, .scriptFlush, .kick, .flood, .heirKill
+    )
+    /// Faults that burden all nodes without naming them.
+    private static let ofAllNodes = names(.flood, .heirKill)
+    /// Faults whose nodes certainly give no votes while they are in force.
+    private static let stopping = names(.kill, .killDurable, .majority, .pause, .pauseLong)
+
+    private static func names(_ kinds: FaultKind...) -> Set<String> { Set(kinds.map(\.name)) }
+
+    static func settings(of plan: RunPlan) -> RunSettings {
+        RunSettings(
+            nodes: plan.nodes, attemptTimeout: Nanoseconds(ClientPlan.attemptTimeout), maxTTL: Nanoseconds(plan.maxTTL),
+            waiting: Nanoseconds(ClientPlan.waiting), waitingForNodes: nil, recovery: .seconds(5), slack: .seconds(1))
+    }
+
+    /// What the faults of a run did to its nodes.
+    static func of(_ faults: [FaultRecord], in plan: RunPlan) -> [Operation] {
+        let watched = Set(FaultKind.watched.map(\.name))
+        return faults.enumerated().flatMap { index, fault -> [Operation] in
+            // A broken assumption or a clock that stays wrong may keep nodes from voting for good. A watched fault does not say when it
+            // affects which node, and a fault that failed to begin names no nodes.
+            if fault.breaks != nil || watched.contains(fault.kind) || fault.detail.isEmpty {
+                return impair(0..<plan.nodes, .restarting, during: fault.from...Instant.distantFuture)
+            }
+            let nodes = ofAllNodes.contains(fault.kind) ? Array(0..<plan.nodes) : fault.nodes
+            let doubts = impair(nodes, withoutRestart.contains(fault.kind) ? .degraded : .restarting, during: fault.interval)
+            guard stopping.contains(fault.kind), let inForce = fault.inForce else { return doubts }
+            // Another fault may restart or resume the same node.
+            let others = faults.indices.filter { $0 != index && faults[$0].interval.overlaps(fault.interval) }
+            let undisturbed = nodes.filter { node in !others.contains { faults[$0].nodes.contains(node) || faults[$0].detail.isEmpty } }
+            let quarantine = plan.quarantine && !withoutRestart.contains(fault.kind) ? Nanoseconds(plan.maxTTL) * 9 / 10 : .zero
+            return doubts + impair(undisturbed, .down, during: inForce.lowerBound...inForce.upperBound + quarantine)
+        }
+    }
+
+    /// If one client got no CPU for long, the nodes and the proxy may have got none either.
+    static func ofStalledClients(in history: History, nodes: Int) -> [Operation] {
+        var since: [Int: Instant] = [:]
+        return history.operations.flatMap { operation -> [Operation] in
+            if operation.what == .paused { since[operation.process] = since[operation.process] ?? operation.at }
+            guard operation.what == .resumed, let start = since.removeValue(forKey: operation.process) else { return [] }
+            return operation.at - start > noticeableStall ? impair(0..<nodes, .degraded, during: start...operation.at) : []
+        }
+    }
+
+    /// Pings a node until the task is cancelled, and records when the node, its disk or the harness stalled.
+    static func recordStalls(of node: Int, in log: RunLog, ping: () async -> Void) async {
+        let pause = Nanoseconds.milliseconds(100)
+        var last = BootClock.now()
+        while !Task.isCancelled {
+            await ping()
+            try? await Task.sleep(for: pause.duration)
+            let now = BootClock.now()
+            if now - last > pause + noticeableStall { log.note(.impaired(node: node, until: now, .degraded), at: last) }
+            last = now
+        }
+    }
+
+    private static func impair(_ nodes: some Sequence<Int>, _ impairment: Impairment, during interval: ClosedRange<Instant>) -> [Operation]
+    {
+        nodes.map { Operation(at: interval.lowerBound, .impaired(node: $0, until: interval.upperBound, impairment)) }
+    }
+}
+
+extension FaultRecord {
+    fileprivate var interval: ClosedRange<Instant> { from...(until ?? .distantFuture) }
+}
