@@ -54,10 +54,10 @@ struct SeedTests {
 
     @Test("Long outages come with 1, 3 and 5 nodes, with every workload, and with and without a limit for nodes")
     func longOutages() {
-        let runs = (1...2_000).map { Simulation(seed: $0).options }.filter(\.hasLongOutages)
+        let runs = (1...5_000).map { Simulation(seed: $0).options }.filter(\.hasLongOutages)
         let kinds = Set(runs.map { "\($0.nodes) \($0.workload) \($0.asksAtOnce) \($0.waitingForNodes == nil)" })
         #expect(Set(runs.map(\.nodes)) == [1, 3, 5])
-        #expect(kinds.count == 3 * 4 * 2)
+        #expect(kinds.count == 3 * 5 * 2)
     }
 
     @Test("A step of a node's clock or a flush is outside the model, whatever comes of it")

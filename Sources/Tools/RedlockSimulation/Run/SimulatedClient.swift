@@ -18,7 +18,8 @@ struct SimulatedClient: LockUser {
             switch options.workload {
             case .mixed: await cycle()
             case .permits: await permitsAtOnce()
-            case .queue: await queueUp()
+            case .queue: await queueUp(draw { $0.pick([3, 12, 20]) }, holdingUpTo: 1_500_000_000)
+            case .fastQueue: await queueUp(150, holdingUpTo: 200_000_000)
             }
             let (ttl, most) = (options.maxTTL, [options.maxTTL / 500, options.maxTTL / 8, options.maxTTL / 8])
             await sleep(draw { $0.between(0, $0.pick(most + [ttl, ttl * 3])) })
@@ -54,11 +55,11 @@ struct SimulatedClient: LockUser {
     }
 
     /// Many tasks wait for one lock, for so long that the wait queue lives through an outage and the time after it.
-    private func queueUp() async {
+    private func queueUp(_ waiters: Int, holdingUpTo span: Int64) async {
         await withTaskGroup { group in
-            for _ in 0..<draw({ $0.pick([3, 12, 20]) }) {
+            for _ in 0..<waiters {
                 let waiting = Duration.milliseconds(draw { $0.between(2_000, 30_000) })
-                group.addTask { await hold(resource, waiting: waiting, for: draw { $0.between(0, 1_500_000_000) }, extending: true) }
+                group.addTask { await hold(resource, waiting: waiting, for: draw { $0.between(0, span) }, extending: true) }
             }
         }
     }

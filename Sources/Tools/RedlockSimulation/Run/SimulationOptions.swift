@@ -6,8 +6,9 @@ package import RedlockCore
 package struct SimulationOptions: Hashable, Sendable {
     package enum Fencing: String, Hashable, Sendable { case never, always, mixed }
 
-    /// What clients do again and again: any call, several calls for permits at once, or many calls that wait for one lock.
-    package enum Workload: String, Hashable, Sendable { case mixed, permits, queue }
+    /// What clients do again and again: any call, several calls for permits at once, or many calls that wait for one lock. The holders
+    /// of a `fastQueue` are so quick that most waiters get the lock at their first request.
+    package enum Workload: String, Hashable, Sendable { case mixed, permits, queue, fastQueue }
 
     package var nodes = 3
     package var processes = 2
@@ -203,7 +204,8 @@ extension SimulationOptions {
         hostile = 40_000_000_000
         faults = [.freeze, .freeze, .isolateNode, .crash, .complain]
         faultCount = 3
-        workload = random.pick([.mixed, .permits, .queue])
+        workload = random.pick([.mixed, .permits, .queue, .mixed, .permits, .fastQueue])
+        if workload == .fastQueue { processes = random.pick([1, 2]) }
         asksAtOnce = workload == .mixed && random.chance(1, in: 2)
         if random.chance(1, in: 2) { waitForNodes(drawing: &random) }
     }
