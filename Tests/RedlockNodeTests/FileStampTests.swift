@@ -4,7 +4,7 @@ import Testing
 @testable import RedlockNode
 
 @Suite struct FileStampTests {
-    /// Azure Files and other SMB shares use all 64 bits.
+    /// Azure Files and other SMB shares use all 64 bits of the inode number.
     @Test func `inode numbers beyond the range of Int tell files apart`() {
         var first = stat()
         first.st_ino = .max

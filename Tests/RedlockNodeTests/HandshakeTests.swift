@@ -27,18 +27,18 @@ struct HandshakeTests {
         return Handshake(credentials: endpoint.credentials, database: endpoint.database, clientName: "test")
     }
 
-    /// Everything as it should be, for a URL without a password and a database.
+    /// The replies of a healthy server, for a URL without a password and a database.
     private static let good: [RESPValue] =
         [.status("OK"), .bulk(info), .error("ERR This instance has cluster support disabled")] + LockScripts.all.map { .bulk($0.digest) }
         + [.null]
 
-    /// Takes the replies, the n'th of them replaced; answers with the identity or throws what the handshake throws.
+    /// Feeds `replies` to a new handshake, the nth at instant n, and returns the server's identity.
     private static func take(_ replies: [RESPValue], url: String = "redis://h") throws -> ServerIdentity? {
         var handshake = try handshake(url)
         var identity: ServerIdentity?
         for (index, reply) in replies.enumerated() {
             identity = try handshake.receive(reply, at: Instant(nanoseconds: Int64(index)))
-            // It is done with the last reply, and not before.
+            // The identity comes with the last reply, and not before.
             if index < good.count - 1 { try #require(identity == nil) }
         }
         return identity
@@ -50,7 +50,7 @@ struct HandshakeTests {
         return replies
     }
 
-    @Test("it asks for what the URL says and nothing more")
+    @Test("AUTH and SELECT are sent only if the URL requires them")
     func commands() throws {
         func texts(_ url: String) throws -> [String] {
             try Self.handshake(url).commands.map { $0.joined(separator: " ") }
@@ -64,7 +64,7 @@ struct HandshakeTests {
         #expect(try texts("redis://me:p%20w@h") == ["AUTH me p w"] + always)
     }
 
-    @Test("with the last reply the server is known, as of when INFO came")
+    @Test("the last reply yields the server's identity, dated to the arrival of INFO")
     func identity() throws {
         let identity = try #require(try Self.take(Self.good))
         #expect(identity.runID == "5f0c4f2a4b6d0b6f5c0e2b1a9d8c7e6f5a4b3c2d")
@@ -79,7 +79,7 @@ struct HandshakeTests {
     }
 
     @Test(
-        "A server is admitted if the mark names its own process; a mark that cannot be read is none",
+        "a server is admitted if the marker names its process; an unreadable marker counts as none",
         arguments: [
             (RESPValue.bulk("5f0c4f2a4b6d0b6f5c0e2b1a9d8c7e6f5a4b3c2d"), true), (.bulk("5f0c4f2a4b6d0b6f5c0e2b1a9d8c7e6f5a4b3c2e"), false),
             (.bulk(""), false), (.null, false), (.integer(1), false),
@@ -91,7 +91,7 @@ struct HandshakeTests {
         #expect(identity.isAdmitted == isAdmitted)
     }
 
-    @Test("a Sentinel, which has no scripts, is refused for what it is")
+    @Test("a Sentinel, which has no scripts, is refused as a Sentinel")
     func sentinel() throws {
         var replies = Self.good(replacing: 1, by: .bulk(Self.info.replacing("redis_mode:standalone", with: "redis_mode:sentinel")))
         replies[3] = .error("ERR unknown command 'SCRIPT'")
@@ -101,7 +101,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("Valkey is known by its own version and mode")
+    @Test("Valkey is recognized by its own version and mode")
     func valkey() throws {
         let info = "redis_version:7.2.4\nserver_name:valkey\nvalkey_version:8.1.0\nserver_mode:cluster\nrun_id:a\nuptime_in_seconds:0\n"
         let identity = try #require(try Self.take(Self.good(replacing: 1, by: .bulk(info))))
@@ -111,7 +111,7 @@ struct HandshakeTests {
     }
 
     @Test(
-        "A node of a Cluster is counted the slots it keeps; whoever does not tell them is not believed to have any",
+        "a Cluster node's slots are counted without those that migrate, and are unknown if it does not list them",
         arguments: [
             (RESPValue.bulk("a 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-16383\n"), 16_384),
             (.bulk("b h:1@2 master - 0 0 1 connected 0-99\r\na h:2@3,name myself,master - 0 0 1 connected 100 200-16383\r\n"), 16_185),
@@ -124,7 +124,7 @@ struct HandshakeTests {
         ] as [(RESPValue, Int?)])
     func slots(reply: RESPValue, served: Int?) throws {
         var replies = Self.good(replacing: 2, by: reply)
-        #expect(try #require(try Self.take(replies)).servedSlots == nil, "slots are nothing to a standalone server")
+        #expect(try #require(try Self.take(replies)).servedSlots == nil, "a standalone server has no slots")
         replies[1] = .bulk("redis_version:7.0.15\nredis_mode:cluster\nrun_id:a\nuptime_in_seconds:0\n")
         #expect(try #require(try Self.take(replies)).servedSlots == served)
     }
@@ -195,7 +195,7 @@ struct HandshakeTests {
             detail:
                 "knows no scripts (ERR unknown command 'SCRIPT'); "
                 + "remove the rename-command for SCRIPT, EVAL and EVALSHA in its configuration"),
-        // No right helps against these.
+        // No ACL permission cures these.
         Failure(
             url: "redis://h", step: 1, error: "BUSY Redis is busy running a script.", kind: .notServing,
             detail: "is busy running a script (BUSY Redis is busy running a script.)"),
@@ -222,7 +222,7 @@ struct HandshakeTests {
         #expect(fault == NodeFault(failure.kind, failure.detail))
     }
 
-    @Test("without scripts, the server must know SET with IFEQ, and is asked for no script")
+    @Test("without scripts, the server must know SET with IFEQ, and no script is loaded")
     func withoutScripts() throws {
         func answer(_ reply: RESPValue) throws -> ServerIdentity? {
             var handshake = Handshake(
@@ -247,7 +247,7 @@ struct HandshakeTests {
         #expect(fault?.detail == "does not accept this user and password (ERR unknown command 'AUTH')")
     }
 
-    @Test("a name in CLIENT LIST is not worth a connection")
+    @Test("the handshake succeeds without the permission for CLIENT SETNAME")
     func nameIsOptional() throws {
         let reply = RESPValue.error("NOPERM this user has no permissions to run the 'client|setname' command")
         #expect(try Self.take(Self.good(replacing: 0, by: reply)) != nil)
@@ -264,7 +264,7 @@ struct HandshakeTests {
         }
     }
 
-    @Test("a reply too many is a reply to nothing")
+    @Test("a surplus reply is a protocol violation")
     func surplus() {
         let fault = #expect(throws: NodeFault.self) { try Self.take(Self.good + [.status("OK")]) }
         #expect(fault?.detail == "sent a reply to nothing")

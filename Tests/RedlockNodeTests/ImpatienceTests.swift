@@ -6,10 +6,10 @@ import Testing
 
 @testable import RedlockNode
 
-/// How long a client waits for a slow node, and for itself. All in virtual time.
-@Suite("Impatience")
+/// Connect timeouts, reconnect backoff and stall detection, with a slow node or a starved process. All in virtual time.
+@Suite("Timeouts and reconnecting")
 struct ImpatienceTests {
-    /// A node that accepts connections, or does not, and answers only what the test says.
+    /// A node that answers only when the test says so, and can stop accepting connections.
     private final class SlowNode: NodeTransport, @unchecked Sendable {
         final class Wire: NodeWire {
             let connection: NodeConnection
@@ -17,7 +17,10 @@ struct ImpatienceTests {
             let isWritable = true
             let certificateEnd: Int64? = nil
 
-            init(_ connection: NodeConnection, _ node: SlowNode) { (self.connection, self.node) = (connection, node) }
+            init(_ connection: NodeConnection, _ node: SlowNode) {
+                self.connection = connection
+                self.node = node
+            }
 
             func write(_ bytes: ByteBuffer) {}
             func flush() {}
@@ -31,9 +34,9 @@ struct ImpatienceTests {
         let loop = EmbeddedEventLoop()
         var now = Instant(nanoseconds: 1_000_000_000_000)
         var accepts = true
-        /// The connections that were ever asked for.
+        /// Every connection that the client has attempted, in order.
         private(set) var connections: [NodeConnection] = []
-        /// Those that nobody has closed.
+        /// The accepted connections that neither side has closed.
         private(set) var open: [NodeConnection] = []
 
         func connect(
@@ -47,7 +50,7 @@ struct ImpatienceTests {
             connection.ready()
         }
 
-        /// The last connection that got an answer.
+        /// The index of the last connection that got a reply.
         var answered = -1
 
         func client(reconnect: RetrySchedule = RetrySchedule(base: .milliseconds(1), cap: .milliseconds(1))) throws -> NodeClient {
@@ -63,10 +66,10 @@ struct ImpatienceTests {
             return client
         }
 
-        /// Lets timers run for this long.
+        /// Advances virtual time by `span`, in steps of 5 ms.
         ///
         /// - Parameter lateness: how late this process runs, in each eighth of a second.
-        func pass(_ span: Nanoseconds, late lateness: Nanoseconds = .zero) {
+        func advance(_ span: Nanoseconds, late lateness: Nanoseconds = .zero) {
             for step in 0..<span.count / 5_000_000 {
                 now = now + .milliseconds(5) + (step % 25 == 24 ? lateness : .zero)
                 loop.advanceTime(by: .milliseconds(5))
@@ -85,7 +88,7 @@ struct ImpatienceTests {
     func growing() throws {
         let node = SlowNode()
         let client = try node.client()
-        node.pass(.seconds(60))
+        node.advance(.seconds(60))
         // After 1, 2, 4 and 8 seconds, and then about every ten.
         #expect((5...10).contains(node.connections.count), "\(node.connections.count) connections in a minute")
         client.close()
@@ -97,22 +100,22 @@ struct ImpatienceTests {
         let node = SlowNode()
         node.accepts = false
         let client = try node.client()
-        node.pass(.seconds(60))
+        node.advance(.seconds(60))
         #expect((55...61).contains(node.connections.count), "\(node.connections.count) connections in a minute")
         node.accepts = true
-        node.pass(.milliseconds(1_100))
+        node.advance(.milliseconds(1_100))
         node.answer(on: node.connections.count - 1)
         #expect(client.isUp)
         client.close()
         node.loop.run()
     }
 
-    @Test("a process that runs late gives the node more time, and says whose fault it is")
+    @Test("a process that runs late gives the node more time, and reports that the machine is too busy")
     func late() throws {
         let node = SlowNode()
         let client = try node.client()
         // Four seconds on the clock, in which its timers ran seven times.
-        node.pass(.milliseconds(875), late: .milliseconds(450))
+        node.advance(.milliseconds(875), late: .milliseconds(450))
         #expect(node.connections.count == 1)
         #expect(client.fault?.kind == .tooBusy)
         #expect(client.lateness(at: node.now) >= .milliseconds(400))
@@ -126,14 +129,14 @@ struct ImpatienceTests {
     func lateOnce() throws {
         let node = SlowNode()
         let client = try node.client()
-        node.pass(.milliseconds(125), late: .milliseconds(450))
-        node.pass(.milliseconds(500))
+        node.advance(.milliseconds(125), late: .milliseconds(450))
+        node.advance(.milliseconds(500))
         #expect(client.fault?.kind == .notConnected)
         client.close()
         node.loop.run()
     }
 
-    @Test("if each connection is closed at once, the next ones come later and later")
+    @Test("if each connection is closed at once, the reconnect backoff grows")
     func closedAtOnce() throws {
         let node = SlowNode()
         let client = try node.client(reconnect: RetrySchedule(base: .milliseconds(20), cap: .seconds(1)))
@@ -143,33 +146,33 @@ struct ImpatienceTests {
                 node.answered = last
                 node.connections[last].closed()
             }
-            node.pass(.milliseconds(5))
+            node.advance(.milliseconds(5))
         }
         #expect((30...70).contains(node.connections.count), "\(node.connections.count) connections in 30 s")
         client.close()
         node.loop.run()
     }
 
-    @Test("a connection that has lasted forgets the failures before it")
+    @Test("a connection that has lasted resets the reconnect backoff")
     func lasting() throws {
         let node = SlowNode()
         let client = try node.client(reconnect: RetrySchedule(base: .milliseconds(20), cap: .seconds(1)))
         for _ in 0..<20 {
             for connection in node.open { node.end(connection) }
-            node.pass(.milliseconds(1_005))
+            node.advance(.milliseconds(1_005))
         }
         node.answer(on: node.connections.count - 1)
-        node.pass(.seconds(1))
+        node.advance(.seconds(1))
         #expect(client.isUp)
         let before = node.connections.count
         for connection in node.open { node.end(connection) }
-        node.pass(.milliseconds(25))
+        node.advance(.milliseconds(25))
         #expect(node.connections.count == before + 1)
         client.close()
         node.loop.run()
     }
 
-    @Test("whatever happens, it has one connection at most, or two while it replaces one", arguments: 0..<20 as Range<UInt64>)
+    @Test("in any order of events, a client has one connection at most, or two while it replaces one", arguments: 0..<20 as Range<UInt64>)
     func anyOrder(seed: UInt64) throws {
         var random = SeededRandom(seed)
         let node = SlowNode()
@@ -181,8 +184,8 @@ struct ImpatienceTests {
             case 0: if let connection { node.end(connection) }
             case 1...3: connection?.received(ByteBuffer(string: "+OK\r\n"))
             case 4: client.send(["PING"])
-            case 5: client.replace()
-            default: node.pass(.milliseconds(Int64.random(in: 1...40, using: &random) * 5))
+            case 5: client.openReplacement()
+            default: node.advance(.milliseconds(Int64.random(in: 1...40, using: &random) * 5))
             }
             node.loop.run()
             mostOpen = max(mostOpen, node.open.count)
@@ -194,15 +197,15 @@ struct ImpatienceTests {
         #expect(node.open.isEmpty && !client.isUp)
     }
 
-    @Test("a doubt that comes late is postponed, and one that was wrong doubles the patience")
-    func doubts() throws {
+    @Test("a stall check that runs late is postponed, and a needless replacement doubles the timeout")
+    func stallChecks() throws {
         let node = SlowNode()
         let client = try node.client()
         node.answer(on: 0)
-        // It is asked for its clock at once.
+        // The client reads the clock directly after the handshake.
         node.answer(on: 0)
-        func ask() { client.send(["PING"]) }
-        ask()
+        func ping() { client.send(["PING"]) }
+        ping()
         #expect(client.checkAt == node.now + .milliseconds(125))
         node.now = node.now + .milliseconds(500)
         client.check(at: node.now)
@@ -211,13 +214,13 @@ struct ImpatienceTests {
         client.check(at: node.now)
         #expect(node.connections.count == 2, "it ran in time, and there is still no answer")
         node.answer(on: 0)
-        node.pass(.seconds(1))
-        ask()
+        node.advance(.seconds(1))
+        ping()
         #expect(client.checkAt == node.now + .milliseconds(250))
         node.answer(on: 0)
-        // Forgotten when all was well for a while.
-        node.pass(.seconds(10))
-        ask()
+        // The doubling decays after ten seconds without a stall.
+        node.advance(.seconds(10))
+        ping()
         #expect(client.checkAt == node.now + .milliseconds(125))
         client.close()
         node.loop.run()

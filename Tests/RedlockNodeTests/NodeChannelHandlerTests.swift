@@ -9,12 +9,13 @@ import Testing
 /// How the events of a channel reach a connection.
 @Suite("NodeChannelHandler")
 struct NodeChannelHandlerTests {
-    /// Brings bytes during a flush, as SwiftNIO does when it cannot write.
+    /// Delivers invalid input during a flush, as SwiftNIO delivers pending input when a write fails.
     private final class Interrupter: ChannelOutboundHandler, NodeTransport, @unchecked Sendable {
         typealias OutboundIn = ByteBuffer
 
         private(set) var connection: NodeConnection?
-        private(set) var wasReady: Bool?
+        /// Whether the connection had read the input before the first flush returned.
+        private(set) var wasReadDuringFlush: Bool?
 
         func connect(
             _ connection: NodeConnection, to endpoint: NodeEndpoint, tls: NIOSSLContext?, within timeout: Nanoseconds,
@@ -28,20 +29,21 @@ struct NodeChannelHandlerTests {
 
         func flush(context: ChannelHandlerContext) {
             context.fireChannelRead(NIOAny(ByteBuffer(string: "no reply")))
-            if wasReady == nil { wasReady = connection?.fault != nil }
+            if wasReadDuringFlush == nil { wasReadDuringFlush = connection?.fault != nil }
         }
     }
 
-    @Test("what comes in the middle of a write waits until its end")
+    @Test("input that arrives during a flush is deferred until the flush has returned")
     func interrupted() throws {
-        let (loop, network) = (EmbeddedEventLoop(), Interrupter())
+        let loop = EmbeddedEventLoop()
+        let network = Interrupter()
         let real = ClientEnvironment.real
         let client = try NodeClient(
             try NodeEndpoint("redis://127.0.0.1"), on: loop,
             in: ClientEnvironment(now: real.now, wallClock: real.wallClock, entropy: real.entropy, transport: network))
         client.start()
         loop.run()
-        #expect(network.wasReady == false)
+        #expect(network.wasReadDuringFlush == false)
         #expect(network.connection?.fault?.kind == .protocolViolation)
         client.close()
         loop.run()

@@ -3,8 +3,8 @@ import Testing
 
 @testable import RedlockNode
 
-/// What a client knows about a server's age, beside what the server says.
-@Suite("Trust in a server")
+/// The quarantine after restarts and clock steps, and the admission markers that clients publish.
+@Suite("Node quarantine")
 struct NodeQuarantineTests {
     private static let start = Instant(nanoseconds: 0)
 
@@ -15,228 +15,232 @@ struct NodeQuarantineTests {
         return server
     }
 
-    private static func trust(quarantine: Nanoseconds? = .seconds(60)) -> NodeQuarantine {
+    private static func makeQuarantine(quarantine: Nanoseconds? = .seconds(60)) -> NodeQuarantine {
         NodeQuarantine(quarantine: quarantine, longestLock: .seconds(60), drift: DriftBound())
     }
 
-    /// The server tells its time, which is so much ahead of ours.
-    private static func read(_ trust: inout NodeQuarantine, ahead: Nanoseconds, at now: Instant, took: Nanoseconds = .zero) {
-        _ = trust.readClock(ahead + (now - start), askedAt: now, answeredAt: now + took)
+    /// Gives `node` a reading of a server clock that is `ahead` of the client's.
+    private static func readClock(_ node: inout NodeQuarantine, ahead: Nanoseconds, at now: Instant, took: Nanoseconds = .zero) {
+        _ = node.readClock(ahead + (now - start), askedAt: now, answeredAt: now + took)
     }
 
-    @Test("the first server at an address is as old as it says")
+    @Test("the uptime of the first server at an address is believed")
     func first() {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 1))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(1)) == nil)
-        #expect(trust.fault(at: Self.start + .seconds(1)) == nil)
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 1))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(1)) == nil)
+        #expect(node.fault(at: Self.start + .seconds(1)) == nil)
     }
 
-    @Test("a server that took the place of another one is new, also if its machine had booted in the past and its clock was set since")
+    @Test("a server with a new run id is quarantined, even if a clock step has inflated its uptime")
     func replaced() {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 1))
-        trust.meet(Self.server("b", uptime: 600, at: 10))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(69)) != nil)
-        #expect(trust.fault(at: Self.start + .seconds(69))?.kind == .quarantined)
-        // Another connection to the same process does not begin anew, and its uptime still does not count.
-        trust.meet(Self.server("b", uptime: 630, at: 40))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(69)) != nil)
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(72)) == nil)
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 1))
+        node.recordHandshake(with: Self.server("b", uptime: 600, at: 10))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(69)) != nil)
+        #expect(node.fault(at: Self.start + .seconds(69))?.kind == .quarantined)
+        // Another connection to the same process does not restart the quarantine, and its uptime still does not count.
+        node.recordHandshake(with: Self.server("b", uptime: 630, at: 40))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(69)) != nil)
+        #expect(node.quarantineEnd(at: Self.start + .seconds(72)) == nil)
     }
 
     @Test("an admission ends the quarantine, whenever it comes")
     func admitted() {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 1))
-        trust.meet(Self.server("b", at: 10))
-        trust.read(.admitted)
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(10)) == nil)
-        trust.meet(Self.server("c", at: 20))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(20)) != nil)
-        trust.meet(Self.server("c", at: 21, isAdmitted: true))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(21)) == nil)
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 1))
+        node.recordHandshake(with: Self.server("b", at: 10))
+        node.updateMark(.admitted)
+        #expect(node.quarantineEnd(at: Self.start + .seconds(10)) == nil)
+        node.recordHandshake(with: Self.server("c", at: 20))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(20)) != nil)
+        node.recordHandshake(with: Self.server("c", at: 21, isAdmitted: true))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(21)) == nil)
     }
 
     @Test(
-        "a restarted server that votes at once goes on with its locks, so what its clock gained meanwhile counts",
+        "a restarted server that votes at once has kept its locks, so a clock step during the restart counts",
         arguments: [Nanoseconds.seconds(60), nil])
     func clocksOfRestarted(quarantine: Nanoseconds?) {
         for (ahead, isIgnored) in [(Int64(1), false), (30, true)] {
-            var trust = Self.trust(quarantine: quarantine)
-            trust.meet(Self.server("a", at: 1))
-            Self.read(&trust, ahead: .zero, at: Self.start + .seconds(1))
-            trust.meet(Self.server("b", uptime: 0, at: 3, isAdmitted: quarantine != nil))
-            Self.read(&trust, ahead: .seconds(ahead), at: Self.start + .seconds(3))
-            #expect(isIgnored || trust.forwardSteps.grantDelay(at: Self.start + .seconds(3)) >= .seconds(ahead))
-            #expect((trust.quarantineEnd(at: Self.start + .seconds(62)) != nil) == isIgnored)
-            #expect(trust.quarantineEnd(at: Self.start + .seconds(64)) == nil)
+            var node = Self.makeQuarantine(quarantine: quarantine)
+            node.recordHandshake(with: Self.server("a", at: 1))
+            Self.readClock(&node, ahead: .zero, at: Self.start + .seconds(1))
+            node.recordHandshake(with: Self.server("b", uptime: 0, at: 3, isAdmitted: quarantine != nil))
+            Self.readClock(&node, ahead: .seconds(ahead), at: Self.start + .seconds(3))
+            #expect(isIgnored || node.forwardSteps.grantDelay(at: Self.start + .seconds(3)) >= .seconds(ahead))
+            #expect((node.quarantineEnd(at: Self.start + .seconds(62)) != nil) == isIgnored)
+            #expect(node.quarantineEnd(at: Self.start + .seconds(64)) == nil)
         }
     }
 
     @Test("a new server with another clock than the one before it is not reported as a step")
     func clocks() {
-        var trust = Self.trust()
+        var node = Self.makeQuarantine()
         func read(ahead: Int64, at seconds: Int64) -> Nanoseconds? {
-            trust.readClock(
+            node.readClock(
                 .seconds(seconds + ahead), askedAt: Self.start + .seconds(seconds), answeredAt: Self.start + .seconds(seconds))
         }
-        trust.meet(Self.server("a", at: 1))
+        node.recordHandshake(with: Self.server("a", at: 1))
         #expect(read(ahead: 0, at: 1) == nil)
-        trust.meet(Self.server("b", at: 2))
+        node.recordHandshake(with: Self.server("b", at: 2))
         #expect(read(ahead: 30, at: 3) == nil)
         // Another connection to the same process must still notice.
-        trust.meet(Self.server("b", at: 4))
+        node.recordHandshake(with: Self.server("b", at: 4))
         #expect(read(ahead: 60, at: 5) != nil)
     }
 
-    @Test("small steps forward delay its grants, and add up to a quarantine", arguments: [Nanoseconds.seconds(60), nil])
+    @Test("small steps forward delay grants, and add up to a quarantine", arguments: [Nanoseconds.seconds(60), nil])
     func smallSteps(quarantine: Nanoseconds?) {
-        var trust = Self.trust(quarantine: quarantine)
-        trust.meet(Self.server("a", at: 1))
-        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(10))
-        Self.read(&trust, ahead: .seconds(1), at: Self.start + .seconds(10))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(10)) == nil)
-        #expect(trust.forwardSteps.grantDelay(at: Self.start + .seconds(69)) == .seconds(1))
-        #expect(trust.forwardSteps.grantDelay(at: Self.start + .seconds(70)) == .zero)
-        Self.read(&trust, ahead: .milliseconds(2_100), at: Self.start + .seconds(11))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(11)) == Self.start + .seconds(71))
+        var node = Self.makeQuarantine(quarantine: quarantine)
+        node.recordHandshake(with: Self.server("a", at: 1))
+        Self.readClock(&node, ahead: .zero, at: Self.start + .seconds(10))
+        Self.readClock(&node, ahead: .seconds(1), at: Self.start + .seconds(10))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(10)) == nil)
+        #expect(node.forwardSteps.grantDelay(at: Self.start + .seconds(69)) == .seconds(1))
+        #expect(node.forwardSteps.grantDelay(at: Self.start + .seconds(70)) == .zero)
+        Self.readClock(&node, ahead: .milliseconds(2_100), at: Self.start + .seconds(11))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(11)) == Self.start + .seconds(71))
     }
 
-    @Test("setting a clock back restores no key, so it shortens neither a quarantine nor a delay", arguments: [Int64(1), 60])
+    @Test("a step back restores no key, so it shortens neither a quarantine nor a delay", arguments: [Int64(1), 60])
     func forwardAndBack(seconds: Int64) {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 1))
-        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(10))
-        Self.read(&trust, ahead: .seconds(seconds), at: Self.start + .seconds(10))
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 1))
+        Self.readClock(&node, ahead: .zero, at: Self.start + .seconds(10))
+        Self.readClock(&node, ahead: .seconds(seconds), at: Self.start + .seconds(10))
         let later = Self.start + .seconds(12)
-        let (end, delay) = (trust.quarantineEnd(at: later), trust.forwardSteps.grantDelay(at: later))
+        let end = node.quarantineEnd(at: later)
+        let delay = node.forwardSteps.grantDelay(at: later)
         #expect(end != nil || delay >= .seconds(seconds))
-        Self.read(&trust, ahead: .zero, at: later)
-        #expect(trust.quarantineEnd(at: later) == end && trust.forwardSteps.grantDelay(at: later) == delay)
+        Self.readClock(&node, ahead: .zero, at: later)
+        #expect(node.quarantineEnd(at: later) == end && node.forwardSteps.grantDelay(at: later) == delay)
     }
 
     @Test("a step counts in full, also if the clock was slewed the other way meanwhile")
     func stepWhileSlewed() {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 0))
-        Self.read(&trust, ahead: .zero, at: Self.start)
-        Self.read(&trust, ahead: .milliseconds(1_000 - 250), at: Self.start + .seconds(3))
-        #expect(trust.forwardSteps.grantDelay(at: Self.start + .seconds(3)) >= .seconds(1))
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 0))
+        Self.readClock(&node, ahead: .zero, at: Self.start)
+        Self.readClock(&node, ahead: .milliseconds(1_000 - 250), at: Self.start + .seconds(3))
+        #expect(node.forwardSteps.grantDelay(at: Self.start + .seconds(3)) >= .seconds(1))
     }
 
     @Test("a clock that is slewed by a twelfth, forward and back, delays no grant", arguments: [Int64(50), 2_000, 10_000])
     func slewed(millisecondsBetweenReadings: Int64) {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 0))
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 0))
         for time in stride(from: Int64(0), to: 400_000, by: Int(millisecondsBetweenReadings)) {
             let now = Self.start + .milliseconds(time)
             let gained = min(time, 400_000 - time) / 12
-            Self.read(&trust, ahead: .milliseconds(gained), at: now, took: Nanoseconds(time % 7 * 100_000))
-            #expect(trust.quarantineEnd(at: now) == nil && trust.forwardSteps.grantDelay(at: now) == .zero)
+            Self.readClock(&node, ahead: .milliseconds(gained), at: now, took: Nanoseconds(time % 7 * 100_000))
+            #expect(node.quarantineEnd(at: now) == nil && node.forwardSteps.grantDelay(at: now) == .zero)
         }
     }
 
     @Test("answers that take long, or are read late, do not look like steps")
     func late() {
-        var trust = Self.trust()
+        var node = Self.makeQuarantine()
         var random = SeededRandom(1)
-        trust.meet(Self.server("a", at: 0))
+        node.recordHandshake(with: Self.server("a", at: 0))
         for second in 0..<1_000 {
             let now = Self.start + .seconds(Int64(second))
-            let (there, back) = (Int64.random(in: 0...450, using: &random), Int64.random(in: 0...450, using: &random))
-            Self.read(&trust, ahead: .seconds(5) + .milliseconds(there), at: now, took: .milliseconds(there + back))
-            #expect(trust.forwardSteps.grantDelay(at: now + .seconds(1)) == .zero)
+            let there = Int64.random(in: 0...450, using: &random)
+            let back = Int64.random(in: 0...450, using: &random)
+            Self.readClock(&node, ahead: .seconds(5) + .milliseconds(there), at: now, took: .milliseconds(there + back))
+            #expect(node.forwardSteps.grantDelay(at: now + .seconds(1)) == .zero)
         }
     }
 
-    @Test("after its clock was set far forward its votes wait, also if it was admitted; it has forgotten nothing")
+    @Test("a large step forward quarantines even an admitted server, but does not count as a restart")
     func clock() {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 1))
-        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(10))
-        Self.read(&trust, ahead: .seconds(3600), at: Self.start + .seconds(10))
-        trust.meet(Self.server("a", at: 20, isAdmitted: true))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(69)) != nil)
-        #expect(trust.restartQuarantineEnd <= Self.start + .seconds(20))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(72)) == nil)
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 1))
+        Self.readClock(&node, ahead: .zero, at: Self.start + .seconds(10))
+        Self.readClock(&node, ahead: .seconds(3600), at: Self.start + .seconds(10))
+        node.recordHandshake(with: Self.server("a", at: 20, isAdmitted: true))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(69)) != nil)
+        #expect(node.restartQuarantineEnd <= Self.start + .seconds(20))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(72)) == nil)
     }
 
-    /// What a client that connects now learns from the server.
+    /// The quarantine of a client that connects for the first time, and finds `mark` on the server.
     private static func newcomer(to server: ServerIdentity, _ mark: AdmissionMark?) -> NodeQuarantine {
-        var (server, trust) = (server, trust())
+        var server = server
+        var node = makeQuarantine()
         server.mark = mark
-        trust.meet(server)
-        return trust
+        node.recordHandshake(with: server)
+        return node
     }
 
-    @Test("who has watched a server for a whole quarantine vouches for it, if its clock was set back since its start")
+    @Test("a client that has watched a server for a whole quarantine vouches for it, if a step back has shrunk its uptime")
     func watched() throws {
-        var trust = Self.trust()
+        var node = Self.makeQuarantine()
         var server = Self.server("a", uptime: 0, at: 0)
         server.secondsUntilStart = 3_600
-        trust.meet(server)
-        #expect(trust.mark(at: Self.start + .seconds(60)) == nil, "it has not watched for long enough")
-        let (mark, lasts) = try #require(trust.mark(at: Self.start + .seconds(63)))
-        #expect(mark == .watched(.seconds(60)) && lasts > .seconds(3_600))
+        node.recordHandshake(with: server)
+        #expect(node.markToPublish(at: Self.start + .seconds(60)) == nil, "it has not watched for long enough")
+        let (mark, lifetime) = try #require(node.markToPublish(at: Self.start + .seconds(63)))
+        #expect(mark == .watched(.seconds(60)) && lifetime > .seconds(3_600))
         #expect(Self.newcomer(to: server, nil).quarantineEnd(at: Self.start) != nil)
         #expect(Self.newcomer(to: server, mark).quarantineEnd(at: Self.start) == nil)
         #expect(Self.newcomer(to: server, .watched(.seconds(59))).quarantineEnd(at: Self.start) != nil, "a lock may last longer")
         server.wasReplica = true
         #expect(Self.newcomer(to: server, mark).quarantineEnd(at: Self.start) == .distantFuture)
-        // If its clock is set while it is watched, or ours is, the watch begins anew.
-        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(63))
-        Self.read(&trust, ahead: .seconds(-10), at: Self.start + .seconds(63))
-        #expect(trust.mark(at: Self.start + .seconds(120)) == nil && trust.mark(at: Self.start + .seconds(126)) != nil)
+        // After a step of the server's clock or the client's, the server must be watched for a whole quarantine again.
+        Self.readClock(&node, ahead: .zero, at: Self.start + .seconds(63))
+        Self.readClock(&node, ahead: .seconds(-10), at: Self.start + .seconds(63))
+        #expect(node.markToPublish(at: Self.start + .seconds(120)) == nil && node.markToPublish(at: Self.start + .seconds(126)) != nil)
     }
 
-    @Test("who knows that a server is younger than it says tells the others, who do not repeat it")
+    @Test("a client that knows a server to be younger than its uptime publishes a marker, which its readers do not renew")
     func young() throws {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 0))
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 0))
         let server = Self.server("b", at: 10)
-        trust.meet(server)
-        let (mark, lasts) = try #require(trust.mark(at: Self.start + .seconds(20)))
-        #expect(mark == .young && lasts > .seconds(50) && lasts < .seconds(53))
+        node.recordHandshake(with: server)
+        let (mark, lifetime) = try #require(node.markToPublish(at: Self.start + .seconds(20)))
+        #expect(mark == .young && lifetime > .seconds(50) && lifetime < .seconds(53))
         var newcomer = Self.newcomer(to: server, mark)
         #expect(newcomer.quarantineEnd(at: Self.start + .seconds(69)) != nil)
-        #expect(newcomer.mark(at: Self.start + .seconds(20)) == nil)
-        newcomer.read(nil)
-        #expect(newcomer.quarantineEnd(at: Self.start + .seconds(69)) == nil, "the mark has expired")
-        // Its clock is set only after its start.
-        trust.meet(Self.server("c", uptime: 5, at: 100))
-        #expect(trust.mark(at: Self.start + .seconds(101)) == nil)
-        Self.read(&trust, ahead: .zero, at: Self.start + .seconds(102))
-        Self.read(&trust, ahead: .seconds(3_600), at: Self.start + .seconds(102))
-        #expect(trust.mark(at: Self.start + .seconds(102))?.mark == .young)
+        #expect(newcomer.markToPublish(at: Self.start + .seconds(20)) == nil)
+        newcomer.updateMark(nil)
+        #expect(newcomer.quarantineEnd(at: Self.start + .seconds(69)) == nil, "the marker has expired")
+        // This server's clock is stepped after the handshake.
+        node.recordHandshake(with: Self.server("c", uptime: 5, at: 100))
+        #expect(node.markToPublish(at: Self.start + .seconds(101)) == nil)
+        Self.readClock(&node, ahead: .zero, at: Self.start + .seconds(102))
+        Self.readClock(&node, ahead: .seconds(3_600), at: Self.start + .seconds(102))
+        #expect(node.markToPublish(at: Self.start + .seconds(102))?.mark == .young)
     }
 
-    @Test("who was away when a server began waits for it, and does not keep others from it")
+    @Test("a client that was disconnected during a restart waits, but publishes no marker that would delay others")
     func away() {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", at: 0))
-        trust.heard(Self.start + .seconds(100))
-        trust.meet(Self.server("b", uptime: 50, at: 1_000))
-        #expect(trust.quarantineEnd(at: Self.start + .seconds(1_059)) != nil)
-        for second in 1_000..<1_200 { #expect(trust.mark(at: Self.start + .seconds(Int64(second))) == nil) }
-        // Its clock was set before this client came back.
-        trust.heard(Self.start + .seconds(1_200))
-        trust.meet(Self.server("c", uptime: 50, at: 1_210))
-        #expect(trust.mark(at: Self.start + .seconds(1_221))?.mark == .young)
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", at: 0))
+        node.recordAnswer(toRequestSentAt: Self.start + .seconds(100))
+        node.recordHandshake(with: Self.server("b", uptime: 50, at: 1_000))
+        #expect(node.quarantineEnd(at: Self.start + .seconds(1_059)) != nil)
+        for second in 1_000..<1_200 { #expect(node.markToPublish(at: Self.start + .seconds(Int64(second))) == nil) }
+        // This server's clock was stepped before the client reconnected.
+        node.recordAnswer(toRequestSentAt: Self.start + .seconds(1_200))
+        node.recordHandshake(with: Self.server("c", uptime: 50, at: 1_210))
+        #expect(node.markToPublish(at: Self.start + .seconds(1_221))?.mark == .young)
     }
 
-    @Test("nobody has to be told about a server whose uptime is right", arguments: [0, 1, 30, 60, 61, 86_400])
+    @Test("no marker is published for a server whose uptime is right", arguments: [0, 1, 30, 60, 61, 86_400])
     func honest(uptime: Int64) {
-        var trust = Self.trust()
-        trust.meet(Self.server("a", uptime: uptime, at: 0))
-        for second in 0..<200 { #expect(trust.mark(at: Self.start + .seconds(Int64(second))) == nil) }
+        var node = Self.makeQuarantine()
+        node.recordHandshake(with: Self.server("a", uptime: uptime, at: 0))
+        for second in 0..<200 { #expect(node.markToPublish(at: Self.start + .seconds(Int64(second))) == nil) }
     }
 
-    @Test("a mark counts for the process and the data that it names")
+    @Test("a marker counts only for the process and the data set that it names")
     func marks() {
         var server = Self.server("a", at: 0)
         server.replicationID = "d"
-        // Without the data, as earlier versions and scripts write it. It may have come back with the data of another server.
+        // Earlier versions and scripts write only the run id. Such a marker may have come back with another server's
+        // data.
         #expect(AdmissionMark("a", of: server) == .admitted)
         server.hasFormerData = true
         #expect(AdmissionMark("a", of: server) == nil)

@@ -11,7 +11,9 @@ struct ServerIdentityTests {
             runID: "a", uptimeSeconds: uptime, version: "7", flavour: "redis", mode: "standalone", readAt: Instant(nanoseconds: readAt))
     }
 
-    /// Protocol.md#votes: (U − 1 s) · 12/13 + (now − read) · (1 − drift) ≥ Q, in thirteenths of a billionth of a microsecond and no rounding.
+    /// Whether Protocol.md#votes lets a vote count at `now`: (uptime − 1 s) · 12/13 + (now − readAt) · (1 − drift) ≥ Q.
+    ///
+    /// Both sides are scaled by 13 million, so nothing is rounded.
     private static func mayCount(_ identity: ServerIdentity, _ quarantine: Nanoseconds, _ drift: DriftBound, at now: Instant) -> Bool {
         let million: Int128 = 1_000_000
         let known = (Int128(identity.uptimeSeconds) - 1) * 1_000_000_000 * million
@@ -19,7 +21,7 @@ struct ServerIdentityTests {
         return known * 12 + since * 13 >= Int128(quarantine.count) * million * 13
     }
 
-    @Test("never before the rule allows it, and not much later", arguments: 0..<8 as Range<UInt64>)
+    @Test("votes never count before the rule allows it, and not much later", arguments: 0..<8 as Range<UInt64>)
     func property(seed: UInt64) {
         var random = SeededRandom(seed)
         for _ in 0..<5_000 {
@@ -55,7 +57,7 @@ struct ServerIdentityTests {
         #expect(identity.trusted(after: .seconds(60), drift: DriftBound()) == Instant(nanoseconds: 5))
     }
 
-    @Test("a server whose clock was set back after its start has an age of zero")
+    @Test("a server whose clock was stepped back after its start has an age of zero")
     func negativeUptime() throws {
         let server = try ServerIdentity(ServerInfo("run_id:a\r\nuptime_in_seconds:-600\r\n"), readAt: Instant(nanoseconds: 5))
         #expect(server.uptimeSeconds == 0)
@@ -63,7 +65,7 @@ struct ServerIdentityTests {
     }
 
     @Test(
-        "a former replica is told from a master that loaded an RDB file, which has the same offset since Redis 7",
+        "a former replica is distinguished from a primary that loaded an RDB file, which has the same offset since Redis 7",
         arguments: [
             ("second_repl_offset:-1\r\ntotal_net_repl_input_bytes:0\r\n", false),
             ("second_repl_offset:1\r\ntotal_net_repl_input_bytes:0\r\n", false),
@@ -81,13 +83,13 @@ struct ServerIdentityTests {
         #expect(server.trusted(after: .seconds(60), drift: DriftBound()) == server.readAt)
     }
 
-    @Test("a server that says an uptime of zero waits a second longer than Q, and the drift")
+    @Test("a server that reports an uptime of zero waits a second longer than Q, and the drift")
     func fresh() {
         let trusted = Self.identity(uptime: 0).trusted(after: .seconds(10), drift: DriftBound(partsPerMillion: 10_000))
         #expect(trusted == Instant(nanoseconds: 0) + .seconds(11) + .milliseconds(222))
     }
 
-    @Test("no number makes it trap, and the largest quarantine is waited for, not wrapped around")
+    @Test("no input traps, and the largest quarantine is waited for, not wrapped around")
     func extremes() {
         for uptime in [0, 1, Int64.max] {
             for quarantine in [Nanoseconds(.max), .zero, Nanoseconds(.min)] {

@@ -2,30 +2,33 @@ import NIOCore
 import RedlockCore
 import Synchronization
 
-/// Asks code of the user for a node's credentials, before each connection. An answer that comes too late for one is used for the next, if that
-/// follows soon.
+/// Calls the user's closure for a node's credentials before each connection. Confined to the node's event loop.
 ///
-/// That code may be slow, fail, hang or block its thread. So it runs on threads of its own, and is cancelled when its time is over. Nobody
-/// can end it by force. So no second call begins before the first has ended, and a provider that hangs costs one task.
-///
-/// All state belongs to the event loop.
+/// The closure may be slow, throw, hang or block its thread. So it runs on threads for user code, and is cancelled at
+/// its timeout. Cancellation cannot force it to end, so no second call begins before the first has returned: a closure
+/// that hangs costs one task. Credentials that arrive too late for one connection serve the next, if that follows soon.
 final class CredentialsProvider: @unchecked Sendable {
-    /// Called on the event loop, with the reason if there are no credentials.
-    typealias Answer = (NodeFault?) -> Void
+    /// Called on the event loop: with nil if `latest` can be used, and otherwise with the reason why not.
+    typealias Completion = (NodeFault?) -> Void
 
-    /// The provider's last answer.
+    /// How long credentials that arrived after their timeout are kept for the next connection.
+    private static let lateCredentialsLifetime = TimeAmount.seconds(10)
+
+    /// The credentials that the user's closure returned last.
     private(set) var latest: NodeEndpoint.Credentials?
-    /// It came after its attempt had ended, so the next one may use it until then.
+    /// Until this deadline, one connection may use `latest` without a new call, because it arrived late and is unused.
     private var isFreshUntil = NIODeadline.distantPast
 
     private let provider: @Sendable () async throws -> NodeEndpoint.Credentials
     private let eventLoop: any EventLoop
     private let executor: ClosureExecutor
     private let runUserCode: @Sendable (@escaping @Sendable () -> Void) -> Void
+    /// The task that runs the user's closure; nil while no call is under way.
     private var call: Task<Void, Never>?
-    private var waiting: Answer?
-    private var limit: Scheduled<Void>?
-    /// Read by the call, because the event loop may have ended before it.
+    /// The completion that awaits `call`; nil once it has timed out.
+    private var completion: Completion?
+    private var timeoutTimer: Scheduled<Void>?
+    /// Atomic because `call` reads it off the event loop, which may have shut down by the time the closure returns.
     private let isClosed = Atomic(false)
 
     init(
@@ -38,28 +41,32 @@ final class CredentialsProvider: @unchecked Sendable {
         self.runUserCode = runUserCode
     }
 
-    func ask(within time: Nanoseconds, then answer: @escaping Answer) {
-        guard eventLoop.now >= isFreshUntil else {
+    /// Updates `latest` for a new connection, and calls `completion` within `timeout`.
+    func refresh(within timeout: Nanoseconds, then completion: @escaping Completion) {
+        if eventLoop.now < isFreshUntil {
             isFreshUntil = .distantPast
-            return answer(nil)
+            completion(nil)
+            return
         }
-        // Those from the last time may do.
         guard call == nil else {
-            return answer(latest == nil ? Self.fault("has not ended since it was asked for an earlier connection") : nil)
+            // An earlier call still hangs. The previous credentials, if there are any, may still be valid.
+            completion(latest == nil ? Self.fault("has not ended since it was asked for an earlier connection") : nil)
+            return
         }
-        waiting = answer
-        limit = eventLoop.scheduleTask(in: .nanoseconds(time.count)) {
-            self.cancel()
-            self.finishWaiting(Self.fault("did not answer within \(time)"))
+        self.completion = completion
+        timeoutTimer = eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {
+            self.cancelCall()
+            self.complete(with: Self.fault("did not answer within \(timeout)"))
         }
         call = Task.detached(executorPreference: executor) {
             let result = await self.callProvider()
             guard !self.isClosed.load(ordering: .acquiring) else { return }
-            self.eventLoop.execute { self.end(with: result) }
+            self.eventLoop.execute { self.callDidEnd(with: result) }
         }
     }
 
-    /// Runs off the event loop. The provider's error stays here, because it may contain a secret, and its `deinit` is user code.
+    /// Calls the user's closure, off the event loop. Only the type of a thrown error leaves this function, because the
+    /// error may contain a secret, and its `deinit` is user code.
     private func callProvider() async -> Result<NodeEndpoint.Credentials, NodeFault> {
         do {
             return .success(try await provider())
@@ -68,32 +75,35 @@ final class CredentialsProvider: @unchecked Sendable {
         }
     }
 
-    private func end(with result: Result<NodeEndpoint.Credentials, NodeFault>) {
+    private func callDidEnd(with result: Result<NodeEndpoint.Credentials, NodeFault>) {
         call = nil
-        limit?.cancel()
+        timeoutTimer?.cancel()
         switch result {
         case .success(let credentials):
-            (latest, isFreshUntil) = (credentials, waiting == nil ? eventLoop.now + .seconds(10) : .distantPast)
-            finishWaiting(nil)
-        case .failure(let fault): finishWaiting(fault)
+            let isLate = completion == nil
+            latest = credentials
+            isFreshUntil = isLate ? eventLoop.now + Self.lateCredentialsLifetime : .distantPast
+            complete(with: nil)
+        case .failure(let fault):
+            complete(with: fault)
         }
     }
 
-    private func finishWaiting(_ fault: NodeFault?) {
-        let answer = waiting
-        waiting = nil
-        answer?(fault)
+    private func complete(with fault: NodeFault?) {
+        let waiting = completion.take()
+        waiting?(fault)
     }
 
+    /// Cancels the call that is under way, if any. Its completion is never called.
     func close() {
         isClosed.store(true, ordering: .releasing)
-        waiting = nil
-        limit?.cancel()
-        cancel()
+        completion = nil
+        timeoutTimer?.cancel()
+        cancelCall()
     }
 
-    /// The handlers for cancellation are code of the user, too.
-    private func cancel() {
+    /// Cancels the task off the event loop, because its cancellation handlers are user code, too.
+    private func cancelCall() {
         if let call { runUserCode { call.cancel() } }
     }
 

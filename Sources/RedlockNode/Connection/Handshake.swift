@@ -1,15 +1,30 @@
 import RedlockCore
 
-/// The first commands on a connection, and what their replies must be.
+/// The first commands on a connection, and the checks of their replies. A pure value.
+///
+/// All commands are written at once. Their replies identify the server process that the connection's votes belong to
+/// (C8).
 struct Handshake {
     private enum Step {
-        case authenticate(NodeEndpoint.Credentials), select(Int), setName, info, slots, load(LockScript), compare(String), admission,
-            subscribe(UInt64)
+        case authenticate(NodeEndpoint.Credentials)
+        case select(database: Int)
+        case setName
+        case info
+        case clusterSlots
+        case loadScript(LockScript)
+        /// Tests whether the server knows `SET … IFEQ`, which clients without scripts need.
+        case probeConditionalSet(key: String)
+        case readAdmissionMark
+        case subscribe(channelID: UInt64)
     }
+
+    /// How many hexadecimal digits the id in the name of a handover channel has.
+    private static let channelIDDigits = 16
 
     private let steps: [Step]
     private let clientName: String
-    private var next = 0
+    /// The index in `steps` of the command whose reply comes next.
+    private var nextStep = 0
     private var identity: ServerIdentity?
 
     init(
@@ -18,17 +33,24 @@ struct Handshake {
         self.clientName = clientName
         var steps: [Step] = []
         if let credentials { steps.append(.authenticate(credentials)) }
-        if database != 0, handshakeKind != .bare { steps.append(.select(database)) }
+        if database != 0, handshakeKind != .bare { steps.append(.select(database: database)) }
         steps.append(.setName)
         switch handshakeKind {
-        case .full: steps += [.info, .slots] + LockScripts.all.map { .load($0) } + [.admission]
-        case .withoutScripts(let prefix): steps += [.info, .slots, .compare("\(prefix)redlock.probe"), .admission]
-        case .bare: break
-        case .listening(let inbox): steps += [.info, .subscribe(inbox)]
+        case .full:
+            steps += [.info, .clusterSlots]
+            steps += LockScripts.all.map { .loadScript($0) }
+            steps.append(.readAdmissionMark)
+        case .withoutScripts(let prefix):
+            steps += [.info, .clusterSlots, .probeConditionalSet(key: "\(prefix)redlock.probe"), .readAdmissionMark]
+        case .bare:
+            break
+        case .listening(let channelID):
+            steps += [.info, .subscribe(channelID: channelID)]
         }
         self.steps = steps
     }
 
+    /// The commands to write, in order, each as its arguments.
     var commands: [[String]] {
         steps.map { step in
             switch step {
@@ -36,85 +58,105 @@ struct Handshake {
             case .select(let database): ["SELECT", "\(database)"]
             case .setName: ["CLIENT", "SETNAME", clientName]
             case .info: ["INFO"]
-            case .slots: ["CLUSTER", "NODES"]
-            case .load(let script): ["SCRIPT", "LOAD", script.source]
-            // No key has this value, so this changes nothing.
-            case .compare(let key): ["SET", key, "probe", "IFEQ", "probe", "PXAT", "1"]
-            case .admission: AdmissionMark.query
-            case .subscribe(let inbox): ["SUBSCRIBE", "\(LockKey.inboxPrefix)\(LockToken(high: inbox, low: 0).wireForm.prefix(16))"]
+            case .clusterSlots: ["CLUSTER", "NODES"]
+            case .loadScript(let script): ["SCRIPT", "LOAD", script.source]
+            // No key has this value, so the command changes nothing.
+            case .probeConditionalSet(let key): ["SET", key, "probe", "IFEQ", "probe", "PXAT", "1"]
+            case .readAdmissionMark: AdmissionMark.query
+            case .subscribe(let channelID): ["SUBSCRIBE", Self.channelName(channelID)]
             }
         }
     }
 
-    /// Takes the next reply. Returns the server's identity after the last reply of a complete handshake.
+    private static func channelName(_ channelID: UInt64) -> String {
+        let digits = LockToken(high: channelID, low: 0).wireForm.prefix(channelIDDigits)
+        return "\(LockKey.inboxPrefix)\(digits)"
+    }
+
+    /// Takes the reply to the next command.
+    ///
+    /// - Returns: the server's identity after the last reply; nil before that, and for a bare handshake.
+    /// - Throws: if the reply shows that the connection cannot be used.
     mutating func receive(_ reply: RESPValue, at now: Instant) throws(NodeFault) -> ServerIdentity? {
-        guard next < steps.count else { throw NodeFault(.protocolViolation, "sent a reply to nothing") }
-        let step = steps[next]
-        next += 1
-        if case .error(let text) = reply {
-            if let fault = Self.faultOfConnection(text) { throw fault }
-            // A server that cannot be a node, such as a Sentinel, lacks some of these commands.
-            if !isOptional(step) { throw identity.flatMap(Preflight.refusal(of:)) ?? fault(of: step, text) }
-        }
+        guard nextStep < steps.count else { throw NodeFault(.protocolViolation, "sent a reply to nothing") }
+        let step = steps[nextStep]
+        nextStep += 1
+        if case .error(let text) = reply { try checkError(text, of: step) }
         switch step {
-        case .authenticate, .select, .setName, .compare, .subscribe: break
-        case .info: identity = try ServerIdentity(ServerInfo(reply.text ?? ""), readAt: now)
-        case .slots: if identity?.mode == "cluster" { identity?.servedSlots = reply.text.map { ClusterSlots.served(accordingTo: $0) } }
-        case .load(let script):
+        case .authenticate, .select, .setName, .probeConditionalSet, .subscribe:
+            break
+        case .info:
+            identity = try ServerIdentity(ServerInfo(reply.text ?? ""), readAt: now)
+        case .clusterSlots:
+            if identity?.mode == "cluster" { identity?.servedSlots = reply.text.map { ClusterSlots.served(accordingTo: $0) } }
+        case .loadScript(let script):
             guard reply.text == script.digest else {
                 throw NodeFault(.protocolViolation, "names the \(script.name) script by a digest that is not its SHA-1")
             }
-        case .admission: if let server = identity, let mark = reply.text { identity?.mark = AdmissionMark(mark, of: server) }
+        case .readAdmissionMark:
+            if let server = identity, let text = reply.text { identity?.mark = AdmissionMark(text, of: server) }
         }
         return isComplete ? identity : nil
     }
 
     /// Whether all replies have arrived.
-    var isComplete: Bool { next == steps.count }
+    var isComplete: Bool { nextStep == steps.count }
 
-    /// The client's name only helps operators, so an error does not matter. Only nodes of a Cluster know slots, and `Preflight`
-    /// refuses one that does not say which it serves. A server whose mark cannot be read counts as not admitted.
+    /// Throws the fault for an error reply, unless the handshake can go on without that step.
+    private func checkError(_ text: String, of step: Step) throws(NodeFault) {
+        if let fault = Self.connectionFault(text) { throw fault }
+        if isOptional(step) { return }
+        // A server that cannot be a node, such as a Sentinel, lacks some commands. Saying what it is helps more.
+        if let identity, let refusal = Preflight.refusal(of: identity) { throw refusal }
+        throw fault(of: step, text)
+    }
+
+    /// Whether the handshake goes on after an error reply to `step`.
+    ///
+    /// The client's name only helps operators. Only nodes of a Cluster know slots, and `Preflight` refuses one that
+    /// does not say which it serves. A server whose admission marker cannot be read counts as not admitted.
     private func isOptional(_ step: Step) -> Bool {
         switch step {
-        case .setName, .slots, .admission: true
-        case .authenticate, .select, .info, .load, .compare, .subscribe: false
+        case .setName, .clusterSlots, .readAdmissionMark: true
+        case .authenticate, .select, .info, .loadScript, .probeConditionalSet, .subscribe: false
         }
     }
 
-    /// Errors that concern the connection or the server, and can answer any command.
-    private static func faultOfConnection(_ text: String) -> NodeFault? {
+    /// The fault for an error that concerns the whole connection or server, whichever command it answers; otherwise
+    /// nil.
+    private static func connectionFault(_ text: String) -> NodeFault? {
         let prefixes = ["NOAUTH", "WRONGPASS", "LOADING", "DENIED", "ERR max number of clients"]
         return prefixes.contains { text.hasPrefix($0) } ? NodeFault(errorReply: text) : nil
     }
 
+    /// The fault for an error reply to a required step, with the remedy where one is known.
     private func fault(of step: Step, _ text: String) -> NodeFault {
         let shown = NodeFault.safe(text)
-        // More rights help against nothing else.
-        let lacksRight = text.hasPrefix("NOPERM")
+        // Only NOPERM is cured by more ACL permissions, so only then are they advised.
+        let lacksPermission = text.hasPrefix("NOPERM")
+        let alternative = identity?.canDoWithoutScripts == true ? ", or turn scripts off in all clients" : ""
         return switch step {
         case .authenticate: NodeFault(.denied, "does not accept this user and password (\(shown))")
         // Valkey 9.1 can limit a user to some databases.
-        case .select(let database) where lacksRight && text.contains("to access database"):
+        case .select(let database) where lacksPermission && text.contains("to access database"):
             NodeFault(.denied, "does not let this user access database \(database) (\(shown)); add \(database) to the user's list db=…")
-        case .select(let database) where lacksRight:
+        case .select(let database) where lacksPermission:
             NodeFault(.denied, "does not let this user select database \(database) (\(shown)); grant the user +select")
         case .select(let database): NodeFault(.denied, "has no database \(database) (\(shown))")
-        case .info where lacksRight: NodeFault(.denied, "does not answer INFO (\(shown)); grant the user +info")
-        case .load where lacksRight:
-            NodeFault(
-                .denied,
-                "does not let this user run scripts (\(shown)); grant the user +@scripting\(identity?.canDoWithoutScripts == true ? ", or turn scripts off in all clients" : "")"
-            )
-        case .load where text.hasPrefix("ERR unknown command"):
+        case .info where lacksPermission: NodeFault(.denied, "does not answer INFO (\(shown)); grant the user +info")
+        case .loadScript where lacksPermission:
+            NodeFault(.denied, "does not let this user run scripts (\(shown)); grant the user +@scripting\(alternative)")
+        case .loadScript where text.hasPrefix("ERR unknown command"):
             NodeFault(.denied, "knows no scripts (\(shown)); remove the rename-command for SCRIPT, EVAL and EVALSHA in its configuration")
-        case .compare where text.hasPrefix("ERR syntax error"):
+        case .probeConditionalSet where text.hasPrefix("ERR syntax error"):
             NodeFault(
                 .unfit,
                 "does not know SET with IFEQ (\(shown)), so a client without scripts could not release its locks; "
                     + "use Valkey 8.1 or Redis 8.4, or later, or turn scripts on")
-        case .subscribe where lacksRight:
+        case .subscribe where lacksPermission:
             NodeFault(.cannotListen, "does not let this user subscribe (\(shown)); grant +subscribe and &\(LockKey.inboxPrefix)*")
-        case .info, .load, .subscribe, .setName, .slots, .compare, .admission: NodeFault(errorReply: text)
+        case .info, .loadScript, .subscribe, .setName, .clusterSlots, .probeConditionalSet, .readAdmissionMark:
+            NodeFault(errorReply: text)
         }
     }
 }

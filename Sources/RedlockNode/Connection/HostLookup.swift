@@ -2,51 +2,58 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Looks up the addresses of a host, on a thread that may wait for as long as it takes.
+/// Resolves a host name for one connection, on a thread that may block for as long as the DNS takes.
 ///
-/// SwiftNIO makes all lookups of an event loop one after the other. So one name whose server does not answer would keep every other node from
-/// connecting again.
+/// SwiftNIO's own resolver makes all lookups of an event loop one after the other. One name whose DNS server does not
+/// answer would then keep every other node from reconnecting.
 final class HostLookup: Resolver, Sendable {
-    /// Those who wait, by host and port. Nobody asks for a name that is being looked up already.
+    /// The lookups that await a result, by host and port. Lookups of the same name share one query, and a name has an
+    /// entry for as long as its query runs.
     private static let waiting = Mutex<[String: [HostLookup]]>([:])
 
     private let v4: EventLoopPromise<[SocketAddress]>
     private let v6: EventLoopPromise<[SocketAddress]>
 
     init(on eventLoop: any EventLoop) {
-        (v4, v6) = (eventLoop.makePromise(), eventLoop.makePromise())
+        v4 = eventLoop.makePromise()
+        v6 = eventLoop.makePromise()
     }
 
+    /// Returns the IPv4 addresses that the query started by `initiateAAAAQuery` finds.
     func initiateAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> { v4.futureResult }
 
-    /// Called once for a connection, before the other query. One lookup finds both kinds of addresses.
+    /// Starts one query for both address families. SwiftNIO calls this once for a connection, before `initiateAQuery`.
     func initiateAAAAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {
-        let name = "\(host) \(port)"
+        let key = Self.key(host: host, port: port)
         let isFirst = Self.waiting.withLock { waiting in
-            defer { waiting[name, default: []].append(self) }
-            return waiting[name] == nil
+            let isFirst = waiting[key] == nil
+            waiting[key, default: []].append(self)
+            return isFirst
         }
-        if isFirst {
-            UserThreads.shared.run {
-                let result = Result { try System.addresses(of: host, port: port) }
-                Self.waiting.withLock { waiting in
-                    for lookup in waiting.removeValue(forKey: name) ?? [] {
-                        lookup.v6.completeWith(result.map { $0.filter { $0.protocol == .inet6 } })
-                        lookup.v4.completeWith(result.map { $0.filter { $0.protocol == .inet } })
-                    }
-                }
-            }
-        }
+        if isFirst { UserThreads.shared.run { Self.resolve(host: host, port: port) } }
         return v6.futureResult
     }
 
-    /// Whether the DNS has not answered yet.
-    static func isUnderWay(for endpoint: NodeEndpoint) -> Bool {
-        guard case .host(let host, let port) = endpoint.address else { return false }
-        return waiting.withLock { $0["\(host) \(port)"] != nil }
+    /// Queries the system's resolver, which may block, and completes every lookup that waits for this name.
+    private static func resolve(host: String, port: Int) {
+        let result = Result { try System.addresses(of: host, port: port) }
+        waiting.withLock { waiting in
+            for lookup in waiting.removeValue(forKey: key(host: host, port: port)) ?? [] {
+                lookup.v6.completeWith(result.map { $0.filter { $0.protocol == .inet6 } })
+                lookup.v4.completeWith(result.map { $0.filter { $0.protocol == .inet } })
+            }
+        }
     }
 
-    /// Called on the event loop, which may end before the lookup.
+    private static func key(host: String, port: Int) -> String { "\(host) \(port)" }
+
+    /// Whether a DNS query for the endpoint's host name is still running.
+    static func isUnderWay(for endpoint: NodeEndpoint) -> Bool {
+        guard case .host(let host, let port) = endpoint.address else { return false }
+        return waiting.withLock { $0[key(host: host, port: port)] != nil }
+    }
+
+    /// Fails this lookup and detaches it from the query, which may outlive the event loop. Called on the event loop.
     func cancelQueries() {
         Self.waiting.withLock { waiting in
             for name in waiting.keys { waiting[name]?.removeAll { $0 === self } }
@@ -57,7 +64,8 @@ final class HostLookup: Resolver, Sendable {
 }
 
 extension NodeFault {
-    /// The lookup goes on, so a later connection may have the address.
+    /// Connecting timed out while the DNS query was running. The query goes on, so a later connection may get its
+    /// result.
     package static let slowLookup = NodeFault(
         .notConnected, "has a name that the DNS has not resolved yet; check the name servers of this machine")
 }

@@ -3,7 +3,7 @@ import NIOPosix
 import NIOSSL
 import NIOTLS
 
-/// Hands the events of a channel to its `NodeConnection`, and the connection's bytes to the channel. Decides nothing.
+/// Adapts a SwiftNIO channel to a `NodeConnection`: forwards the channel's events, and writes the connection's bytes.
 final class NodeChannelHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -13,11 +13,15 @@ final class NodeChannelHandler: ChannelInboundHandler {
     private let serverName: String?
     private var context: ChannelHandlerContext?
     private var isFlushing = false
+    /// How many reads are queued on the event loop. Later reads queue behind them, to keep the bytes in order.
     private var deferredReads = 0
 
-    /// - Parameter serverName: the name that the server's certificate must have, if it is not checked for an address.
+    /// - Parameter serverName: the name that the server's certificate must have; nil if it is checked for an IP
+    ///   address.
     init(_ connection: NodeConnection, awaitsTLS: Bool, serverName: String? = nil) {
-        (self.connection, self.awaitsTLS, self.serverName) = (connection, awaitsTLS, serverName)
+        self.connection = connection
+        self.awaitsTLS = awaitsTLS
+        self.serverName = serverName
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
@@ -25,7 +29,7 @@ final class NodeChannelHandler: ChannelInboundHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         connection.accepted(over: self)
-        // With TLS the first byte may only follow its handshake.
+        // With TLS, the first byte must wait for the TLS handshake.
         if !awaitsTLS { connection.ready() }
     }
 
@@ -36,8 +40,12 @@ final class NodeChannelHandler: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let bytes = unwrapInboundIn(data)
-        guard isFlushing || deferredReads > 0 else { return connection.received(bytes) }
-        // If a write fails, SwiftNIO first reads what is there. But the owner is in the middle of writing, and not ready for answers.
+        guard isFlushing || deferredReads > 0 else {
+            connection.received(bytes)
+            return
+        }
+        // When a write fails, SwiftNIO reads the remaining input from within the flush. The coordinator is then in the
+        // middle of writing, and must not be re-entered with answers.
         deferredReads += 1
         let handler = NIOLoopBound(self, eventLoop: context.eventLoop)
         context.eventLoop.execute {
@@ -47,13 +55,16 @@ final class NodeChannelHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // `NodeConnection` knows best what it means that the other side has hung up.
-        if NodeFault.isHangUp(error) { return context.close(promise: nil) }
-        connection.end(NodeFault(connecting: error, to: serverName, with: certificate))
+        if NodeFault.isHangUp(error) {
+            // No fault is recorded here, because `NodeConnection` explains a hang-up by the stage that it has reached.
+            context.close(promise: nil)
+        } else {
+            connection.end(NodeFault(connecting: error, to: serverName, with: certificate))
+        }
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        // Deferred: this may be called from within a write that the owner is making just now.
+        // Deferred, because SwiftNIO may call this from within a write of the coordinator.
         let connection = NIOLoopBound(connection, eventLoop: context.eventLoop)
         context.eventLoop.execute { connection.value.closed() }
     }
@@ -74,7 +85,7 @@ extension NodeChannelHandler: NodeWire {
     func abort() {
         guard let context else { return }
         _ = (context.channel as? any SocketOptionProvider)?.setSoLinger(System.noLinger)
-        // TLS would first wait for the other side to agree.
+        // Closing from the TLS handler's context skips the TLS shutdown, which would wait for the server's reply.
         let tls = try? context.pipeline.syncOperations.context(handlerType: NIOSSLClientHandler.self)
         (tls ?? context).close(promise: nil)
     }

@@ -1,52 +1,73 @@
 import NIOCore
 package import RedlockCore
 
-/// Servers whose votes do not count: what may change that while clients are connected.
+/// Servers whose votes do not count: their quarantine, and the events that can end it while the client is connected.
 extension NodeClient {
-    /// When the votes of the server begin to count, if they do not yet. It may take until `distantFuture`.
+    /// The shortest interval between two reads of the admission marker.
+    private static let shortestMarkPollInterval = Nanoseconds.seconds(1)
+    /// How often a `watched` admission marker is written again.
+    private static let markRenewalInterval = Nanoseconds.seconds(3600)
+
+    /// When the server's votes begin to count; nil if they count already, and `distantFuture` for a former replica.
     package func quarantineEnd(at now: Instant) -> Instant? { quarantine.quarantineEnd(at: now) }
 
-    /// Whether this client has known another server process at this address.
+    /// Whether this client has seen another server process at this address, so the server cannot be a new node.
     package var hasRestarted: Bool { quarantine.hasRestarted }
 
-    /// Whether the server may have forgotten locks in a restart. If not, only its clock can keep its votes from counting.
+    /// Whether the server may have forgotten locks, in a restart or as a replica. If not, only a clock step can have
+    /// put it into quarantine.
     package func mayHaveForgotten(at now: Instant) -> Bool { now < quarantine.restartQuarantineEnd }
 
-    /// How long a new lock that the server grants now must wait before it counts, because the server's clock was stepped (C4).
+    /// How long a grant that arrives at `now` must wait before it counts, because the server's clock was stepped (C4).
     package func grantDelay(at now: Instant) -> Nanoseconds { quarantine.forwardSteps.grantDelay(at: now) }
 
-    /// Looks for the mark now and then, until the votes count or the connection is another one. At first every second, later after
-    /// each tenth of the time that has passed: some thirty small commands in a quarantine of a minute.
-    func watchForAdmission(of server: ServerIdentity) {
+    /// Reads the admission marker repeatedly, until the quarantine ends or there is a new handshake.
+    ///
+    /// The interval is a tenth of the time since the handshake, and at least a second. That makes some thirty small
+    /// commands in a quarantine of a minute.
+    func pollAdmissionMark(of server: ServerIdentity) {
         let now = environment.now()
         // A subscribed connection allows no other commands.
         guard quarantineEnd(at: now) != nil, !options.handshakeKind.isListening else { return }
-        eventLoop.scheduleTask(in: .nanoseconds(max((now - server.readAt) / 10, .seconds(1)).count)) {
-            guard self.identity?.readAt == server.readAt, self.send(AdmissionMark.query, then: self.readMark) else { return }
-            self.watchForAdmission(of: server)
+        let interval = max((now - server.readAt) / 10, Self.shortestMarkPollInterval)
+        eventLoop.scheduleTask(in: .nanoseconds(interval.count)) {
+            guard self.isLatestHandshake(server) else { return }
+            let wasSent = self.send(AdmissionMark.query, then: self.receiveAdmissionMark)
+            if wasSent { self.pollAdmissionMark(of: server) }
         }
     }
 
-    func readMark(_ reply: RESPValue) {
+    /// Takes the reply to `AdmissionMark.query`. An error reply changes nothing.
+    private func receiveAdmissionMark(_ reply: RESPValue) {
         guard let identity else { return }
-        if let text = reply.text { quarantine.read(AdmissionMark(text, of: identity)) } else if reply == .null { quarantine.read(nil) }
+        if let text = reply.text {
+            quarantine.updateMark(AdmissionMark(text, of: identity))
+        } else if reply == .null {
+            quarantine.updateMark(nil)
+        }
     }
 
-    /// Leaves a mark for clients that connect later, if the server's uptime would mislead them. A long one is renewed each hour.
+    /// Writes an admission marker for clients that connect later, if the server's uptime would mislead them.
     package func publishAdmissionMark() {
         let now = environment.now()
-        guard isUp, !options.handshakeKind.isListening, let identity, let (mark, span) = quarantine.mark(at: now) else { return }
-        guard mark == .young || now - markedAt > .seconds(3600) else { return }
-        if send(mark.command(for: identity, lasting: span)) { markedAt = now }
+        guard isUp, !options.handshakeKind.isListening, let identity else { return }
+        guard let (mark, lifetime) = quarantine.markToPublish(at: now) else { return }
+        guard mark == .young || now - markPublishedAt > Self.markRenewalInterval else { return }
+        let wasSent = send(mark.command(for: identity, lasting: lifetime))
+        if wasSent { markPublishedAt = now }
     }
 
-    /// Lets a server that is refused introduce itself again now and then, on another connection: a replica may have become a master.
-    func lookAgainWhileRefused() {
+    /// Replaces the connection to a refused server periodically, so that a new handshake shows whether it has become
+    /// fit. A replica, for example, may have been promoted.
+    func repeatHandshakeWhileRefused() {
         guard refusal != nil, let server = identity else { return }
         eventLoop.scheduleTask(in: .nanoseconds(options.stallTimeout.count)) { [weak self] in
-            guard let self, self.isUp, self.identity?.readAt == server.readAt else { return }
-            self.replace()
-            self.lookAgainWhileRefused()
+            guard let self, self.isUp, self.isLatestHandshake(server) else { return }
+            self.openReplacement()
+            self.repeatHandshakeWhileRefused()
         }
     }
+
+    /// Whether `server` comes from the latest handshake. Timers of earlier connections use this to stop.
+    private func isLatestHandshake(_ server: ServerIdentity) -> Bool { identity?.readAt == server.readAt }
 }

@@ -1,41 +1,67 @@
 package import RedlockCore
 
-/// What new locks depend on: whether the server's clock was set, and whether it was a replica for a moment.
+/// Checks of the server's clock and role outside of a batch, and clock readings. `VoteVerifier` explains their purpose.
 extension NodeClient {
-    /// Takes the server's time. Without it, as if the user has no right to ask, nobody knows whether the clock was set.
-    func readClock(_ time: Nanoseconds?, askedAt: Instant, answeredAt now: Instant) {
-        roundTrip = now - askedAt
-        quarantine.heard(askedAt)
-        guard let time else { return }
-        let step = quarantine.readClock(time, askedAt: askedAt, answeredAt: now)
-        // A client that has just learned that the server may vote tells the others at once, because it may end soon.
-        if step != nil || quarantine.isDoubtful && quarantine.quarantineEnd(at: now) == nil { publishAdmissionMark() }
-        guard let step else { return }
-        delegate?.node(id, clockWasSetBy: step)
-    }
-
-    /// Whether a lock that the server handed over counts, without another question.
+    /// Whether a lock that the server handed over counts on the strength of its proof, without a verification.
     package func confirms(_ proof: Handover.Proof?) -> Bool {
-        guard let proof, proof.replicationID == identity?.replicationID else { return false }
-        return quarantine.clock.agrees(with: proof.time, at: environment.now())
+        guard let proof else { return false }
+        return quarantine.confirms(proof, at: environment.now())
     }
 
-    /// Finds out whether the server's clock was set, and whether it was a replica for a moment.
+    /// Checks that the server's clock was not stepped, and that the server was not a replica for a moment.
     ///
-    /// - Parameter body: runs once all is known that a vote needs which was given before. Never if the connection ends first.
+    /// - Parameter body: runs once clock and role are verified for all votes cast before this call. It never runs if
+    ///   the node is down, or the connection ends first.
     package func verify(then body: (() -> Void)? = nil) {
         guard let connection, isUp else { return }
         let now = environment.now()
-        if let body { awaitingVerification.append((now, body)) }
-        connection.verify(at: now)
+        if let body { verificationWaiters.append(body, at: now) }
+        connection.writeVerification(at: now)
     }
 
-    /// Finds out only whether the server's clock was set.
+    /// Requests the server's time, to detect clock steps. This verifies no vote.
     package func readClock(at now: Instant) {
-        if isUp { connection?.readClock(at: now) }
+        if isUp { connection?.writeClockCheck(at: now) }
     }
 
-    func goOnVerified() {
-        while let next = awaitingVerification.first, next.askedAt <= verifiedAt { awaitingVerification.removeFirst().body() }
+    /// Takes the reply to `TIME`, and notifies the delegate of a clock step.
+    ///
+    /// - Parameter time: nil after an error reply, as when the user lacks the ACL permission. Steps then go undetected.
+    func connectionDidReadClock(_ time: Nanoseconds?, askedAt: Instant, answeredAt now: Instant) {
+        roundTrip = now - askedAt
+        quarantine.recordAnswer(toRequestSentAt: askedAt)
+        guard let time else { return }
+        let step = quarantine.readClock(time, askedAt: askedAt, answeredAt: now)
+        // A client that has waited out the quarantine publishes that at once, because its process may exit soon.
+        let hasLeftQuarantine = quarantine.wasQuarantinedSinceHandshake && quarantine.quarantineEnd(at: now) == nil
+        if step != nil || hasLeftQuarantine { publishAdmissionMark() }
+        if let step { delegate?.node(id, clockWasSetBy: step) }
+    }
+
+    /// Runs the closures passed to `verify(then:)` whose verification is complete.
+    func runVerifiedWaiters() {
+        while let body = verificationWaiters.popVerified() { body() }
+    }
+}
+
+/// The closures that wait for a verification of the server's clock and role, oldest first.
+struct VerificationWaiters {
+    /// Clock and role are verified for all votes cast before this instant.
+    var verifiedUntil = Instant.distantPast
+    private var waiters: [(since: Instant, body: () -> Void)] = []
+
+    mutating func append(_ body: @escaping () -> Void, at now: Instant) {
+        waiters.append((since: now, body: body))
+    }
+
+    /// Removes and returns the oldest closure, if a verification that began no earlier than its wait is complete.
+    mutating func popVerified() -> (() -> Void)? {
+        guard let oldest = waiters.first, oldest.since <= verifiedUntil else { return nil }
+        return waiters.removeFirst().body
+    }
+
+    /// Drops all closures without running them, because their connection has ended.
+    mutating func removeAll() {
+        waiters.removeAll()
     }
 }

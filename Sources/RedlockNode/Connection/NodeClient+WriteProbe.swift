@@ -1,16 +1,23 @@
 import RedlockCore
 
-/// Whether the server accepts writes. One that is out of memory, cannot save or runs a long script answers, and still grants no lock.
+/// A probe of whether the server accepts writes. A server that is out of memory, cannot save or runs a long script
+/// still answers, but grants no lock.
 extension NodeClient {
-    /// Sends a write that changes nothing, so that `writeFault` follows the server also while nobody asks for a lock.
+    /// Sends a write that changes nothing, so that `writeFault` stays current while no lock is requested.
     ///
     /// - Parameter key: a key that the user may write, and that does not exist.
     package func probeWrites(on key: String) {
         guard refusal == nil, let connection else { return }
-        // Without the permission, only the next lock request can tell.
-        guard connection.mayProbeWrites else { return writeFault = nil }
+        guard connection.mayProbeWrites else {
+            // Without the ACL permission, only the next lock request can show whether the fault persists.
+            writeFault = nil
+            return
+        }
         send(["SET", key, "probe", "XX"]) { [weak connection] reply in
-            guard case .error(let text) = reply else { return self.writeFault = nil }
+            guard case .error(let text) = reply else {
+                self.writeFault = nil
+                return
+            }
             if text.hasPrefix("NOPERM") { connection?.mayProbeWrites = false }
             self.writeFault = NodeFault.stopsAllWrites(text) ? NodeFault(errorReply: text) : nil
         }

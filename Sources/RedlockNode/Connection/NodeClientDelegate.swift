@@ -1,19 +1,23 @@
 package import RedlockCore
 
-/// Receives the answers of a node. Called on the node's event loop.
+/// Receives the answers and events of a `NodeClient`. All calls are made on the node's event loop.
 package protocol NodeClientDelegate: AnyObject {
+    /// Delivers answers to lock requests, in the order of the requests. The array is empty if other replies have only
+    /// freed capacity.
     func node(_ id: NodeID, answered answers: [NodeAnswer])
-    /// Somebody has the lock that this ticket asks about; nil if he left no name. Comes before the answer.
+    /// Reports that a holder probe found the lock taken, before the probe's answer is delivered. `holder` is nil if the
+    /// holder stored no name.
     func node(_ id: NodeID, hasLockOf holder: String?, _ ticket: NodeTicket)
-    /// The lock is refused because another program has a key of this name: it never expires, or is no text. Comes before the answer.
+    /// Reports that a lock was refused because another program has a key of that name, which never expires or is not a
+    /// string. Called before the refusal is delivered.
     func node(_ id: NodeID, refusesForEver ticket: NodeTicket)
-    /// Locks that the node gave to those who waited for them. Only a client that listens is told.
+    /// Delivers locks that the node handed over to entries of its wait queues. Only a subscribed client gets this call.
     func node(_ id: NodeID, handed handovers: [Handover])
-    /// The node takes requests from now on, or it stops doing so; `NodeClient.fault` says why.
+    /// Reports that a new connection takes requests, or that the node has none. `NodeClient.fault` then says why.
     func nodeChanged(_ id: NodeID, isUp: Bool)
-    /// The node's wall clock was set, forward if the value is positive.
+    /// Reports that the node's wall clock was stepped: forward if `step` is positive, back if it is negative.
     func node(_ id: NodeID, clockWasSetBy step: Nanoseconds)
-    /// The answer to `NodeClient.askForClients`.
+    /// Delivers the clients of this library that are connected to the node, after `NodeClient.askForClients`.
     func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>)
 }
 

@@ -1,39 +1,48 @@
 package import RedlockCore
 
+/// The settings of a `NodeClient`.
 package struct NodeClientOptions: Sendable {
-    /// How long connecting may take, with TLS and handshake.
+    /// How long connecting may take, including TLS and the handshake.
     package var connectTimeout: Nanoseconds = .seconds(1)
-    /// A connection that leaves requests unanswered for this long is closed, and the client reconnects.
+    /// How long a connection may leave requests unanswered before the client closes it and reconnects.
     package var stallTimeout: Nanoseconds = .seconds(5)
-    /// A second connection is made beside the first if a request stays unanswered for this long.
+    /// How long a connection may leave requests unanswered before the client opens a second one to replace it.
     package var replacementTimeout: Nanoseconds = .milliseconds(125)
-    /// How many requests may wait for an answer before new attempts treat the node as down. What leases depend on may be four times
-    /// as many. So a frozen node uses limited memory: with the releases, eight times this many commands of about 150 bytes and the
-    /// key's length, 5 MiB by default.
+    /// How many requests may be unanswered before new attempts treat the node as down.
+    ///
+    /// Requests that leases depend on may be four times as many. So a frozen node uses bounded memory: with the
+    /// releases, eight times this many commands of about 150 bytes plus the key's length, 5 MiB by default.
     package var inFlightLimit = 4096
+    /// The backoff between attempts to connect.
     package var reconnect = RetrySchedule(base: .milliseconds(20), cap: .seconds(1))
-    /// The client's name in the server's CLIENT LIST.
+    /// The client's name in the server's `CLIENT LIST`.
     package var clientName = "redlock"
-    /// Q: no lock lasts longer (Protocol.md#constants).
+    /// The longest time that any client's lock can last, including drift: Q in Protocol.md#constants.
     package var longestLock: Nanoseconds = .seconds(61)
-    /// Votes count only if the server has been up for this long; nil counts every vote (Protocol.md#votes).
+    /// How long a server must have been up before its votes count; nil turns the restart quarantine off
+    /// (Protocol.md#votes).
     package var quarantine: Nanoseconds?
+    /// How much the rates of the client's and the server's clocks may differ.
     package var drift = DriftBound()
     package var handshakeKind = HandshakeKind.full
 
     package init() {}
 
-    /// What the handshake contains.
+    /// What a connection is for, which decides the commands of its `Handshake`.
     package enum HandshakeKind: Hashable, Sendable {
-        /// Everything that locks need.
+        /// For locks: identifies the server, loads the scripts and reads the admission marker.
         case full
-        /// The same for a client that runs no scripts. The user may write keys that begin with `prefix`.
+        /// For locks without scripts: tests `SET … IFEQ` instead of loading scripts, on a key that begins with
+        /// `prefix`.
         case withoutScripts(prefix: String)
-        /// Only password and name, in the first database: for a look at a server that may be unfit. No lock is requested on such a connection.
+        /// For inspecting a server that may be unfit: only logs in and sets the client's name, and stays in database 0.
+        /// No lock is requested on such a connection.
         case bare
-        /// A subscription to this inbox. Nothing else is requested on such a connection.
+        /// For handovers: subscribes to the handover channel with this id. Nothing else is sent on such a connection.
         case listening(to: UInt64)
 
-        var isListening: Bool { if case .listening = self { true } else { false } }
+        var isListening: Bool {
+            if case .listening = self { true } else { false }
+        }
     }
 }

@@ -3,7 +3,7 @@ import NIOPosix
 package import NIOSSL
 package import RedlockCore
 
-/// Connections over SwiftNIO: TCP or a Unix socket, with TLS where the endpoint asks for it.
+/// The transport of real clients: TCP or a Unix socket over SwiftNIO, with TLS if the endpoint requires it.
 package struct SocketTransport: NodeTransport {
     package init() {}
 
@@ -11,12 +11,13 @@ package struct SocketTransport: NodeTransport {
         _ connection: NodeConnection, to endpoint: NodeEndpoint, tls: NIOSSLContext?, within timeout: Nanoseconds,
         on eventLoop: any EventLoop
     ) {
-        let setUp = NIOLoopBound((connection, tls), eventLoop: eventLoop)
+        let setUp = NIOLoopBound((connection: connection, tls: tls), eventLoop: eventLoop)
         let bootstrap = ClientBootstrap(group: eventLoop)
             .connectTimeout(.nanoseconds(timeout.count))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let (connection, tls) = setUp.value
+                    let connection = setUp.value.connection
+                    let tls = setUp.value.tls
                     if let tls {
                         try channel.pipeline.syncOperations.addHandler(
                             NIOSSLClientHandler(context: tls, serverHostname: endpoint.tlsServerName))
@@ -27,17 +28,17 @@ package struct SocketTransport: NodeTransport {
             }
         let future =
             switch endpoint.address {
-            case .host(let host, let port): lookUp(host, port, with: bootstrap, for: connection, on: eventLoop)
+            case .host(let host, let port): resolveAndConnect(host, port, with: bootstrap, for: connection, on: eventLoop)
             case .unixSocket(let path): bootstrap.connect(unixDomainSocketPath: path)
             }
         future.assumeIsolated().whenFailure { connection.couldNotConnect(NodeFault(connecting: $0)) }
     }
 
-    private func lookUp(
+    private func resolveAndConnect(
         _ host: String, _ port: Int, with bootstrap: ClientBootstrap, for connection: NodeConnection, on eventLoop: any EventLoop
     ) -> EventLoopFuture<any Channel> {
         let lookup = HostLookup(on: eventLoop)
-        connection.stopConnecting = { eventLoop.execute { lookup.cancelQueries() } }
+        connection.cancelConnecting = { eventLoop.execute { lookup.cancelQueries() } }
         return bootstrap.resolver(lookup).connect(host: host, port: port)
     }
 }

@@ -3,14 +3,14 @@ import NIOSSL
 import RedlockCore
 import Synchronization
 
-/// The TLS context of a node, made anew when one of its certificate files has changed. So a certificate can be replaced
+/// The TLS context of a node, rebuilt when one of its certificate files has changed. So a certificate can be rotated
 /// under a running client: the next connection uses the new one.
 ///
-/// A file system can stall, so the files are checked and read on another thread, and a connection waits for that only briefly.
+/// A file system can stall, so the files are checked and read on another thread, and a connection waits only briefly.
 final class TLSContext: Sendable {
     private struct State {
         var context: NIOSSLContext
-        /// The state of the files that `context` was made from.
+        /// The versions of the files that `context` was made from; nil for a file that was missing.
         var stamps: [FileStamp?]
         var isReloading = false
         /// The timers of the connections that wait for the reload. Cancelling one ends its wait.
@@ -21,7 +21,7 @@ final class TLSContext: Sendable {
     private let options: NodeEndpoint.TLSOptions
     private let state: Mutex<State>
 
-    /// Reads the files, so it must not be called on an event loop.
+    /// Reads the certificate files. That blocks, so do not call this initializer on an event loop.
     ///
     /// - Throws: if a file cannot be used, or no certificate can be checked for this name.
     init(_ options: NodeEndpoint.TLSOptions, for serverName: String?) throws(NodeFault) {
@@ -34,14 +34,17 @@ final class TLSContext: Sendable {
         state = Mutex(State(context: context, stamps: stamps))
     }
 
-    /// Calls `use` on `eventLoop` with the context for a new connection: with the previous one if the files take longer than `limit`.
-    func withCurrent(on eventLoop: any EventLoop, within limit: Nanoseconds, _ use: @escaping (NIOSSLContext) -> Void) {
-        let timer = eventLoop.scheduleTask(in: .nanoseconds(limit.count)) {}
+    /// Reloads changed files, then calls `use` on `eventLoop` with the context for a new connection. If the reload
+    /// takes longer than `timeout`, `use` gets the previous context.
+    func withCurrent(on eventLoop: any EventLoop, within timeout: Nanoseconds, _ use: @escaping (NIOSSLContext) -> Void) {
+        // The timer's future completes in both cases: when it fires, and when `reload` cancels it.
+        let timer = eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {}
         let (id, wasReloading) = state.withLock { state in
-            defer { state.isReloading = true }
+            let wasReloading = state.isReloading
+            state.isReloading = true
             state.lastWaiterID += 1
             state.waiters[state.lastWaiterID] = timer
-            return (state.lastWaiterID, state.isReloading)
+            return (state.lastWaiterID, wasReloading)
         }
         timer.futureResult.assumeIsolated().whenComplete { result in
             let context = self.state.withLock { state in
@@ -58,7 +61,7 @@ final class TLSContext: Sendable {
     private func reload() {
         let stamps = Self.stamps(of: options)
         let hasChanged = state.withLock { $0.stamps != stamps }
-        // A file that is missing or half written cannot be used. The former ones may still do, and the next connection looks again.
+        // If a file is missing or half written, the previous context stays, and the next connection checks again.
         let fresh = hasChanged ? try? Self.make(options) : nil
         state.withLock { state in
             if let fresh {
@@ -78,10 +81,27 @@ final class TLSContext: Sendable {
 
     private static func make(_ options: NodeEndpoint.TLSOptions) throws(NodeFault) -> NIOSSLContext {
         var configuration = options.base ?? .makeClientConfiguration()
-        // NIOSSL's own default is 1.0.
+        // NIOSSL's own minimum is TLS 1.0.
         if configuration.minimumTLSVersion != .tlsv13 {
             configuration.minimumTLSVersion = options.oldestVersion == .tls13 ? .tlsv13 : .tlsv12
         }
+        try loadFiles(of: options, into: &configuration)
+        TrustRoots.preload(in: &configuration)
+        do {
+            return try NIOSSLContext(configuration: configuration)
+        } catch {
+            guard let certificate = options.certificateFile else {
+                throw NodeFault(.tls, "cannot be used over TLS: \(NodeFault.safe("\(error)"))")
+            }
+            let key = options.keyFile ?? options.caFile ?? ""
+            throw NodeFault(.tls, "cannot be used over TLS: \(key) is not the key of the certificate in \(certificate)")
+        }
+    }
+
+    /// Reads the CA certificates, the client certificate and its key into `configuration`, as far as `options` name
+    /// them.
+    private static func loadFiles(of options: NodeEndpoint.TLSOptions, into configuration: inout TLSConfiguration) throws(NodeFault) {
+        // The file that is being read, for the error message.
         var file = options.caFile ?? ""
         var needsPassphrase = false
         do {
@@ -104,15 +124,6 @@ final class TLSContext: Sendable {
                     .tls, "cannot be used over TLS: \(file) has a passphrase; write the key without one: openssl pkey -in \(file) -out NEW")
             }
             throw NodeFault(.tls, "cannot be used over TLS: \(file) is missing, unreadable or not PEM")
-        }
-        TrustRoots.preload(in: &configuration)
-        do {
-            return try NIOSSLContext(configuration: configuration)
-        } catch {
-            guard let certificate = options.certificateFile else {
-                throw NodeFault(.tls, "cannot be used over TLS: \(NodeFault.safe("\(error)"))")
-            }
-            throw NodeFault(.tls, "cannot be used over TLS: \(file) is not the key of the certificate in \(certificate)")
         }
     }
 }

@@ -1,9 +1,9 @@
 import NIOSSL
 
-/// Trust roots that a handshake can use without reading files.
+/// Loads trusted CA certificates in advance, so that a TLS handshake reads no files on the event loop.
 ///
-/// BoringSSL reads a *file* of trust roots when the context is made. It searches a *directory* only during handshakes, on the event loop,
-/// for each issuer that it does not know yet. The system's roots on Linux are both. So directories are read here, in advance.
+/// BoringSSL reads a *file* of trust roots when the context is made. It searches a *directory* only during handshakes,
+/// for each issuer that it does not know yet. The system's roots on Linux are both, so directories are read here.
 enum TrustRoots {
     /// Where NIOSSL looks for the system's roots. On macOS it asks the Security framework instead, on another thread.
     #if os(Linux)

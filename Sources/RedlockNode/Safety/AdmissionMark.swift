@@ -1,37 +1,43 @@
 package import RedlockCore
 
-/// What clients that connect later should know about the age of a server process. The server keeps it for them.
+/// The admission marker: a key on the server that corrects what its uptime says about the restart quarantine (C16).
 ///
-/// It names the process and its data: `RUNID REPLID WORD`. A server keeps its run id when it becomes a replica and drops its keys. The server
-/// that it then copies may have copied this mark from it before.
+/// The value of `redlock.admitted` is `RUNID REPLID WORD`, so it is valid only for one process and one data set. The
+/// run id alone would not do: a server keeps it when it becomes a replica and drops its keys, and may then get the
+/// marker back from a primary that had copied it earlier.
 package enum AdmissionMark: Hashable, Sendable {
-    /// An operator says that the process has forgotten no lock.
+    /// An operator has declared that the server process has forgotten no lock, so it votes at once.
     case admitted
-    /// A client has known the process for so long. Locks from before are over, if none lasts longer.
+    /// A client has known the server process for this long. Older locks have expired, unless a lock can last longer.
     case watched(Nanoseconds)
-    /// A client knows that the process is younger than it says.
+    /// A client knows that the server process is younger than its uptime says.
     case young
 
-    /// Longer than any quarantine, which is at most a day for the ttl and half of one for drift. Then the server votes because of its age,
-    /// unless it was a replica.
+    /// The lifetime of an `admitted` or `watched` marker, in seconds.
+    ///
+    /// It exceeds every quarantine, which is at most a day for the ttl and half a day for drift. After that the server
+    /// votes because of its uptime, unless it was a replica.
     package static let seconds = 2 * 24 * 3600
 
+    /// The command that reads the marker key.
     static let query = ["GET", "\(LockKey.admittedName)"]
 
-    /// The command that admits this server process. For any other process or data the mark means nothing.
+    /// The command that admits this server process. The marker of a former replica never expires, because no uptime
+    /// ends its quarantine.
     package static func command(admitting server: ServerIdentity) -> [String] {
-        ["SET", "\(LockKey.admittedName)", admitted.text(for: server)] + (server.wasReplica ? [] : ["EX", "\(seconds)"])
+        let expiry = server.wasReplica ? [] : ["EX", "\(seconds)"]
+        return ["SET", "\(LockKey.admittedName)", admitted.text(for: server)] + expiry
     }
 
-    /// The command that leaves this mark at the server.
-    func command(for server: ServerIdentity, lasting span: Nanoseconds) -> [String] {
-        ["SET", "\(LockKey.admittedName)", text(for: server), "PX", "\(max(span.wholeMilliseconds, 1))"]
+    /// The command that stores this marker on the server, to expire after `lifetime`.
+    func command(for server: ServerIdentity, lasting lifetime: Nanoseconds) -> [String] {
+        ["SET", "\(LockKey.admittedName)", text(for: server), "PX", "\(max(lifetime.wholeMilliseconds, 1))"]
     }
 
     private func text(for server: ServerIdentity) -> String {
         let word =
             switch self {
-            // To clients of earlier versions, this is a server that was watched for so long.
+            // Clients of earlier versions read this number as a server that was watched for longer than any quarantine.
             case .admitted: "\(Self.seconds * 1_000)"
             case .watched(let span): "\(span.wholeMilliseconds)"
             case .young: "young"
@@ -39,17 +45,26 @@ package enum AdmissionMark: Hashable, Sendable {
         return "\(server.runID) \(server.replicationID ?? "") \(word)"
     }
 
-    /// Reads a mark; nil if it names another process or other data, as one that came back from disk does.
+    /// Parses the value of the marker key. Fails if it names another process or data set, as one restored from disk
+    /// does.
     init?(_ text: String, of server: ServerIdentity) {
         let words = text.split(separator: " ", omittingEmptySubsequences: false)
         guard words[0] == server.runID[...] else { return nil }
         switch words.count {
-        // Earlier versions and operators' scripts name only the process. That proves nothing if its data came from elsewhere.
+        // Earlier versions and operators' scripts name only the process. That proves nothing if its data
+        // came from elsewhere.
         case 1 where !server.hasFormerData: self = .admitted
         case 3 where words[1] == (server.replicationID ?? "")[...]:
-            let span = Int64(words[2]).map { Nanoseconds.milliseconds($0) }
-            self = span.map { $0 < .seconds(Int64(Self.seconds)) ? .watched($0) : .admitted } ?? .young
+            self = Self.parse(word: words[2])
         default: return nil
         }
+    }
+
+    /// Parses the last word of a marker: a number of milliseconds. Any other word counts as `young`, the cautious
+    /// reading.
+    private static func parse(word: Substring) -> AdmissionMark {
+        guard let milliseconds = Int64(word) else { return .young }
+        let span = Nanoseconds.milliseconds(milliseconds)
+        return span < .seconds(Int64(seconds)) ? .watched(span) : .admitted
     }
 }

@@ -2,15 +2,22 @@ package import RedlockCore
 
 /// Detects steps of a server's wall clock (Protocol.md#clock-steps).
 ///
-/// The server reads its clock at some instant between our request and its answer, so each reading gives a range for the offset between the
-/// two clocks. Readings narrow that range, and it widens by what drift and slewing can explain. A reading outside of it proves a step.
+/// The server reads its clock at some instant between the request and the reply, so each reading bounds the offset
+/// between its clock and the client's. Further readings narrow that range, and time widens it by what drift and slewing
+/// can explain. A reading outside of the range proves a step.
+///
+/// For example, if the offset was between 100 and 101 ms a second ago, slewing and drift allow about 7 to 194 ms. A
+/// reading of 400 to 401 ms then proves a step, of at most 394 ms.
 package struct ClockStepDetector: Sendable {
-    /// How far a reading may be outside of the range. Smaller steps in quick succession add up until they are detected.
+    /// How far a reading may lie outside of the expected range without counting as a step. Smaller steps in quick
+    /// succession add up until they are detected.
     package static let tolerance = Nanoseconds.milliseconds(50)
-    /// How old the time in a hand-over message may be before the server is asked again.
+    /// How old the time in a handover message may be before the server's clock must be read again.
     private static let oldestMessage = Nanoseconds.milliseconds(250)
+    /// An estimate of the offset loses accuracy by its age divided by this number: a millisecond in ten seconds.
+    private static let estimateAgingDivisor: Int64 = 10_000
 
-    /// The bounds of the server's clock minus ours, as of an instant.
+    /// The bounds of the server's clock minus the client's, as of an instant.
     private struct OffsetRange {
         var lowest: Nanoseconds
         var highest: Nanoseconds
@@ -23,22 +30,24 @@ package struct ClockStepDetector: Sendable {
         let at: Instant
     }
 
+    /// The offsets that fit all readings since the last step; nil before the first reading.
     private var range: OffsetRange?
-    /// From the reading with the shortest round trip, which is the most exact one.
+    /// The best guess of the offset, from the recent reading with the shortest round trip. Steps are not judged by it.
     private var estimate: Estimate?
     private let drift: DriftBound
 
     package init(drift: DriftBound) { self.drift = DriftBound(partsPerMillion: drift.partsPerMillion, constant: .zero) }
 
-    /// How far the server's clock is ahead of ours.
+    /// How far the server's wall clock is ahead of the client's lease clock; nil before the first reading.
     package var offset: Nanoseconds? { estimate?.offset }
 
-    /// How long a short answer takes.
+    /// The shortest recent round-trip time of `TIME`; nil before the first reading.
     package var roundTrip: Nanoseconds? { estimate?.roundTrip }
 
-    /// Takes a reading of the server's TIME, with the instants of the request and the answer.
+    /// Takes a reading of the server's `TIME`, with the instants of the request and the reply.
     ///
-    /// - Returns: the largest step that fits the readings (C4b), negative for a step back; nil if slewing and drift explain them.
+    /// - Returns: the largest step that fits the readings (C4b), negative for a step back; nil if slewing and drift
+    ///   explain them.
     package mutating func observe(_ serverTime: Nanoseconds, askedAt: Instant, answeredAt: Instant) -> Nanoseconds? {
         let reading = OffsetRange(
             lowest: Self.offset(of: serverTime, at: answeredAt), highest: Self.offset(of: serverTime, at: askedAt), at: answeredAt)
@@ -53,8 +62,10 @@ package struct ClockStepDetector: Sendable {
         return nil
     }
 
-    /// Whether the time in a hand-over message shows no step. The message's age can hide a step of the same size, but then the lease that
-    /// the step cut short is over by now.
+    /// Whether the time in a handover message shows no clock step.
+    ///
+    /// The message's age can hide a step of the same size, but then the lease that the step cut short has ended by
+    /// `now`.
     package func agrees(with serverTime: Nanoseconds, at now: Instant) -> Bool {
         guard let expected = expectedRange(at: now) else { return false }
         let offset = Self.offset(of: serverTime, at: now)
@@ -65,17 +76,19 @@ package struct ClockStepDetector: Sendable {
         serverTime - (instant - Instant(nanoseconds: 0))
     }
 
+    /// The known range of the offset, widened by what drift and slewing can have changed until `now`.
     private func expectedRange(at now: Instant) -> OffsetRange? {
         guard let range else { return nil }
         let slack = drift.divergence(over: now - range.at)
         return OffsetRange(lowest: range.lowest - slack, highest: range.highest + slack, at: now)
     }
 
+    /// Adopts `reading` as the estimate if it is more exact than the current one, or contradicts it.
     private mutating func updateEstimate(with reading: OffsetRange) {
         let roundTrip = reading.highest - reading.lowest
         if let estimate {
-            // Clocks drift apart, so an old reading counts for less: by a millisecond in ten seconds.
-            let isMoreExact = roundTrip <= estimate.roundTrip + (reading.at - estimate.at) / 10_000
+            // Clocks drift apart, so an old reading counts for less.
+            let isMoreExact = roundTrip <= estimate.roundTrip + (reading.at - estimate.at) / Self.estimateAgingDivisor
             let error = estimate.roundTrip / 2
             let isRefuted = estimate.offset + error < reading.lowest || estimate.offset - error > reading.highest
             guard isMoreExact || isRefuted else { return }

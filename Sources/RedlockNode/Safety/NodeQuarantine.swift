@@ -1,120 +1,175 @@
 import RedlockCore
 
-/// Whether the votes of the server at one address count, and if not, from when (Protocol.md#votes).
+// The problem: a server that restarted may have forgotten locks that are still held, and would grant them again. Its
+// votes are therefore ignored until every such lock has expired (C3). But the only age that a server reports is its
+// uptime, a difference of two wall-clock readings, and that is wrong if the clock was stepped in between.
+//
+// The idea: use the uptime only for want of better knowledge. A client that sees the run id change knows that the
+// process is new, and times the quarantine by its own clock. It shares what it knows with clients that connect later,
+// through an `AdmissionMark` on the server.
+//
+// An example: a machine boots with its clock a day behind, starts Redis, and then steps the clock. Redis reports an
+// uptime of a day. A client that knew the previous process waits for a whole quarantine all the same, and writes the
+// marker `young`, so that new clients wait too.
+
+/// Tracks from when the votes of the server at one address count, across connections and restarts (Protocol.md#votes).
+///
+/// A server is quarantined after a restart, after it was a replica, and after a large forward step of its clock. A pure
+/// value. `VoteVerifier` applies the result to single votes.
 struct NodeQuarantine {
-    /// Nil if votes count however young the server is.
-    private let quarantine: Nanoseconds?
+    /// How far the uptime of a new process may exceed the time since its predecessor's last answer and still be
+    /// believed.
+    private static let uptimeToleranceSeconds: Int64 = 2
+
+    /// The length of the restart quarantine; nil if votes count however young the server is.
+    private let duration: Nanoseconds?
+    /// The longest time that any client's lock can last.
     private let longestLock: Nanoseconds
     private let drift: DriftBound
-    /// The current server process, or the last one.
+
+    /// The server process that answered the latest handshake; nil before the first.
     private(set) var server: ServerIdentity?
-    /// Its wall clock.
-    var clock: ClockStepDetector
-    /// A process that took the place of another one does not vote before this.
-    private var youngUntil = Instant.distantPast
-    /// Since when this process has been here with the same data, and its clock was not set.
-    private var watchedFrom = Instant.distantPast
-    /// How far its clock was set since it introduced itself. Its uptime is as wrong.
-    private var clockSteps = Nanoseconds.zero
-    /// How much too old it said to be then.
-    private var exaggeration = Nanoseconds.zero
-    /// When the process at this address was last asked something that it answered.
-    private var heardAt = Instant.distantPast
-    /// From when on it has certainly forgotten no lock because of a restart. `distantFuture` if only an operator can say that.
+    /// When the server can no longer have forgotten a lock that is still held. `distantFuture` for a former replica,
+    /// which only a restart or an operator can clear.
     private(set) var restartQuarantineEnd = Instant.distantPast
-    /// Kept across restarts: if the locks of the former process survived, they expire by the clock of this one.
+    /// The end of the quarantine after the last restart that this client saw itself, by its own clock.
+    private var observedRestartQuarantineEnd = Instant.distantPast
+    /// Since when this client has known the server with the same run id and replication id, and without a clock step.
+    private var watchedSince = Instant.distantPast
+    /// When the latest request was sent that a process at this address answered. A successor started after that.
+    private var lastSeenAlive = Instant.distantPast
+    /// How far the server overstated its uptime in the latest handshake, as far as this client can prove.
+    private var uptimeOverstatement = Nanoseconds.zero
+
+    /// Detects steps of the server's wall clock.
+    private(set) var clock: ClockStepDetector
+    /// The sum of the server's clock steps since the latest handshake. Its uptime has shifted by the same amount.
+    private var stepsSinceHandshake = Nanoseconds.zero
+    /// The recent forward steps of the clock. Kept across restarts: if the locks of the former process survived, they
+    /// expire by the clock of the new one.
     private(set) var forwardSteps = ForwardSteps()
-    /// The last reading of the clock was that of a former process, which may have run on another machine.
+    /// Whether the last clock reading came from a former process, which may have run on another machine.
     private var isClockOfFormerProcess = false
 
-    /// When the server's votes begin to count.
-    var votesFrom: Instant { max(restartQuarantineEnd, forwardSteps.quarantineEnd) }
-
     init(quarantine: Nanoseconds?, longestLock: Nanoseconds, drift: DriftBound) {
-        self.quarantine = quarantine
+        duration = quarantine
         self.longestLock = longestLock
         self.drift = drift
         clock = ClockStepDetector(drift: drift)
     }
 
-    /// A server has introduced itself.
-    ///
-    /// Its uptime is a difference of wall clocks. A machine that boots in the past and is set later says too much. But a client that knew another
-    /// process at this address has just seen that this one is new, and goes by its own clock.
-    mutating func meet(_ server: ServerIdentity) {
-        if let last = self.server, last.runID != server.runID {
-            youngUntil = quarantineEnd(after: server.readAt)
+    // MARK: Observations
+
+    /// Takes the identity that the server reported in the handshake of a new connection.
+    mutating func recordHandshake(with server: ServerIdentity) {
+        let previous = self.server
+        let isSameProcess = previous?.runID == server.runID
+        if previous != nil, !isSameProcess {
+            observedRestartQuarantineEnd = endOfQuarantine(startingAt: server.readAt)
             isClockOfFormerProcess = true
         }
-        if self.server?.runID == server.runID {
-            exaggeration = exaggeration + clockSteps
+        if isSameProcess {
+            uptimeOverstatement = uptimeOverstatement + stepsSinceHandshake
         } else {
-            // It began after the last answer of the process before it.
-            let oldest = server.readAt - heardAt
-            exaggeration = max(.seconds(server.uptimeSeconds - 2) - oldest - drift.divergence(over: oldest), .zero)
+            uptimeOverstatement = overstatedUptime(ofNewProcess: server)
         }
-        if self.server?.runID != server.runID || self.server?.replicationID != server.replicationID { watchedFrom = server.readAt }
-        (self.server, clockSteps, heardAt) = (server, .zero, server.readAt)
-        judge()
+        if !isSameProcess || previous?.replicationID != server.replicationID { watchedSince = server.readAt }
+        self.server = server
+        stepsSinceHandshake = .zero
+        lastSeenAlive = server.readAt
+        updateRestartQuarantineEnd()
     }
 
-    /// The server has answered what it was asked at this instant.
-    mutating func heard(_ askedAt: Instant) { heardAt = max(heardAt, askedAt) }
+    /// Records that the server has answered a request, and so was running when the request was sent.
+    mutating func recordAnswer(toRequestSentAt sentAt: Instant) {
+        lastSeenAlive = max(lastSeenAlive, sentAt)
+    }
 
-    /// What the server's mark says at present. An admission is never taken back.
-    mutating func read(_ mark: AdmissionMark?) {
+    /// Takes the current value of the server's admission marker; nil if it has none. An admission is never revoked.
+    mutating func updateMark(_ mark: AdmissionMark?) {
         guard server?.isAdmitted == false else { return }
         server?.mark = mark
-        judge()
+        updateRestartQuarantineEnd()
     }
 
-    private mutating func judge() {
-        guard let server else { return }
-        restartQuarantineEnd = server.isAdmitted ? server.readAt : max(youngUntil, server.trusted(after: quarantine, drift: drift))
-    }
-
-    /// Whether this client has known another process at this address, so the server cannot be new.
-    var hasRestarted: Bool { youngUntil > .distantPast }
-
-    /// Takes a reading of the server's clock. After a step forward, its grants are delayed or ignored (Protocol.md#clock-steps).
+    /// Takes a reading of the server's clock. After a forward step, its grants are delayed or ignored
+    /// (Protocol.md#clock-steps).
     ///
-    /// - Returns: how far the clock of this server process was stepped since the last reading, at most; nil if it was not.
+    /// - Returns: the largest step since the last reading that fits; nil if there was none, or if the last reading came
+    ///   from a former process.
     mutating func readClock(_ time: Nanoseconds, askedAt: Instant, answeredAt now: Instant) -> Nanoseconds? {
         defer { isClockOfFormerProcess = false }
         guard let step = clock.observe(time, askedAt: askedAt, answeredAt: now) else { return nil }
         if step > .zero { forwardSteps.record(step, at: now, mattersUntil: now + longestLock) }
         guard !isClockOfFormerProcess else { return nil }
-        watchedFrom = now
-        clockSteps = clockSteps + step
+        watchedSince = now
+        stepsSinceHandshake = stepsSinceHandshake + step
         return step
     }
 
-    /// What clients that connect later could not know, and for how long they should. They only see the server's uptime, which is wrong if its clock
-    /// was set. Clients that know this only from a mark do not repeat it, or it might never end.
-    func mark(at now: Instant) -> (mark: AdmissionMark, lasts: Nanoseconds)? {
-        guard let quarantine, let server, !server.isAdmitted, !server.wasReplica, server.mark != .young else { return nil }
-        let uptime = .seconds(server.uptimeSeconds - server.secondsUntilStart - 1) + (now - server.readAt) + clockSteps
-        if now < restartQuarantineEnd {
-            // Not if this client only waits for longer than it has to, because it was away when the server began.
-            return uptime >= quarantine && uptime - exaggeration - clockSteps < quarantine ? (.young, restartQuarantineEnd - now) : nil
-        }
-        guard uptime < quarantine, now >= quarantineEnd(after: watchedFrom) else { return nil }
-        return (.watched(quarantine), .seconds(Int64(AdmissionMark.seconds)))
+    private mutating func updateRestartQuarantineEnd() {
+        guard let server else { return }
+        let endByUptime = server.trusted(after: duration, drift: drift)
+        restartQuarantineEnd = server.isAdmitted ? server.readAt : max(observedRestartQuarantineEnd, endByUptime)
     }
 
-    /// When every lock has ended that was held at `start`, also if our clock runs fast.
-    private func quarantineEnd(after start: Instant) -> Instant {
-        guard let quarantine else { return start }
-        return start + quarantine + drift.drift(over: quarantine * 2)
+    /// How far a new process overstates its uptime, given that it started after the last answer of its predecessor.
+    private func overstatedUptime(ofNewProcess server: ServerIdentity) -> Nanoseconds {
+        let greatestAge = server.readAt - lastSeenAlive
+        let claimedAge = Nanoseconds.seconds(server.uptimeSeconds - Self.uptimeToleranceSeconds)
+        return max(claimedAge - greatestAge - drift.divergence(over: greatestAge), .zero)
     }
 
-    /// Whether the votes of this connection did not count at its beginning. Saves those a look at the clock that always counted.
-    var isDoubtful: Bool { server.map { votesFrom > $0.readAt } ?? false }
+    /// When every lock that was held at `start` has expired, even if this client's clock runs fast.
+    private func endOfQuarantine(startingAt start: Instant) -> Instant {
+        guard let duration else { return start }
+        return start + duration + drift.drift(over: duration * 2)
+    }
 
-    /// When the votes begin to count, if they do not yet.
+    // MARK: Verdicts
+
+    /// When the server's votes begin to count, after both the restart quarantine and any quarantine for clock steps.
+    var votesFrom: Instant { max(restartQuarantineEnd, forwardSteps.quarantineEnd) }
+
+    /// When the server's votes begin to count; nil if they count at `now`.
     func quarantineEnd(at now: Instant) -> Instant? { now < votesFrom ? votesFrom : nil }
 
-    /// The same in words.
+    /// Whether the server has been in quarantine at any time since the latest handshake. If not, its votes count, and
+    /// the caller need not read a clock to know that.
+    var wasQuarantinedSinceHandshake: Bool { server.map { votesFrom > $0.readAt } ?? false }
+
+    /// Whether this client has seen another server process at this address, so the server cannot be a new node.
+    var hasRestarted: Bool { observedRestartQuarantineEnd > .distantPast }
+
+    /// Whether the proof in a handover message shows the replication id of the handshake, and no clock step.
+    func confirms(_ proof: Handover.Proof, at now: Instant) -> Bool {
+        guard proof.replicationID == server?.replicationID else { return false }
+        return clock.agrees(with: proof.time, at: now)
+    }
+
+    /// The admission marker that clients connecting later need, and its lifetime; nil if the server's uptime leads them
+    /// to the right verdict.
+    ///
+    /// A client that has read a `young` marker does not repeat it, or clients might renew the marker for each other
+    /// forever.
+    func markToPublish(at now: Instant) -> (mark: AdmissionMark, lifetime: Nanoseconds)? {
+        guard let duration, let server, !server.isAdmitted, !server.wasReplica, server.mark != .young else { return nil }
+        // The uptime that a new client would be told, less the second by which it can be too high (C7).
+        let uptimeAtHandshake = Nanoseconds.seconds(server.uptimeSeconds - server.secondsUntilStart - 1)
+        let reportedUptime = uptimeAtHandshake + (now - server.readAt) + stepsSinceHandshake
+        let looksOldEnough = reportedUptime >= duration
+        if now < restartQuarantineEnd {
+            // This client may also be waiting longer than necessary, because it was disconnected when the server
+            // started.
+            let isProvablyYoung = reportedUptime - uptimeOverstatement - stepsSinceHandshake < duration
+            guard looksOldEnough, isProvablyYoung else { return nil }
+            return (mark: .young, lifetime: restartQuarantineEnd - now)
+        }
+        guard !looksOldEnough, now >= endOfQuarantine(startingAt: watchedSince) else { return nil }
+        return (mark: .watched(duration), lifetime: .seconds(Int64(AdmissionMark.seconds)))
+    }
+
+    /// The fault that explains the quarantine and its remaining time; nil if the server's votes count at `now`.
     func fault(at now: Instant) -> NodeFault? {
         guard let end = quarantineEnd(at: now) else { return nil }
         guard end < .distantFuture else {
@@ -122,13 +177,13 @@ struct NodeQuarantine {
                 .quarantined,
                 "does not vote, because it was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)")
         }
-        let left = (end - now).count / 1_000_000_000 + 1
-        if now >= restartQuarantineEnd {
-            return NodeFault(
-                .quarantined, "is quarantined, \(left) s left: its clock was set forward, so it may have ended locks that are still held")
-        }
-        return NodeFault(
-            .quarantined, "is quarantined, \(left) s left: it was started a short time ago and may have forgotten locks that are still held"
-        )
+        let secondsLeft = (end - now).count / 1_000_000_000 + 1
+        let cause =
+            if now < restartQuarantineEnd {
+                "it was started a short time ago and may have forgotten locks that are still held"
+            } else {
+                "its clock was set forward, so it may have ended locks that are still held"
+            }
+        return NodeFault(.quarantined, "is quarantined, \(secondsLeft) s left: \(cause)")
     }
 }

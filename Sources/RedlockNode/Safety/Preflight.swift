@@ -1,8 +1,8 @@
 /// Checks a server on every connection, before it may vote (Guarantees.md#assumptions, A1).
 ///
-/// A refused server is not asked for locks on this connection, and every error says why. A warning is only logged.
+/// A refused server gets no lock requests on that connection, and every error says why. A warning is only logged.
 package enum Preflight {
-    /// Why this server cannot be a node; nil if it can.
+    /// Why `server` is unfit to be a node, such as being a replica or a Sentinel; nil if it is fit.
     package static func refusal(of server: ServerIdentity) -> NodeFault? {
         if server.mode == "sentinel" {
             return NodeFault(.unfit, "is a Sentinel, which stores no keys; use the URLs of independent servers")
@@ -14,7 +14,7 @@ package enum Preflight {
         if server.role == "slave" {
             return NodeFault(.unfit, "is a replica, which may lose locks; use the URL of an independent server")
         }
-        // KeyDB's active replicas copy each other's keys, so a client that gives a vote back would delete the holder's key elsewhere.
+        // KeyDB's active replicas copy each other's keys, so a rollback would delete the holder's key on other nodes.
         if server.role != "master" {
             return NodeFault(
                 .unfit,
@@ -31,15 +31,15 @@ package enum Preflight {
         return nil
     }
 
-    /// Why `server` cannot be used together with `other`; nil if they are two servers.
+    /// The fault if `server` is the same process as the node `other`, and would vote twice; nil if they are different.
     package static func refusal(of server: ServerIdentity, beside other: ServerIdentity, named name: String) -> NodeFault? {
         guard server.runID == other.runID else { return nil }
         return NodeFault(.unfit, "is the same server as \(name) under another name, and would vote twice; list each server once")
     }
 
-    /// Settings that may break a promise later, and how to fix them.
+    /// One message for each server setting that may break a guarantee later, with its remedy.
     ///
-    /// - Parameter isQuarantined: whether votes of restarted nodes are ignored.
+    /// - Parameter isQuarantined: whether the client has the restart quarantine turned on.
     package static func warnings(about server: ServerIdentity, isQuarantined: Bool) -> [String] {
         var warnings: [String] = []
         if server.maxmemoryPolicy != "noeviction" {

@@ -1,16 +1,23 @@
 package import RedlockCore
 
-/// The settings that all clients of the same locks must share, short enough to stand behind a client's name in CLIENT LIST:
+/// The settings on which all clients of the same locks must agree.
+///
+/// Each client appends them to its name in `CLIENT LIST`, where other clients and the command can compare them:
 /// `billing;ttl60000;drift10000;nodes5-9f31c2;prefix0b1c2d;quarantine1`.
 package struct SharedSettings: Hashable, Sendable {
-    /// In milliseconds.
+    /// How many fields the settings add to a connection's name.
+    private static let fieldCount = 5
+    /// How many hexadecimal digits of a hash are kept.
+    private static let digestDigits = 6
+
+    /// The longest ttl that the client uses, in milliseconds.
     package let maxTTL: Int64
-    /// In parts per million.
+    /// The client's drift allowance, in parts per million.
     package let drift: Int64
     package let nodeCount: Int
-    /// Six hexadecimal digits of a hash. Nodes count as the same if they have the same names, in any order.
+    /// A short hash of the nodes' addresses and databases. Their order does not matter, but their spelling does.
     package let nodes: String
-    /// Six hexadecimal digits of a hash.
+    /// A short hash of the key prefix.
     package let prefix: String
     /// Whether the client ignores the votes of restarted nodes.
     package let quarantines: Bool
@@ -25,47 +32,61 @@ package struct SharedSettings: Hashable, Sendable {
         self.quarantines = quarantines
     }
 
-    /// The name of a connection: the client's own, and its settings.
+    /// The name for `CLIENT SETNAME`: the client's own name, followed by these settings.
     package func name(behind own: String) -> String {
         "\(own);ttl\(maxTTL);drift\(drift);nodes\(nodeCount)-\(nodes);prefix\(prefix);quarantine\(quarantines ? 1 : 0)"
     }
 
-    /// Reads the name of a connection.
-    static func parse(_ name: Substring) -> (own: String, terms: SharedSettings)? {
+    /// Splits a connection's name into the client's own name and its settings; nil if the name has no settings.
+    static func parse(_ name: Substring) -> (own: String, settings: SharedSettings)? {
         let parts = name.split(separator: ";", omittingEmptySubsequences: false)
-        guard parts.count > 5 else { return nil }
-        let fields = Array(parts.suffix(5))
-        func field(_ index: Int, _ key: String) -> Substring { fields[index].hasPrefix(key) ? fields[index].dropFirst(key.count) : "" }
+        guard parts.count > fieldCount else { return nil }
+        let fields = Array(parts.suffix(fieldCount))
+        func field(_ index: Int, _ key: String) -> Substring {
+            fields[index].hasPrefix(key) ? fields[index].dropFirst(key.count) : ""
+        }
         let nodes = field(2, "nodes").split(separator: "-")
-        guard let maxTTL = Int64(field(0, "ttl")), let drift = Int64(field(1, "drift")), nodes.count == 2, let nodeCount = Int(nodes[0]),
+        guard let maxTTL = Int64(field(0, "ttl")),
+            let drift = Int64(field(1, "drift")),
+            nodes.count == 2,
+            let nodeCount = Int(nodes[0]),
             let quarantines = ["0": false, "1": true][field(4, "quarantine")]
         else { return nil }
-        let terms = SharedSettings(
+        let settings = SharedSettings(
             maxTTL: maxTTL, drift: drift, nodeCount: nodeCount, nodes: String(nodes[1]), prefix: String(field(3, "prefix")),
             quarantines: quarantines)
-        return (parts.dropLast(5).joined(separator: ";"), terms)
+        return (own: parts.dropLast(fieldCount).joined(separator: ";"), settings: settings)
     }
 
     private init(maxTTL: Int64, drift: Int64, nodeCount: Int, nodes: String, prefix: String, quarantines: Bool) {
-        (self.maxTTL, self.drift, self.nodeCount) = (maxTTL, drift, nodeCount)
-        (self.nodes, self.prefix, self.quarantines) = (nodes, prefix, quarantines)
+        self.maxTTL = maxTTL
+        self.drift = drift
+        self.nodeCount = nodeCount
+        self.nodes = nodes
+        self.prefix = prefix
+        self.quarantines = quarantines
     }
 
+    /// The last `digestDigits` hexadecimal digits of the hash of `text`.
     private static func digest(_ text: String) -> String {
         let digits = String(LockKey(text).hash & 0xFF_FFFF, radix: 16)
-        return String(repeating: "0", count: 6 - digits.count) + digits
+        return String(repeating: "0", count: digestDigits - digits.count) + digits
     }
 
-    /// One setting that differs.
+    /// One setting in which two clients differ, in words.
     package struct Difference: Hashable, Sendable, CustomStringConvertible {
         package let description: String
-        /// False if the two may mean the same.
+        /// False if the two clients may agree after all, as when they reach the same nodes by different names.
         package let isCertain: Bool
 
-        fileprivate init(_ description: String, isCertain: Bool = true) { (self.description, self.isCertain) = (description, isCertain) }
+        fileprivate init(_ description: String, isCertain: Bool = true) {
+            self.description = description
+            self.isCertain = isCertain
+        }
     }
 
-    /// How these settings differ from others. The prefix does not count, because clients with another one use other locks.
+    /// How these settings differ from `others`. The prefix is not compared: clients with different prefixes share no
+    /// locks.
     package func differences(from others: SharedSettings) -> [Difference] {
         var found: [Difference] = []
         if maxTTL != others.maxTTL {

@@ -1,19 +1,24 @@
-/// The hash slots of a Redis Cluster. Its nodes share the keys by them.
+/// The hash slots by which a Redis Cluster divides the keys among its nodes.
 package enum ClusterSlots {
     package static let count = 16_384
 
-    /// How many slots the answering node serves, from its answer to CLUSTER NODES. Slots that it is handing over do not count.
+    /// The fields of a line of `CLUSTER NODES` are id, address, flags, primary, ping, pong, epoch, link, and then
+    /// slots.
+    private static let flagsField = 2
+    private static let firstSlotField = 8
+
+    /// How many slots a node serves, from its own reply to `CLUSTER NODES`. Slots that are migrating away do not count.
     static func served(accordingTo nodes: String) -> Int {
         for line in nodes.split(whereSeparator: \.isNewline) {
-            // id, address, flags, master, ping, pong, epoch, link, slots...
             let fields = line.split(separator: " ")
-            guard fields.count > 8, fields[2].split(separator: ",").contains("myself") else { continue }
-            return max(fields[8...].reduce(0) { $0 + size(of: $1) }, 0)
+            guard fields.count > firstSlotField, fields[flagsField].split(separator: ",").contains("myself") else { continue }
+            return max(fields[firstSlotField...].reduce(0) { $0 + size(of: $1) }, 0)
         }
         return 0
     }
 
-    /// `7` is one slot, `0-5460` are many, `[93->-ID]` is on its way out and `[77-<-ID]` on its way in, so not here yet.
+    /// How many slots one field adds. `7` is one slot and `0-5460` a range. `[93->-ID]` is migrating away and subtracts
+    /// one. `[77-<-ID]` is still being imported and adds none, like a malformed field.
     private static func size(of field: Substring) -> Int {
         if field.hasPrefix("[") { return field.contains("->-") ? -1 : 0 }
         let ends = field.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? -1 }

@@ -1,30 +1,34 @@
 /// A client of this library that is connected to a node.
 package struct ConnectedClient: Hashable, Sendable {
-    /// Its own name, without the settings.
+    /// The client's configured name, without the settings that are appended to it.
     package let name: String
-    /// Where it runs.
+    /// The address from which the client connects, as the node sees it, without the port.
     package let host: String
+    /// The settings that the client announces in its connection's name.
     package let terms: SharedSettings
 
-    /// The clients in an answer to CLIENT LIST, each of them once. Others, such as redis-cli, are left out.
+    /// The distinct clients of this library in a reply to `CLIENT LIST`. Other programs, such as redis-cli, are left
+    /// out.
     package static func all(in list: String) -> Set<ConnectedClient> {
         Set(list.split(separator: "\n").compactMap(Self.init))
     }
 
     private init?(_ line: Substring) {
-        var (name, address): (Substring?, Substring?)
+        var name: Substring?
+        var address: Substring?
         for field in line.split(separator: " ") {
-            if field.hasPrefix("name=") { name = field.dropFirst(5) }
-            if field.hasPrefix("addr=") { address = field.dropFirst(5) }
+            if field.hasPrefix("name=") { name = field.dropFirst("name=".count) }
+            if field.hasPrefix("addr=") { address = field.dropFirst("addr=".count) }
         }
-        guard let name, let address, let (own, terms) = SharedSettings.parse(name) else { return nil }
-        self.name = NodeFault.safe(own)
-        host = NodeFault.safe(String(address[..<(address.lastIndex(of: ":") ?? address.endIndex)]))
-        self.terms = terms
+        guard let name, let address, let parsed = SharedSettings.parse(name) else { return nil }
+        let hostEnd = address.lastIndex(of: ":") ?? address.endIndex
+        self.name = NodeFault.safe(parsed.own)
+        host = NodeFault.safe(String(address[..<hostEnd]))
+        terms = parsed.settings
     }
 }
 
 extension ConnectedClient: CustomStringConvertible {
-    /// Its name and host, as in `billing@10.0.0.7`.
+    /// The client's name and host, as in `billing@10.0.0.7`.
     package var description: String { "\(name)@\(host)" }
 }

@@ -1,67 +1,78 @@
 package import RedlockCore
 
-/// The server process at the other end. Votes are bound to it (Protocol.md#votes).
+/// What the handshake revealed about the server process behind a connection. Votes are bound to it (Protocol.md#votes).
 package struct ServerIdentity: Hashable, Sendable {
+    /// The random id of the server process. It changes with every restart.
     package var runID: String
-    /// The uptime from INFO: up to a second too high (C7).
+    /// The uptime from `INFO`, or 0 if that is negative. It can be up to a second too high (C7).
     package var uptimeSeconds: Int64
-    /// How many seconds below zero its uptime is, because its clock was set back since its start.
+    /// How far the reported uptime is below zero, because the server's clock was stepped back after its start.
     package var secondsUntilStart: Int64 = 0
     package var version: String
-    /// redis, valkey or garnet. What is compatible with Redis says that it is Redis.
+    /// The server's product: `redis`, `valkey` or `garnet`. Other compatible servers report themselves as Redis.
     package var flavour: String
-    /// standalone, cluster or sentinel.
+    /// The server's mode: `standalone`, `cluster` or `sentinel`.
     package var mode: String
-    /// master or slave; others have more, such as KeyDB's active-replica.
+    /// The replication role: `master` for a primary, `slave` for a replica, or another, such as KeyDB's
+    /// `active-replica`.
     package var role = "master"
-    /// In a Cluster, the number of hash slots that it serves; nil if it did not say.
+    /// How many hash slots a Cluster node serves; nil outside of a Cluster, or if the node did not say.
     package var servedSlots: Int?
-    /// What it does when its memory is full.
+    /// The server's eviction policy. Any but `noeviction` may delete locks when memory is full.
     package var maxmemoryPolicy = "noeviction"
+    /// How many replicas are connected to the server.
     package var replicas = 0
-    /// Whether it keeps an append-only file, and so may remember its locks after a restart.
+    /// Whether the server keeps an append-only file, and so may remember its locks after a restart.
     package var keepsAppendOnlyFile = false
-    /// The number of connections that it had when it was asked.
+    /// How many client connections the server had at the handshake.
     package var connectedClients = 0
-    /// Names its own data. Changes when it becomes a replica, and when it becomes a master again.
+    /// The id of the server's data set. It changes when the server becomes a replica, and when it is promoted again.
     package var replicationID: String?
-    /// Whether its data were another master's, or came from an RDB file.
+    /// Whether the server's data came from another primary or from an RDB file.
     package var hasFormerData = false
-    /// Whether it became a master after it had been a replica, which drops the keys from before.
+    /// Whether the server is a promoted replica. It dropped its own keys when it became a replica.
     package var wasReplica = false
-    /// What others have said about its age.
+    /// The admission marker that an operator or a client stored for this process; nil if there is none.
     package var mark: AdmissionMark?
-    /// The server's wall clock minus ours, to within the time that INFO took; nil if it did not say.
+    /// The server's wall clock minus the client's lease clock, to within the round trip of `INFO`; nil if not reported.
     package var clock: Nanoseconds?
-    /// When the answer to INFO arrived.
+    /// When the reply to `INFO` arrived.
     package var readAt: Instant
 
-    /// Whether an operator said that no client can hold a lock from before this process started.
+    /// Whether an operator has declared that no client can hold a lock from before this process started.
     package var isAdmitted: Bool { mark == .admitted }
 
-    /// Whether it knows SET with IFEQ: Valkey since 8.1, Redis since 8.4.
+    /// Whether the server knows `SET … IFEQ`, which locks without scripts need: Valkey since 8.1, Redis since 8.4.
     var canDoWithoutScripts: Bool {
         let parts = version.split(separator: ".").map { Int($0) ?? 0 }
-        return parts.count > 1 && !parts.lexicographicallyPrecedes(flavour == "valkey" ? [8, 1] : [8, 4])
+        let firstVersion = flavour == "valkey" ? [8, 1] : [8, 4]
+        return parts.count > 1 && !parts.lexicographicallyPrecedes(firstVersion)
     }
 
-    /// When the server's votes begin to count. A server that was admitted votes at once, and one that was a replica never does. Any other must
-    /// certainly have been up for `quarantine`, by its uptime or because another client has watched it. A second is subtracted from the uptime
-    /// (C7), and a thirteenth, because its clock may have been corrected (C22). Drift is added, because our clock may run fast.
+    /// When the server's restart quarantine ends, going only by its uptime and its admission marker.
+    ///
+    /// An admitted server votes at once, and a former replica that is not admitted never does. Any other server must
+    /// certainly have been up for `quarantine`, by its uptime or because another client has watched it for that long.
     ///
     /// - Parameter quarantine: nil if votes count however young the server is.
     package func trusted(after quarantine: Nanoseconds?, drift: DriftBound) -> Instant {
         if wasReplica, !isAdmitted { return .distantFuture }
         guard let quarantine, !isAdmitted else { return readAt }
         if case .watched(let span) = mark, span.wholeMilliseconds >= quarantine.wholeMilliseconds { return readAt }
-        let missing = quarantine - (.seconds(mark == .young ? 0 : uptimeSeconds) / 13 * 12 - .seconds(1))
+        let uptime = Nanoseconds.seconds(mark == .young ? 0 : uptimeSeconds)
+        // A thirteenth of the uptime may be clock gain from slewing (C22), and a second may be rounding (C7).
+        let certainAge = uptime / 13 * 12 - .seconds(1)
+        let missing = quarantine - certainAge
         guard missing > .zero else { return readAt }
+        // The drift allowance is added, because the client's clock may run fast.
         return readAt + missing + drift.drift(over: missing * 2)
     }
 }
 
 extension ServerIdentity {
-    /// What INFO tells about the server.
+    /// Reads the identity from a reply to `INFO` that arrived at `now`.
+    ///
+    /// - Throws: if the reply lacks the run id or the uptime.
     package init(_ info: ServerInfo, readAt now: Instant) throws(NodeFault) {
         guard let runID = info["run_id"], let uptime = info["uptime_in_seconds"].flatMap({ Int64($0) }) else {
             throw NodeFault(
@@ -69,15 +80,17 @@ extension ServerIdentity {
                 "has no run_id and uptime in INFO, so it is not Redis or Valkey, or a proxy is in front of it")
         }
         self.runID = runID
-        // Negative if the server's clock was set back after its start.
-        (uptimeSeconds, secondsUntilStart) = (max(uptime, 0), max(0, -max(uptime, -.max)))
+        // The uptime is negative if the server's clock was stepped back after its start. `Int64.min` cannot be negated.
+        uptimeSeconds = max(uptime, 0)
+        secondsUntilStart = max(0, -max(uptime, -.max))
         flavour = ["valkey", "garnet"].first { info["\($0)_version"] != nil } ?? "redis"
         version = info["\(flavour)_version"] ?? "?"
         mode = info["redis_mode"] ?? info["server_mode"] ?? "standalone"
         role = info["role"] ?? "unknown"
         replicationID = info["master_replid"]
-        hasFormerData = info["second_repl_offset"] ?? "-1" != "-1"
-        // A master that loads an RDB file has read nothing from another one. Nor has a replica that had nothing new to copy, and so kept its keys.
+        hasFormerData = info.hasSecondReplicationOffset
+        // A primary that loaded an RDB file has read no replication bytes. Nor has a replica that had nothing new to
+        // copy, and so kept its keys.
         wasReplica = hasFormerData && info["total_net_repl_input_bytes"] != "0"
         maxmemoryPolicy = info["maxmemory_policy"] ?? "unknown"
         replicas = info["connected_slaves"].flatMap { Int($0) } ?? 0

@@ -7,13 +7,13 @@ struct FixtureFile {
 
     struct Row: Sendable, CustomTestStringConvertible {
         let columns: [String]
-        /// File and line.
+        /// The row's file and line, for failure messages.
         let place: String
 
         var testDescription: String { "\(place): \(columns.joined(separator: " | "))" }
     }
 
-    /// - Parameter path: inside the directory Fixtures.
+    /// Reads the table at `path`, relative to the directory Fixtures. Every row must have `columns` columns.
     init(_ path: String, columns: Int) throws {
         // Tests/RedlockNodeTests/Support/FixtureFile.swift
         var root = URL(fileURLWithPath: #filePath)
@@ -29,7 +29,7 @@ struct FixtureFile {
         self.rows = rows
     }
 
-    /// `\r\n` in a table stands for the two bytes.
+    /// Replaces the escapes `\r` and `\n` in a cell by the bytes that they stand for.
     static func unescaped(_ text: String) -> String {
         text.replacingOccurrences(of: "\\r", with: "\r").replacingOccurrences(of: "\\n", with: "\n")
     }

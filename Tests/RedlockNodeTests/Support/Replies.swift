@@ -6,7 +6,7 @@ import NIOCore
 enum Replies {
     /// Feeds the pieces one after the other to one decoder.
     ///
-    /// Answers with every reply that was read, and with the error that ended it, if one did.
+    /// Returns every reply that was decoded, and the error that stopped the decoder, if any.
     static func read(_ pieces: some Sequence<ArraySlice<UInt8>>) -> (values: [RESPValue], fault: NodeFault?) {
         guard let decoder = RESPDecoder() else { return ([], NodeFault(.notConnected, "out of memory")) }
         var values: [RESPValue] = []
@@ -34,7 +34,7 @@ enum Replies {
 }
 
 extension RESPValue {
-    /// The reply as a server would send it. Written apart from the code under test.
+    /// The reply as a server would send it. This encoder is independent of the code under test.
     var encoded: [UInt8] {
         switch self {
         case .status(let text): Array("+\(text)\r\n".utf8)

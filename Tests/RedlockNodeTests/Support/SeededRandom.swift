@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// The same numbers for the same seed, so that a failure can be repeated.
+/// A random generator that yields the same numbers for the same seed, so that a failure can be reproduced.
 struct SeededRandom: RandomNumberGenerator {
     private var sequence: Jitter
 

@@ -1,0 +1,72 @@
+import NIOCore
+import RedlockCore
+
+/// Writing requests. Each one enters the `RequestPipeline` before its bytes are written.
+extension NodeConnection {
+    private static let clockCheck = ByteBuffer(bytes: CommandBatch.clock)
+    private static let clockAndRoleChecks = ByteBuffer(bytes: CommandBatch.clock + CommandBatch.mastership)
+
+    /// Writes and flushes the runs of a batch that go to `node`.
+    func write(_ batch: borrowing CommandBatch, for node: NodeID) {
+        let now = client.environment.now()
+        for run in batch.runs where run.nodes.contains(node) {
+            pipeline.append(locks: batch.tickets[run.tickets], at: now)
+            guard let wire else { continue }
+            let start = run.bytes.lowerBound
+            let end = addChecks(behind: run, at: now)
+            guard let bytes = batch.buffer.getSlice(at: start, length: end - start) else { continue }
+            // Under backpressure the bytes are copied. A slice would retain the whole batch until the node reads it.
+            wire.write(wire.isWritable ? bytes : ByteBuffer(bytes: bytes.readableBytesView))
+            if run.isFull { wire.flush() }
+        }
+        verifier.batchWasWritten(at: now, unanswered: pipeline.count, restartQuarantineEnd: client.quarantine.restartQuarantineEnd)
+        wire?.flush()
+    }
+
+    /// Chooses which of the checks that are encoded behind `run` this node gets, and adds them to the pipeline.
+    ///
+    /// - Returns: the offset in the batch's buffer at which the bytes for this node end.
+    private func addChecks(behind run: CommandBatch.Run, at now: Instant) -> Int {
+        let hasEncodedChecks = run.clockEnd > 0
+        guard hasEncodedChecks, verifier.wantsChecksBehindRequests else {
+            if run.asksForLocks { verifier.checksWereSkipped() }
+            return run.bytes.upperBound
+        }
+        return beginVerification(at: now) == .clockAndRole ? run.mastershipEnd : run.clockEnd
+    }
+
+    /// Writes the checks that verify the server's clock and role for all votes requested so far.
+    func writeVerification(at now: Instant) {
+        guard let wire else { return }
+        let checks = beginVerification(at: now)
+        wire.write(checks == .clockAndRole ? Self.clockAndRoleChecks : Self.clockCheck)
+        wire.flush()
+    }
+
+    /// Adds the checks of a new verification to the pipeline, and returns which ones the caller must write.
+    private func beginVerification(at now: Instant) -> VoteVerifier.Checks {
+        let checks = verifier.beginVerification(at: now)
+        pipeline.append(checks: checks, at: now)
+        return checks
+    }
+
+    /// Writes `TIME` to monitor the server's clock. Its reply releases no held grant.
+    func writeClockCheck(at now: Instant) {
+        guard let wire else { return }
+        pipeline.append(.clockCheck(sentAt: now, endsVerification: false), at: now)
+        wire.write(Self.clockCheck)
+        wire.flush()
+    }
+
+    /// Writes and flushes commands, each given as its arguments. Every reply is routed as `request` says.
+    func writeCommands(_ commands: [[[UInt8]]], as request: RequestPipeline.Request) {
+        guard let wire else { return }
+        var buffer = ByteBufferAllocator().buffer(capacity: 256)
+        for arguments in commands {
+            pipeline.append(request, at: client.environment.now())
+            buffer.writeCommand(arguments)
+        }
+        wire.write(buffer)
+        wire.flush()
+    }
+}

@@ -1,0 +1,78 @@
+import DequeModule
+import RedlockCore
+
+/// The unanswered requests of one connection, in the order of their bytes. The next reply belongs to the first.
+struct RequestPipeline {
+    /// What a request was, and so where its reply goes.
+    enum Request {
+        /// A request about a lock. Its reply becomes a `NodeAnswer`.
+        case lock(NodeTicket)
+        /// One of the commands that a tool awaits.
+        case plain(PlainCommands)
+        /// A command of the client itself, with the handler of its reply.
+        case query((RESPValue) -> Void)
+        /// `TIME`. It does not end a verification if a role check follows, or if it only monitors the clock.
+        case clockCheck(sentAt: Instant, endsVerification: Bool)
+        /// `INFO replication`, which always ends a verification.
+        case roleCheck(sentAt: Instant)
+        /// One of the commands of the `Handshake`.
+        case handshake
+
+        var isCheck: Bool {
+            switch self {
+            case .clockCheck, .roleCheck: true
+            case .lock, .plain, .query, .handshake: false
+            }
+        }
+    }
+
+    private(set) var requests = Deque<Request>()
+    /// How many of `requests` are clock or role checks.
+    private(set) var checkCount = 0
+    /// When the last reply arrived, or when the oldest unanswered request was written if that is later. Stall timeouts
+    /// count from this instant.
+    var lastProgress: Instant
+    private(set) var throughput = ThroughputSampler()
+
+    init(at now: Instant) {
+        lastProgress = now
+    }
+
+    var isEmpty: Bool { requests.isEmpty }
+    var count: Int { requests.count }
+    /// How many requests count against the limits of `FlowControl`: all but the clock and role checks.
+    var load: Int { requests.count - checkCount }
+
+    /// Appends lock requests that are written together.
+    mutating func append(locks tickets: ArraySlice<NodeTicket>, at now: Instant) {
+        if isEmpty { lastProgress = now }
+        throughput.beginSampleIfIdle(unanswered: count + tickets.count, at: now)
+        requests.append(contentsOf: tickets.lazy.map { .lock($0) })
+    }
+
+    /// Appends the checks of one verification.
+    mutating func append(checks: VoteVerifier.Checks, at now: Instant) {
+        append(.clockCheck(sentAt: now, endsVerification: checks == .clock), at: now)
+        if checks == .clockAndRole { append(.roleCheck(sentAt: now), at: now) }
+    }
+
+    /// Appends one request. `now` is evaluated only if the pipeline is empty.
+    mutating func append(_ request: Request, at now: @autoclosure () -> Instant) {
+        if isEmpty { lastProgress = now() }
+        if request.isCheck { checkCount += 1 }
+        requests.append(request)
+    }
+
+    /// Removes and returns the request that a reply arriving at `now` belongs to; nil if there is none.
+    mutating func takeAnswered(at now: Instant) -> Request? {
+        guard let request = requests.popFirst() else { return nil }
+        if request.isCheck { checkCount -= 1 }
+        throughput.countReply(at: now)
+        return request
+    }
+
+    mutating func removeAll() {
+        requests.removeAll()
+        checkCount = 0
+    }
+}

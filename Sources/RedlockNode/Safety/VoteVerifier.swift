@@ -1,0 +1,220 @@
+import RedlockCore
+
+// The problem: a server grants a lock whenever it has no key for it. The key may be missing only because the server
+// lost it, while its holder still relies on the lock. That happens in three ways (Protocol.md#votes):
+//
+//   * The server restarted. `NodeQuarantine` knows until when that matters.
+//   * Its wall clock was stepped forward, so the key expired early.
+//   * It was a replica for a moment, and dropped its keys.
+//
+// The idea: a connection answers in order, so a check that is written behind a request describes the server after it
+// voted. A grant of a new lock is therefore held back until `TIME` has shown the clock, and until there is a recent
+// proof that the server is a primary. That proof is the reply to `INFO replication`, or an unbroken series of grants.
+//
+// An example: the client writes `SET a`, `SET b`, `TIME`, `INFO replication`, and reads a refusal, a grant, the time
+// and the role. The refusal is delivered at once. The grant is delivered after the fourth reply: unchanged if all is
+// well, and as `ignored` if the time has put the server into quarantine.
+//
+// Scripts could return the server's time and replication id with each lock, as a handover does. Then no grant would
+// wait. But each lock would cost the server at least 1.3 times the CPU time (by `INFO commandstats`, with ACQUIRE
+// changed so), whereas one check serves up to 256 requests. A plain `SET NX` cannot return them, so both ways would be
+// needed.
+
+/// Decides which votes of one connection count, and holds back grants until the server's clock and role are verified.
+///
+/// A pure value: `NodeConnection` reports what it writes and reads, and delivers the answers that this type releases.
+/// Answers are released in the order of their requests. Handovers arrive on another connection with a proof of their
+/// own, which `NodeQuarantine.confirms` checks.
+struct VoteVerifier {
+    /// The commands that one verification consists of.
+    enum Checks {
+        /// `TIME` alone, because the proof that the server is a primary is recent.
+        case clock
+        /// `TIME`, then `INFO replication`.
+        case clockAndRole
+    }
+
+    /// How long a proof that the server is a primary stays valid.
+    ///
+    /// A server takes 20 ms or more to become a replica, drop its keys and be a primary again. It was faster, 3 ms,
+    /// only with `repl-diskless-sync-delay 0` and a program that waited for that moment.
+    static let roleProofLifetime = Nanoseconds.milliseconds(10)
+    /// After this many refused lock requests in a row, the next ones are written without checks behind them.
+    static let refusalsBeforeSkippingChecks = 8
+
+    /// The answers that have not been delivered yet, in the order of their requests.
+    private var answers: [NodeAnswer] = []
+    /// The index in `answers` of the first grant that awaits verification. All answers behind it wait with it.
+    private var firstHeld: Int?
+    /// How many of the next replies belong to requests that were written during the restart quarantine.
+    private var repliesFromQuarantine = 0
+    /// How many requests for new locks the server has refused since its last grant.
+    private var consecutiveRefusals = 0
+    /// Whether locks were requested without checks behind them since the last verification began.
+    private var hasUncheckedRequests = false
+    /// The server is proved to have been a primary without interruption from the handshake until this instant.
+    private var primaryUntil = Instant.distantPast
+    /// The last reply to `INFO replication` that proved the role. The next one is almost always equal, and needs no
+    /// parsing.
+    private var lastRoleReply: [UInt8] = []
+
+    // MARK: What the connection writes
+
+    /// Records that the handshake is being written. Its `INFO` is the first proof of the server's role.
+    mutating func handshakeBegan(at now: Instant) {
+        primaryUntil = now
+    }
+
+    /// Whether checks should be written directly behind requests for new locks.
+    ///
+    /// Only grants need verification, so checks are skipped while the server refuses everything. A request that is
+    /// granted after all is verified afterwards, at the cost of a second round trip.
+    var wantsChecksBehindRequests: Bool { consecutiveRefusals < Self.refusalsBeforeSkippingChecks }
+
+    /// Records that requests for new locks were written without checks behind them.
+    mutating func checksWereSkipped() {
+        hasUncheckedRequests = true
+    }
+
+    /// Begins a verification of all votes requested so far, and returns the checks that the connection must write.
+    mutating func beginVerification(at now: Instant) -> Checks {
+        // Half of the proof's lifetime is left for the reply. After unchecked requests the role is always requested,
+        // because a grant from before the verification does not show that the server is still a primary.
+        let needsRole = hasUncheckedRequests || now - primaryUntil > Self.roleProofLifetime / 2
+        hasUncheckedRequests = false
+        return needsRole ? .clockAndRole : .clock
+    }
+
+    /// Records that a batch was written. Votes requested during the restart quarantine never count, however late they
+    /// are read (C3).
+    ///
+    /// - Parameter unanswered: how many replies of any kind the server owes, including those to this batch.
+    mutating func batchWasWritten(at now: Instant, unanswered: Int, restartQuarantineEnd: Instant) {
+        if now < restartQuarantineEnd { repliesFromQuarantine = unanswered }
+    }
+
+    // MARK: What the connection reads
+
+    /// Counts one reply of any kind, and returns whether its request was written during the restart quarantine.
+    mutating func countReply() -> Bool {
+        guard repliesFromQuarantine > 0 else { return false }
+        repliesFromQuarantine -= 1
+        return true
+    }
+
+    /// Queues the answer to a lock request for delivery. A grant of a new lock is held back until it is verified.
+    ///
+    /// - Parameter sentInQuarantine: what `countReply` returned for this reply.
+    mutating func add(_ answer: NodeAnswer, sentInQuarantine: Bool) {
+        if sentInQuarantine, answer.needsTrust {
+            answers.append(NodeAnswer(answer.ticket, .ignored))
+            return
+        }
+        if Self.needsVerification(answer) {
+            if firstHeld == nil { firstHeld = answers.count }
+            consecutiveRefusals = 0
+        } else if answer.ticket.kind.asksForLock, answer.vote == .refused {
+            consecutiveRefusals += 1
+        }
+        answers.append(answer)
+    }
+
+    /// Ends a verification of the kind `Checks.clock`, after `NodeQuarantine` has taken the server's time.
+    ///
+    /// - Parameter votesFrom: when the server's quarantine ends, in the light of that time.
+    /// - Returns: false if the proof of the role expired while the reply was under way. The held grants then need
+    ///   another verification.
+    mutating func finishClockCheck(sentAt: Instant, at now: Instant, votesFrom: Instant) -> Bool {
+        guard now - primaryUntil <= Self.roleProofLifetime else { return false }
+        // A grant renews the proof, because only a primary grants locks. A replica, too, says that a lock is taken.
+        if isHoldingGrants { primaryUntil = sentAt }
+        releaseVerifiedGrants(at: now, votesFrom: votesFrom)
+        return true
+    }
+
+    /// Ends a verification of the kind `Checks.clockAndRole` with the reply to `INFO replication`.
+    ///
+    /// - Parameters:
+    ///   - votesFrom: when the server's quarantine ends, in the light of the time that came before this reply.
+    ///   - replicationID: the server's replication id in the handshake.
+    /// - Returns: false if the reply is an error such as `-BUSY`. That proves nothing, so the held grants are ignored.
+    /// - Throws: if the server is or was a replica. The held grants stay held, and the connection must be closed.
+    mutating func finishRoleCheck(
+        _ reply: ReplyTape, sentAt: Instant, at now: Instant, votesFrom: Instant, replicationID: @autoclosure () -> String?
+    ) throws(NodeFault) -> Bool {
+        guard let head = reply.head, head.kind == .bulk else {
+            releaseHeldGrants(as: .ignored)
+            return false
+        }
+        if !reply.isText(head, lastRoleReply) {
+            let text = reply.text(head)
+            try Self.requireUninterruptedPrimary(ServerInfo(text), replicationID: replicationID())
+            lastRoleReply = Array(text.utf8)
+        }
+        primaryUntil = sentAt
+        releaseVerifiedGrants(at: now, votesFrom: votesFrom)
+        return true
+    }
+
+    /// Releases the held grants as `unknown`, because their checks will never be answered (C8).
+    mutating func connectionClosed() {
+        releaseHeldGrants(as: .unknown)
+    }
+
+    // MARK: Delivery
+
+    /// Whether a grant awaits verification.
+    var isHoldingGrants: Bool { firstHeld != nil }
+
+    /// How many answers may be delivered: all before the first grant that awaits verification.
+    var deliverableCount: Int { firstHeld ?? answers.count }
+
+    /// The answers that may be delivered. They are copied only if others are held behind them.
+    var deliverable: [NodeAnswer] {
+        guard let firstHeld else { return answers }
+        return Array(answers[..<firstHeld])
+    }
+
+    /// Forgets the answers that were delivered.
+    ///
+    /// - Parameter count: `deliverableCount` at the time of the delivery.
+    mutating func removeDelivered(_ count: Int) {
+        answers.removeFirst(count)
+        if isHoldingGrants { firstHeld = 0 }
+    }
+
+    // MARK: Rules
+
+    /// Whether an answer grants a new lock, or part of one. An extension needs no verification, because the server says
+    /// whether it kept the key (Protocol.md#lost-keys).
+    private static func needsVerification(_ answer: NodeAnswer) -> Bool {
+        answer.ticket.kind.asksForLock && answer.needsTrust
+    }
+
+    /// Throws unless `info` shows a primary that has not been a replica since it had `replicationID`.
+    private static func requireUninterruptedPrimary(_ info: ServerInfo, replicationID: String?) throws(NodeFault) {
+        // A server that had no replicas for an hour also gets a new id, but no second offset.
+        let wasReplica = info["master_replid"] != replicationID && info.hasSecondReplicationOffset
+        guard info["role"] == "master", !wasReplica else {
+            throw NodeFault(.notServing, "was a replica for a moment, and may have lost locks; connecting again")
+        }
+    }
+
+    /// Releases the held grants after a successful verification. They count unless the server is in quarantine.
+    private mutating func releaseVerifiedGrants(at now: Instant, votesFrom: Instant) {
+        if now < votesFrom {
+            releaseHeldGrants(as: .ignored)
+        } else {
+            firstHeld = nil
+        }
+    }
+
+    /// Replaces every held grant by `vote`, and releases it together with the answers behind it.
+    private mutating func releaseHeldGrants(as vote: Vote) {
+        guard let first = firstHeld else { return }
+        firstHeld = nil
+        for index in first..<answers.count where Self.needsVerification(answers[index]) {
+            answers[index] = NodeAnswer(answers[index].ticket, vote)
+        }
+    }
+}
