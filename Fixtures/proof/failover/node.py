@@ -1,0 +1,354 @@
+"""One node keeps the contract of contract.py, although it fails over or restarts (rules F1 to F5 of Protocol.md).
+
+A *term* is one server process with one data set under one epoch of the node's name. Terms are numbered in the order in
+which the name leads to them. Any number of them may be primaries at once and answer any client, which is split brain.
+A new term has any data, and messages take any time.
+
+The idea: once a lookup has found a later term, lookups of the earlier one end within D (B1), so its answers stop
+counting within X = W + D (F1), and its votes expire within X + Q. The later term waits for that long (F2, F3).
+
+The model also covers a plain node. Its terms are its server processes, of which only one runs at a time (A1). It needs
+no lookups, so X is 0, and the pause is the restart quarantine (C3). That proves F5 for restarts.
+
+A server that only gets a new replication id stays in its term. clocks.py shows that clients recognize this case, and
+that real clocks keep the limits which this model states in true time. The model has one lock. No step of a lock
+changes a term or a lookup, so the result holds for each lock, and so for each permit of a semaphore (C13).
+"""
+from __future__ import annotations
+
+from z3 import And, Bool, If, Implies, Not, Or, Real
+
+import contract
+from contract import binds, conflict, is_proposal, is_unexpired_vote
+from model import Flag, Formula, Lease, Model, Request, State, Step, Term, Time, for_all, maximum, rule
+
+Q = Real('Q')  # No lease is longer.
+W = Real('W')  # A lookup is valid for this long.
+D = Real('D')  # The name may still lead to a former term for this long (B1).
+X = W + D
+APART = Real('apart')  # How far a fencing token can be from true time when it is stored (A5).
+IS_PLAIN = Bool('is_plain')
+FIRST_TERM = 0
+
+FIELDS = {
+    **contract.FIELDS,
+    # The marker key: whether a lookup has found the term, when the latest such lookup began, and when the pause began.
+    'found': ['Term', 'Flag'],
+    'looked': ['Term', 'Time'],
+    'since': ['Term', 'Time'],
+    # For the proof alone: whether a lookup has found a later term, and when that first happened.
+    'superseded': ['Term', 'Flag'],
+    'superseded_at': ['Term', 'Time'],
+    # The server. The data of a term that has ended stays as it was.
+    'ended': ['Term', 'Flag'],
+    'key': ['Term', 'Lease', 'Flag'],
+    'expiry': ['Term', 'Lease', 'Time'],
+    'counter': ['Term', 'Time'],
+    # A request: the term to which the client sent it, and how much of that term's pause had passed by then.
+    'sent': ['Request', 'Flag'],
+    'term': ['Request', 'Term'],
+    'sent_after_x': ['Request', 'Flag'],
+    'sent_after_pause': ['Request', 'Flag'],
+    # Whether a positive answer exists that the client attributes to that term.
+    'answered': ['Request', 'Flag'],
+}
+
+
+def axioms() -> list[Formula]:
+    return [Q > 0, APART > 0, rule('C11b', Q > 2 * APART), If(IS_PLAIN, And(W == 0, D == 0), And(W > 0, D >= 0))]
+
+
+def initial(s: State, term: Term, first: Lease, second: Lease, request: Request) -> Formula:
+    return And(
+        Not(Or(s.found(term), s.superseded(term), s.sent(request), s.answered(request), s.counted(request))),
+        keys_of_a_server_never_conflict(s, term, first, second))
+
+
+model = Model(
+    'one node', FIELDS, axioms, initial,
+    guarantees=[contract.binding_votes_never_conflict, contract.a_binding_proposal_exceeds_all_other_tokens])
+
+
+# --- The name ---------------------------------------------------------------------------------------------------------
+
+@model.step
+def time_passes(s: State, time: Time) -> Step:
+    return Step(time >= s.now, now=[time])
+
+
+def find(s: State, term: Term, began: Time, since: Time, *conditions: Formula) -> Step:
+    """The effect of a lookup. Only the first lookup of a term sets the start of its pause."""
+    return Step(
+        term >= FIRST_TERM, began <= s.now, *conditions,
+        found=[term, True],
+        looked=[term, If(s.found(term), maximum(s.looked(term), began), began)],
+        since=[term, If(s.found(term), s.since(term), since)],
+        superseded=lambda other: Or(s.superseded(other), other < term),
+        superseded_at=lambda other: If(s.superseded(other), s.superseded_at(other), s.now))
+
+
+@model.step
+def lookup(s: State, term: Term, began: Time, since: Time) -> Step:
+    """A lookup ends, and its client writes the marker key. An operator may admit the first term without a pause."""
+    # Without F4, a server that is the primary for the second time is taken for its first term.
+    is_old_marker = And(s.found(term - 2), since == s.since(term - 2))
+    starts_now = rule('F2', rule('F4 for the marker', since >= s.now, is_old_marker))
+    return find(
+        s, term, began, since, Not(IS_PLAIN),
+        rule('B1', Implies(s.superseded(term), began <= s.superseded_at(term) + D)),
+        Or(term == FIRST_TERM, since >= s.now, starts_now))
+
+
+@model.step
+def plain_node_starts(s: State, term: Term, since: Time) -> Step:
+    def has_ended_if_earlier(other: Term) -> Formula:
+        return Implies(other < term, s.ended(other))
+
+    return find(
+        s, term, s.now, since, IS_PLAIN, Not(s.found(term)), Not(s.superseded(term)),
+        rule('A1', for_all(has_ended_if_earlier)), Or(term == FIRST_TERM, since >= s.now))
+
+
+# --- Servers ----------------------------------------------------------------------------------------------------------
+
+def admits(s: State, term: Term, lease: Lease) -> Formula:
+    """Whether the lock is free or can be shared. ../redlock.py proves that a real server admits no more than this."""
+    def is_compatible(other: Lease) -> Formula:
+        return Implies(s.key(term, other), Not(conflict(s, lease, other)))
+
+    return for_all(is_compatible)
+
+
+@model.step
+def server_stops(s: State, term: Term) -> Step:
+    """The server dies or becomes a replica."""
+    return Step(ended=[term, True])
+
+
+@model.step
+def replica_changes(s: State, term: Term, lease: Lease, has_key: Flag, expiry: Time, counter: Time) -> Step:
+    """Replication or a snapshot gives any data to a term that no client has found yet."""
+    return Step(
+        Not(s.found(term)), Implies(has_key, admits(s, term, lease)),
+        key=[term, lease, has_key], expiry=[term, lease, expiry], counter=[term, counter])
+
+
+@model.step
+def key_expires(s: State, term: Term, lease: Lease) -> Step:
+    return Step(s.now >= s.expiry(term, lease), key=[term, lease, False])
+
+
+@model.step
+def counter_changes(s: State, term: Term, counter: Time) -> Step:
+    """The fencing counter is raised or restored, or it expires after the clock has passed it."""
+    return Step(Or(counter >= s.counter(term), s.counter(term) < s.now - APART), counter=[term, counter])
+
+
+@model.step
+def release(s: State, term: Term, lease: Lease) -> Step:
+    return Step(s.released(lease), key=[term, lease, False])
+
+
+@model.step
+def release_later(s: State, term: Term, lease: Lease, expiry: Time) -> Step:
+    """A release that leaves the lock taken for a while."""
+    return Step(s.released(lease), expiry=[term, lease, expiry])
+
+
+def is_pending(s: State, term: Term, request: Request) -> Formula:
+    """Whether the term can execute the request. The client may have sent it to another term."""
+    return And(Not(s.ended(term)), s.sent(request), Not(s.answered(request)))
+
+
+def grant(s: State, term: Term, request: Request, expiry: Time, token: Time, fenced: Flag, attributed: Flag) -> Step:
+    lease = s.lease(request)
+    return Step(
+        is_pending(s, term, request), Not(s.key(term, lease)), admits(s, term, lease), expiry >= s.valid_until(request),
+        Implies(fenced, And(token > s.counter(term), token >= s.now - APART, token <= s.now + APART)),
+        key=[term, lease, True], expiry=[term, lease, expiry], counter=[term, If(fenced, token, s.counter(term))],
+        answered=[request, attributed], is_vote=[request, True], is_grant=[request, True],
+        has_token=[request, fenced], token=[request, token])
+
+
+@model.step
+def acquire(s: State, term: Term, request: Request, expiry: Time, token: Time, fenced: Flag) -> Step:
+    """ACQUIRE, or an ENQUEUE that finds the lock free. A connection can outlive its term, so INFO follows."""
+    return grant(s, term, request, expiry, token, fenced, rule('F4 for grants', term == s.term(request)))
+
+
+@model.step
+def hand_over(s: State, term: Term, request: Request, expiry: Time, token: Time, fenced: Flag) -> Step:
+    """A server serves the queue entry of an ENQUEUE request. Entries are replicated, so any term may have it."""
+    return grant(s, term, request, expiry, token, fenced, rule('F4 for handovers', term == s.term(request)))
+
+
+@model.step
+def hand_over_in_vain(s: State, term: Term, request: Request) -> Step:
+    """The server has no subscriber for its notification, and undoes the handover.
+
+    The notification still reaches replicas and other shards, so it counts only on a subscription to that very server.
+    """
+    return Step(
+        is_pending(s, term, request), answered=[request, rule('F4 for subscriptions', False, True)],
+        is_vote=[request, True], is_grant=[request, True], has_token=[request, False])
+
+
+@model.step
+def extend(s: State, term: Term, request: Request, expiry: Time) -> Step:
+    """EXTEND, by any TTL, even a shorter one than before. It restores a missing key."""
+    lease = s.lease(request)
+    new_expiry = If(s.key(term, lease), rule('C5', maximum(s.expiry(term, lease), expiry), expiry), expiry)
+    return Step(
+        is_pending(s, term, request), admits(s, term, lease), expiry >= s.valid_until(request),
+        key=[term, lease, True], expiry=[term, lease, new_expiry],
+        answered=[request, rule('F4 for extensions', term == s.term(request))],
+        is_vote=[request, True], is_grant=[request, False], has_token=[request, False])
+
+
+@model.step
+def raise_token(s: State, term: Term, request: Request, token: Time) -> Step:
+    return Step(
+        is_pending(s, term, request), s.key(term, s.lease(request)), token <= s.now + APART,
+        counter=[term, maximum(s.counter(term), token)],
+        answered=[request, rule('F4 for RAISE', term == s.term(request))],
+        is_vote=[request, False], is_grant=[request, False], has_token=[request, True], token=[request, token])
+
+
+# --- Clients ----------------------------------------------------------------------------------------------------------
+
+@model.step
+def send(s: State, term: Term, request: Request, lease: Lease, valid_until: Time) -> Step:
+    pause = rule('F3 with W', W, 0) + rule('F3 with D', D, 0) + rule('F3 with Q', Q, 0)
+    return Step(
+        s.found(term), Not(s.sent(request)), valid_until <= s.now + Q,
+        sent=[request, True], term=[request, term], lease=[request, lease], valid_until=[request, valid_until],
+        sent_after_x=[request, s.now >= s.since(term) + X], sent_after_pause=[request, s.now >= s.since(term) + pause])
+
+
+def has_valid_lookup(s: State, request: Request) -> Formula:
+    return Or(IS_PLAIN, s.now < s.looked(s.term(request)) + W)
+
+
+@model.step
+def count(s: State, request: Request) -> Step:
+    """A client counts an answer from a term whose pause was over."""
+    is_fresh = has_valid_lookup(s, request)
+    is_extension = And(s.is_vote(request), Not(s.is_grant(request)))
+    is_raise = Not(s.is_vote(request))
+    return Step(
+        s.answered(request),
+        Implies(s.is_grant(request), rule('F1 for grants', is_fresh)),
+        Implies(is_extension, rule('F1 for extensions', is_fresh)),
+        Implies(is_raise, rule('F1 for RAISE', is_fresh)),
+        Or(s.sent_after_pause(request), rule('F3 for RAISE', False, is_raise)),
+        counted=[request, True])
+
+
+@model.step
+def count_during_pause(s: State, request: Request, previous: Request) -> Step:
+    """F5: an extension counts early if an earlier vote of this node still binds it to the same lease.
+
+    quorum.py shows that every valid lease has such a vote if there is only one node.
+    """
+    return Step(
+        s.answered(request), s.is_vote(request), Not(s.is_grant(request)), has_valid_lookup(s, request),
+        rule('F5 after X', s.sent_after_x(request)),
+        rule('F5 for a valid lease on one node', And(binds(s, previous), s.lease(previous) == s.lease(request))),
+        counted=[request, True])
+
+
+@model.step
+def downgrade(s: State, lease: Lease) -> Step:
+    return Step(shares=[lease, True])
+
+
+@model.step
+def give_up(s: State, lease: Lease) -> Step:
+    return Step(released=[lease, True])
+
+
+# --- Invariants -------------------------------------------------------------------------------------------------------
+
+def may_count(s: State, request: Request) -> Formula:
+    """Whether the answer was counted, or F1 may still allow that."""
+    term = s.term(request)
+    is_too_late = And(Not(IS_PLAIN), s.superseded(term), s.now >= s.superseded_at(term) + X)
+    return And(s.answered(request), Or(s.counted(request), Not(is_too_late)))
+
+
+def may_bind(s: State, request: Request) -> Formula:
+    """Whether the vote binds the node, or may come to do so without F5."""
+    needs_no_f5 = Or(s.counted(request), s.sent_after_pause(request))
+    return And(may_count(s, request), is_unexpired_vote(s, request), needs_no_f5)
+
+
+@model.invariant
+def keys_of_a_server_never_conflict(s: State, term: Term, first: Lease, second: Lease) -> Formula:
+    return Implies(And(s.key(term, first), s.key(term, second)), Not(conflict(s, first, second)))
+
+
+@model.invariant
+def a_pause_starts_after_earlier_terms_were_superseded(s: State, earlier: Term, later: Term) -> Formula:
+    return Implies(
+        And(FIRST_TERM <= earlier, earlier < later, s.found(later)),
+        And(s.superseded(earlier), s.superseded_at(earlier) <= s.since(later)))
+
+
+@model.invariant
+def a_superseded_term_gets_no_late_lookups(s: State, term: Term) -> Formula:
+    lookups_ended = Implies(s.found(term), s.looked(term) <= s.superseded_at(term) + D)
+    return And(
+        Implies(s.found(term), And(term >= FIRST_TERM, s.looked(term) <= s.now)),
+        Implies(s.superseded(term), And(s.superseded_at(term) <= s.now, If(IS_PLAIN, s.ended(term), lookups_ended))))
+
+
+@model.invariant
+def requests_wait_for_the_pause(s: State, request: Request) -> Formula:
+    term = s.term(request)
+    return And(
+        Implies(s.counted(request), s.answered(request)),
+        Implies(s.answered(request), And(s.sent(request), Implies(s.is_grant(request), s.is_vote(request)))),
+        Implies(And(s.answered(request), s.is_vote(request), s.has_token(request)), s.is_grant(request)),
+        Implies(And(s.counted(request), s.has_token(request)), s.sent_after_pause(request)),
+        Implies(s.sent(request), And(
+            s.found(term), s.valid_until(request) <= s.now + Q,
+            Implies(Or(s.counted(request), s.sent_after_x(request)), s.now >= s.since(term) + X),
+            Implies(s.sent_after_pause(request), s.now >= s.since(term) + X + Q))))
+
+
+@model.invariant
+def a_server_keeps_the_key_of_its_vote(s: State, request: Request) -> Formula:
+    place = (s.term(request), s.lease(request))
+    return Implies(
+        And(s.answered(request), is_unexpired_vote(s, request)),
+        And(s.key(*place), s.expiry(*place) >= s.valid_until(request)))
+
+
+@model.invariant
+def a_server_keeps_its_tokens_until_the_clock_passes_them(s: State, request: Request) -> Formula:
+    token = s.token(request)
+    return Implies(
+        And(s.answered(request), s.has_token(request)),
+        And(token <= s.now + APART, Or(token <= s.counter(s.term(request)), token < s.now - APART)))
+
+
+@model.invariant
+def answers_of_a_superseded_term_are_bounded(s: State, request: Request) -> Formula:
+    last_moment = s.superseded_at(s.term(request)) + X
+    return Implies(
+        And(may_count(s, request), s.superseded(s.term(request))),
+        And(s.valid_until(request) <= last_moment + Q,
+            Implies(s.has_token(request), s.token(request) <= last_moment + APART)))
+
+
+@model.invariant
+def votes_that_may_bind_never_conflict(s: State, first: Request, second: Request) -> Formula:
+    return Implies(And(may_bind(s, first), may_bind(s, second)), Not(conflict(s, s.lease(first), s.lease(second))))
+
+
+@model.invariant
+def a_proposal_that_may_bind_exceeds_all_other_tokens(s: State, proposal: Request, other: Request) -> Formula:
+    is_foreign_token = And(
+        may_count(s, other), s.sent_after_pause(other), s.has_token(other), s.lease(other) != s.lease(proposal))
+    return Implies(
+        And(may_bind(s, proposal), is_proposal(s, proposal), is_foreign_token), s.token(other) < s.token(proposal))

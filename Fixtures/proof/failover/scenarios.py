@@ -1,0 +1,131 @@
+"""Runs of the model in node.py: one that breaks the contract without each rule, and some that all rules must allow.
+
+Terms are 0, 1 and 2, and leases are a and b. A request is named after its lease: a1 is the first request of a.
+"""
+from __future__ import annotations
+
+from z3 import And, Const
+
+from contract import binds
+from model import SORTS, Event, Formula, Scenario, State
+from node import IS_PLAIN, Q, X
+
+
+def asks(term: int, request: str, operation: str, executed_in: int | None = None) -> list[Event]:
+    """A client sends a request to a term, and that term or another one executes it."""
+    executor = term if executed_in is None else executed_in
+    return [('send', term, request, request[0]), (operation, executor, request)]
+
+
+def gets(term: int, request: str, operation: str, executed_in: int | None = None) -> list[Event]:
+    """A client finds a term, sends a request, and counts the answer after another lookup."""
+    return [('lookup', term), *asks(term, request, operation, executed_in), ('lookup', term), ('count', request)]
+
+
+def takes(term: int, lease: str) -> list[Event]:
+    return gets(term, lease + '1', 'acquire')
+
+
+def extends_during_pause(term: int) -> list[Event]:
+    return [('lookup', term), *asks(term, 'a2', 'extend'), ('lookup', term), ('count_during_pause', 'a2', 'a1')]
+
+
+def takes_on_plain_node(term: int, lease: str) -> list[Event]:
+    return [*asks(term, lease + '1', 'acquire'), ('count', lease + '1')]
+
+
+def restarts(term: int) -> list[Event]:
+    return [('server_stops', term - 1), ('plain_node_starts', term)]
+
+
+STARTS: list[Event] = [('plain_node_starts', 0)]
+BOTH_TERMS_FOUND: list[Event] = [('lookup', 0), ('lookup', 1)]
+A_EXPIRES: list[Event] = [('key_expires', 0, 'a')]
+EXTENDS_AFTER_RESTART: list[Event] = [*asks(1, 'a2', 'extend'), ('count_during_pause', 'a2', 'a1')]
+ONE_GRANT_IN_EACH_TERM = takes(0, 'a') + takes(1, 'b')
+LATE_GRANT_IN_FORMER_TERM = BOTH_TERMS_FOUND + takes(0, 'a') + takes(1, 'b')
+
+COUNTEREXAMPLES = {
+    'B1': Scenario(
+        'the name still leads to the former primary after the pause',
+        [('lookup', 0), *takes(1, 'b'), *takes(0, 'a')]),
+    'F1 for grants': Scenario(
+        'a client takes the lock from a primary that was cut off',
+        [('lookup', 0), *takes(1, 'b'), *asks(0, 'a1', 'acquire'), ('count', 'a1')]),
+    'F1 for extensions': Scenario(
+        'a holder extends its lease on a primary that was cut off',
+        [*ONE_GRANT_IN_EACH_TERM, *asks(0, 'a2', 'extend'), ('count', 'a2')]),
+    'F1 for RAISE': Scenario(
+        'a fencing token is stored on a primary that was cut off, and the new one proposes a smaller token',
+        [*takes(0, 'a'), ('lookup', 1), *asks(0, 'a2', 'raise_token'), ('count', 'a2'), *takes(1, 'b')]),
+    'F2': Scenario('the pause is counted from a time before the name led to the new primary', ONE_GRANT_IN_EACH_TERM),
+    'F3 with Q': Scenario('the promoted replica never got the key', ONE_GRANT_IN_EACH_TERM),
+    'F3 with W': Scenario('the former primary grants just before its last lookup expires', LATE_GRANT_IN_FORMER_TERM),
+    'F3 with D': Scenario('the former primary grants to a client with an old DNS answer', LATE_GRANT_IN_FORMER_TERM),
+    'F3 for RAISE': Scenario(
+        'the new primary stores a fencing token that a proposal of the former one does not exceed',
+        [*takes(0, 'a'), ('lookup', 1), *asks(1, 'b1', 'acquire'), *gets(1, 'b2', 'raise_token')]),
+    'F4 for the marker': Scenario(
+        'after a failback, the marker key of the first term lets the server vote at once',
+        [('lookup', 0), *takes(1, 'a'), *takes(2, 'b')]),
+    'F4 for grants': Scenario(
+        'a server was a replica for a moment, lost the key, and grants on a connection of its former term',
+        takes(0, 'a') + gets(0, 'b1', 'acquire', executed_in=2)),
+    'F4 for extensions': Scenario(
+        'such a server restores the key of a lease that other nodes granted',
+        takes(0, 'a') + gets(0, 'b1', 'extend', executed_in=2)),
+    'F4 for RAISE': Scenario(
+        'such a server stores a fencing token that its former term does not know',
+        takes(0, 'a') + gets(0, 'b1', 'raise_token', executed_in=2)),
+    'F4 for handovers': Scenario(
+        'a promoted replica serves a replicated queue entry, and the client credits the former primary',
+        takes(0, 'a') + gets(0, 'b1', 'hand_over', executed_in=1)),
+    'F4 for subscriptions': Scenario(
+        'a client that subscribed to another server counts a handover that the primary has undone',
+        gets(0, 'a1', 'hand_over_in_vain') + takes(0, 'b')),
+    'F5 after X': Scenario(
+        'the holder extends on the new primary, while the former one gives the lock away',
+        takes(0, 'a') + extends_during_pause(1) + A_EXPIRES + takes(0, 'b')),
+    'F5 for a valid lease on one node': Scenario(
+        'a restarted node extends a lease that other nodes kept valid, and has forgotten its vote for another lease',
+        [*STARTS, *takes_on_plain_node(0, 'a'), *A_EXPIRES, *takes_on_plain_node(0, 'b'), *restarts(1),
+         *EXTENDS_AFTER_RESTART]),
+    'A1': Scenario(
+        'F5 is applied to a plain node whose former server still runs',
+        [*STARTS, *takes_on_plain_node(0, 'a'), ('plain_node_starts', 1), *EXTENDS_AFTER_RESTART, *A_EXPIRES,
+         *takes_on_plain_node(0, 'b')]),
+    'C5': Scenario(
+        'an extension by a shorter TTL ends the key early',
+        [*takes(0, 'a'), *asks(0, 'a2', 'extend'), *A_EXPIRES, *takes(0, 'b')]),
+    'C11b': Scenario("the new primary's clock is far behind the former one's", ONE_GRANT_IN_EACH_TERM),
+}
+
+
+def is_binding(s: State, request: str) -> Formula:
+    return binds(s, Const(request, SORTS['Request']))
+
+
+def outlasts_the_pause(s: State) -> Formula:
+    """Whether the extension a2 counted during the pause of term 1, and is valid beyond it."""
+    pause_end = s.since(1) + X + Q
+    return And(is_binding(s, 'a2'), s.now < pause_end, s.valid_until(Const('a2', SORTS['Request'])) > pause_end)
+
+
+EXAMPLES = [
+    Scenario(
+        'a holder keeps its lock through a failover that lost its key',
+        [*takes(0, 'a'), ('replica_changes', 1, 'a'), *extends_during_pause(1)], outlasts_the_pause),
+    Scenario(
+        'a holder keeps its lock through a restart of its only node',
+        STARTS + takes_on_plain_node(0, 'a') + restarts(1) + EXTENDS_AFTER_RESTART,
+        lambda s: And(IS_PLAIN, outlasts_the_pause(s))),
+    Scenario(
+        'the new primary hands the lock over and stores a fencing token after its pause',
+        [*takes(0, 'a'), ('give_up', 'a'), ('release_later', 0, 'a'), ('release', 1, 'a'), ('counter_changes', 1),
+         *gets(1, 'b1', 'hand_over'), *gets(1, 'b2', 'raise_token')],
+        lambda s: is_binding(s, 'b1')),
+    Scenario(
+        'a writer downgrades, and shares the lock with a reader on the new primary',
+        [*takes(0, 'a'), ('downgrade', 'a'), *extends_during_pause(1), *A_EXPIRES, *takes(1, 'b')],
+        lambda s: And(is_binding(s, 'a2'), is_binding(s, 'b1'))),
+]
