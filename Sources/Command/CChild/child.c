@@ -13,6 +13,7 @@ static char **own_arguments;
 
 char **child_own_arguments(void) { return own_arguments; }
 
+// glibc and Darwin pass the arguments of main to constructors. musl does not.
 #if defined(__GLIBC__) || defined(__APPLE__)
 __attribute__((constructor)) static void keep_arguments(int count, char **arguments) {
     (void)count;
@@ -21,11 +22,12 @@ __attribute__((constructor)) static void keep_arguments(int count, char **argume
 #endif
 
 bool child_ignores(int signal) {
-    // Only reads the state, because a signal that comes at this moment must not be lost.
+    // Reads the disposition without setting it, because a signal that arrives at this moment must not be lost.
     struct sigaction action;
     return sigaction(signal, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
 }
 
+/// Opens a pipe whose ends close on exec. Returns 0 or an errno value.
 static int open_pipe(int ends[2]) {
     if (pipe(ends) != 0) return errno;
     for (int end = 0; end < 2; end++) fcntl(ends[end], F_SETFD, FD_CLOEXEC);
@@ -44,9 +46,12 @@ static pid_t fork_quietly(void) {
     return child;
 }
 
-// Other threads may have held locks at the fork. So the child makes only calls that a signal handler may make.
+// Other threads may have held locks at the time of the fork, so the child makes only async-signal-safe calls.
 
-/// Leaves our process group, and forgets the signals that reached it there: `redlock` passes them on.
+/// Moves the child into a new process group, and resets its signal dispositions to the default, except for those in the
+/// bit mask `ignored`.
+///
+/// Setting SIG_IGN first discards signals that reached the child in the old group: `redlock` forwards these itself.
 static void leave_group(unsigned ignored) {
     setpgid(0, 0);
     for (int number = 1; number < 32; number++) {
@@ -61,6 +66,7 @@ static void unblock_signals(void) {
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+/// Writes a number in decimal, with a terminating zero. snprintf is not async-signal-safe.
 static void write_number(char *text, pid_t number) {
     char digits[12];
     int count = 0;
@@ -70,7 +76,9 @@ static void write_number(char *text, pid_t number) {
     *text = 0;
 }
 
-/// systemd names the process that may use its sockets or its watchdog. If that is `redlock`, it is the program instead.
+/// Replaces the pid of `redlock` in an environment variable by the pid of this process.
+///
+/// systemd uses such variables to name the process that may use its sockets or its watchdog.
 static void pass_on(char **environment, const char *variable, pid_t redlock, char entry[32]) {
     size_t length = strlen(variable);
     for (; *environment; environment++) {
@@ -81,7 +89,7 @@ static void pass_on(char **environment, const char *variable, pid_t redlock, cha
     }
 }
 
-/// Returns only an error.
+/// Prepares the forked child and executes the program. Returns only on failure, with an errno value.
 static int run(const char *path, char **arguments, char **environment, unsigned ignored, int guard, pid_t redlock) {
     leave_group(ignored);
     if (guard >= 0) {
@@ -89,10 +97,10 @@ static int run(const char *path, char **arguments, char **environment, unsigned 
         write_number(line, getpid());
         strcat(line, "\n");
         if (write(guard, line, strlen(line)) < 0) return errno;
-        // The guard waits until nobody can write any more.
+        // The guard acts on end of file, which needs every copy of the writing end to be closed.
         close(guard);
     }
-    // From here on, the guard ends this process if `redlock` ends. Before, nobody would.
+    // From here on, the guard kills this process if `redlock` dies. If `redlock` has died already, nobody would.
     if (getppid() != redlock) _exit(0);
     char sockets[32], watchdog[32];
     pass_on(environment, "LISTEN_PID=", redlock, sockets);
@@ -100,7 +108,7 @@ static int run(const char *path, char **arguments, char **environment, unsigned 
     unblock_signals();
     execve(path, arguments + 1, environment);
     if (errno != ENOEXEC) return errno;
-    // A script without a first line that names its interpreter. Shells, execvp and nohup run it with sh.
+    // A script without a shebang line. Shells, execvp and nohup run it with sh.
     arguments[0] = "sh";
     arguments[1] = (char *)path;
     execve("/bin/sh", arguments, environment);
@@ -119,7 +127,7 @@ int child_start(const char *path, char **arguments, char **environment, unsigned
     if (*child < 0) error = errno;
     close(result[1]);
     if (*child > 0) {
-        // The pipe is closed as soon as the program begins.
+        // The child writes an errno value if exec fails. A successful exec closes the pipe.
         while (read(result[0], &error, sizeof error) < 0 && errno == EINTR) {}
         if (error) while (waitpid(*child, NULL, 0) < 0 && errno == EINTR) {}
     }
@@ -127,7 +135,7 @@ int child_start(const char *path, char **arguments, char **environment, unsigned
     return error;
 }
 
-/// The same as the script of `CommandGuard`, where there is no shell.
+/// The guard for systems without /bin/sh: a C version of the shell script in `CommandGuard`.
 static void watch(unsigned grace) {
     pid_t group = 0, number = 0;
     for (char byte, last = '\n'; read(0, &byte, 1) == 1; last = byte) {
@@ -155,14 +163,16 @@ int child_start_guard(const char *script, const char *seconds, unsigned grace, i
     if (error) return error;
     pid_t guard = fork_quietly();
     if (guard == 0) {
-        // These end a service, a terminal or a session. A shell leaves them ignored.
+        // The guard must survive the signals that end a service, a terminal or a session. They stay ignored in the
+        // shell.
         leave_group(1u << SIGHUP | 1u << SIGINT | 1u << SIGQUIT | 1u << SIGTERM);
         dup2(ends[0], 0);
         unblock_signals();
         char *arguments[] = {"sh", "-c", (char *)script, "redlock-guard", (char *)seconds, NULL};
         char *environment[] = {"PATH=/usr/bin:/bin", NULL};
         execve("/bin/sh", arguments, environment);
-        // Above all our own copy of the pipe. A caller that reads our output, and the nodes, must see that we are gone.
+        // There is no shell, so nothing was closed by exec. Close our copy of the pipe, or it never reaches end of
+        // file. Also close the output and the sockets, so that the caller and the nodes notice when `redlock` is gone.
         for (int open = 1; open < 1024; open++) close(open);
         watch(grace);
         _exit(0);
@@ -173,7 +183,7 @@ int child_start_guard(const char *script, const char *seconds, unsigned grace, i
         close(ends[1]);
         return error;
     }
-    // It may not have done that yet, and must survive what ends our group.
+    // The guard may not have left our process group yet, and must survive a signal that is sent to that group.
     setpgid(guard, guard);
     *end = ends[1];
     return 0;

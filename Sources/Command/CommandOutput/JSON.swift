@@ -1,7 +1,7 @@
 import Foundation
 
 extension Encodable {
-    /// One object or array, with its keys in order.
+    /// The value as JSON, with sorted keys and ISO 8601 dates.
     package func json(isPretty: Bool = false, snakeCase: Bool = false) -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

@@ -1,9 +1,11 @@
 package import ArgumentParser
 
 extension Option {
-    /// A number or a span of time between two limits, which the help says, and the error for any other one.
+    /// An option whose value, a number or a duration, must lie within `limits`. The help text and the error for any
+    /// other value both state the limits.
     package init(
-        wrappedValue: Value, name: NameSpecification = .long, _ help: String, _ limits: ClosedRange<Value>, valueName: String = "number",
+        wrappedValue: Value, name: NameSpecification = .long, _ help: String, _ limits: ClosedRange<Value>,
+        valueName: String = "number",
         visibility: ArgumentVisibility = .default
     ) where Value: ExpressibleByArgument & Comparable & Sendable {
         let text = "\(help) (\(limits.words)). (default: \(wrappedValue.defaultValueDescription))"
@@ -12,20 +14,23 @@ extension Option {
             help: ArgumentHelp(text, valueName: valueName, visibility: visibility), transform: limits.read)
     }
 
-    /// The same, and it can be left out.
+    /// An option without a default value, whose value must lie within `limits` if it is given.
     package init<Bound: ExpressibleByArgument & Sendable>(
-        _ help: String, _ limits: ClosedRange<Bound>, valueName: String = "number", visibility: ArgumentVisibility = .default
+        _ help: String, _ limits: ClosedRange<Bound>, valueName: String = "number",
+        visibility: ArgumentVisibility = .default
     ) where Value == Bound? {
         self.init(
-            parsing: .unconditional, help: ArgumentHelp("\(help) (\(limits.words)).", valueName: valueName, visibility: visibility),
+            parsing: .unconditional,
+            help: ArgumentHelp("\(help) (\(limits.words)).", valueName: valueName, visibility: visibility),
             transform: limits.read)
     }
 }
 
 extension ClosedRange where Bound: ExpressibleByArgument & Sendable {
+    /// The limits as help texts and errors show them: `1 to 256`.
     package var words: String { "\(lowerBound.defaultValueDescription) to \(upperBound.defaultValueDescription)" }
 
-    /// Reads what an option or argument is given.
+    /// Parses the value of an option or argument, and rejects it if it is outside this range.
     @Sendable package func read(_ text: String) throws -> Bound {
         guard let value = Bound(argument: text), contains(value) else { throw ValidationError("write \(words)") }
         return value

@@ -1,36 +1,37 @@
-/// Rows of text in aligned columns, below their titles.
+/// A text table with aligned columns and a row of titles.
 package struct Table: Sendable {
-    /// A title. Numbers look better with `.right("SECONDS")`.
+    /// A column's title and alignment. A string literal is left-aligned; use `.right("SECONDS")` for numbers.
     package struct Column: ExpressibleByStringLiteral, Sendable {
         fileprivate let title: String
-        fileprivate var isRight = false
+        fileprivate var isRightAligned = false
 
         package init(stringLiteral title: String) { self.title = title }
 
         package static func right(_ title: String) -> Column {
             var column = Column(stringLiteral: title)
-            column.isRight = true
+            column.isRightAligned = true
             return column
         }
     }
 
     private let columns: [Column]
-    /// The first one has the titles.
+    /// The rows that are yet to be printed, beginning with the titles.
     private var rows: [[String]]
-    /// Of the widest cell so far.
+    /// For each column, the display width of its widest cell so far.
     private var widths: [Int]
 
     private static let gap = "  "
-    private static let leastFirstColumn = 12
+    private static let minimumFirstColumnWidth = 12
 
     package init(_ columns: Column...) { self.init(columns) }
 
     package init(_ columns: [Column]) {
-        (self.columns, rows) = (columns, [columns.map(\.title)])
+        self.columns = columns
+        rows = [columns.map(\.title)]
         widths = columns.map(\.title.columns)
     }
 
-    /// A row with fewer cells than columns ends with a sentence, which takes the place of the others.
+    /// Appends a row. If it has fewer cells than the table has columns, its last cell spans the remaining columns.
     package mutating func add(_ cells: String...) { add(cells) }
 
     package mutating func add(_ cells: [String]) {
@@ -39,16 +40,17 @@ package struct Table: Sendable {
         for (column, cell) in aligned.enumerated() { widths[column] = max(widths[column], cell.columns) }
     }
 
-    /// If the width is too small, the first column is shortened, and the last cell of a row continues below itself.
+    /// Renders the table. If `width` is too small, the first column is shortened, and the last cell of a row wraps.
     package func lines(width: Int = .max) -> [String] {
         let between = widths.dropFirst().dropLast().reduce(0) { $0 + $1 + Self.gap.count }
-        let right = max(between + min(widths.last ?? 0, leastRoom), leastRoom) + Self.gap.count
+        let right = max(between + min(widths.last ?? 0, minimumTextWidth), minimumTextWidth) + Self.gap.count
         var widths = widths
-        widths[0] = min(widths[0], max(width - right, Self.leastFirstColumn))
+        widths[0] = min(widths[0], max(width - right, Self.minimumFirstColumnWidth))
         return rows.flatMap { lines(of: $0, widths, width) }
     }
 
-    /// The rows since the last call, and the titles before the first ones. So a long table can be printed while it grows.
+    /// Renders the rows that were added since the last call, so that a long table can be printed while it grows. The
+    /// first call includes the titles.
     package mutating func nextLines(width: Int = .max) -> [String] {
         defer { rows = [] }
         return lines(width: width)
@@ -57,33 +59,36 @@ package struct Table: Sendable {
     private func lines(of row: [String], _ widths: [Int], _ width: Int) -> [String] {
         func aligned(_ column: Int) -> String {
             let cell = row[column].shortened(to: widths[column])
-            return columns[column].isRight ? cell.padded(left: widths[column]) : cell.padded(to: widths[column])
+            return columns[column].isRightAligned ? cell.padded(left: widths[column]) : cell.padded(to: widths[column])
         }
         let last = row.count - 1
         let head = (0..<last).map { aligned($0) + Self.gap }.joined()
-        let text = row.count == columns.count && columns[last].isRight ? aligned(last) : row[last]
+        let text = row.count == columns.count && columns[last].isRightAligned ? aligned(last) : row[last]
         return wrapped(text, width: width, after: head).map { line in
             String(line[...(line.lastIndex { $0 != " " } ?? line.startIndex)])
         }
     }
 }
 
-/// Breaks a text at its spaces. The first line begins with `head`, and the others with as many spaces.
+/// Word-wraps a text. The first line begins with `head`, and the other lines are indented by its width.
 ///
-/// Commands in backticks stay whole, so that they can be copied.
+/// Commands in backticks are never broken, so that they can be copied.
 package func wrapped(_ text: String, width: Int, after head: String = "") -> [String] {
-    // On a narrow terminal, long lines are better than many with a word each. A wide character needs two columns.
-    let room = max(width - head.columns, min(leastRoom, width), 2)
-    guard text.columns > room else { return [head + text] }
+    // On a narrow terminal, overlong lines are better than one word a line. A wide character needs two columns.
+    let available = max(width - head.columns, min(minimumTextWidth, width), 2)
+    guard text.columns > available else { return [head + text] }
+    // Every second piece is inside backticks. Its spaces are made unbreakable, unless the backticks are unbalanced.
     let pieces = text.split(separator: "`", omittingEmptySubsequences: false)
-    let joined = pieces.enumerated().map { $0.offset % 2 == 0 ? $0.element : $0.element.replacing(" ", with: unbreakable) }
+    let joined = pieces.enumerated().map {
+        $0.offset % 2 == 0 ? $0.element : $0.element.replacing(" ", with: unbreakable)
+    }
     var lines = [""]
     for word in (pieces.count % 2 == 1 ? joined : pieces).joined(separator: "`").split(separator: " ") {
         var word = word
-        if lines[lines.count - 1].columns + 1 + word.columns > room, lines != [""] { lines.append("") }
-        while word.columns > room, !word.contains(unbreakable) {
-            // A single character can be wider than any line, because a client's name may have a hundred letters in one.
-            let fitting = word.prefix(columns: room)
+        if lines[lines.count - 1].columns + 1 + word.columns > available, lines != [""] { lines.append("") }
+        while word.columns > available, !word.contains(unbreakable) {
+            // One grapheme cluster can be wider than the line: a client's name may combine a hundred letters in one.
+            let fitting = word.prefix(columns: available)
             let part = fitting.isEmpty ? word.prefix(1) : fitting
             lines[lines.count - 1] = String(part)
             lines.append("")
@@ -96,5 +101,6 @@ package func wrapped(_ text: String, width: Int, after head: String = "") -> [St
     return lines.enumerated().map { ($0.offset == 0 ? head : margin) + $0.element.replacing(unbreakable, with: " ") }
 }
 
-private let leastRoom = 24
+/// The fewest columns into which text is wrapped after an indentation.
+private let minimumTextWidth = 24
 private let unbreakable = "\u{A0}"

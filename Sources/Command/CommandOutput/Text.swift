@@ -1,19 +1,20 @@
 import RedlockCore
 
-/// Spans of time for people.
+/// Formatting of durations for people to read.
 extension Duration {
-    /// Rounded down.
+    /// The duration in whole milliseconds, rounded down.
     package var milliseconds: Int64 { components.seconds * 1000 + components.attoseconds / 1_000_000_000_000_000 }
 
-    /// As it can be written on a command line, rounded down to milliseconds: `250ms`, `12s`.
+    /// The duration in the syntax of a command-line option, rounded down to milliseconds: `250ms`, `12s`.
     package var argument: String { milliseconds % 1000 == 0 ? "\(milliseconds / 1000)s" : "\(milliseconds)ms" }
 
-    /// One unit or two: `450ms`, `8.1s`, `2m 5s`, `3h 12m`, `12d 3h`.
+    /// The duration in at most two units: `450ms`, `8.1s`, `2m 5s`, `3h 12m`, `12d 3h`.
     package var text: String {
         func pair(_ large: Int64, _ small: Int64, _ units: (String, String)) -> String {
             "\(large)\(units.0)" + (small == 0 ? "" : " \(small)\(units.1)")
         }
-        let (seconds, tenths) = (milliseconds / 1000, milliseconds % 1000 / 100)
+        let seconds = milliseconds / 1000
+        let tenths = milliseconds % 1000 / 100
         return switch seconds {
         case ..<1: milliseconds == 0 ? "0s" : "\(milliseconds)ms"
         case ..<60: tenths == 0 ? "\(seconds)s" : "\(seconds).\(tenths)s"
@@ -23,10 +24,10 @@ extension Duration {
         }
     }
 
-    /// What is left of a wait: in whole seconds, rounded up.
+    /// The duration as a remaining waiting time, rounded up to whole seconds.
     package var countdown: String { Duration.seconds((milliseconds + 999) / 1000).text }
 
-    /// Three digits, for round trips: `0.21 ms`, `12.3 ms`, `340 ms`.
+    /// The duration in milliseconds with about three digits, for round-trip times: `0.21 ms`, `12.3 ms`, `340 ms`.
     package var latency: String {
         let hundredths = milliseconds * 100 + components.attoseconds / 10_000_000_000_000 % 100
         return switch hundredths {
@@ -37,25 +38,28 @@ extension Duration {
     }
 }
 
-/// Makes text from elsewhere safe to show.
+/// Makes untrusted text, such as the names of locks and clients, safe to print.
 package enum Escaping {
-    /// The text with everything invisible written as in Swift, `\n` or `\u{1B}`, so that it cannot move the cursor, fake a line or hide.
+    /// Escapes invisible characters as Swift does (`\n`, `\u{1B}`), so that the text cannot move the cursor, fake a
+    /// line or hide anything.
     package static func visible(_ text: String) -> String {
-        // Nearly all names.
+        // Fast path for printable ASCII, which nearly all names are.
         if text.utf8.allSatisfy({ (0x20..<0x7F).contains($0) && $0 != UInt8(ascii: "\\") }) { return text }
         let escapes: [Unicode.Scalar: String] = ["\n": "\\n", "\r": "\\r", "\t": "\\t", "\\": "\\\\"]
         return text.unicodeScalars.map { scalar in
-            escapes[scalar] ?? (scalar.isVisible ? String(scalar) : "\\u{\(String(scalar.value, radix: 16, uppercase: true))}")
+            escapes[scalar]
+                ?? (scalar.isVisible ? String(scalar) : "\\u{\(String(scalar.value, radix: 16, uppercase: true))}")
         }.joined()
     }
 
-    /// The visible text, in quotes if spaces could be overlooked.
+    /// Escapes a name like ``visible(_:)``, and quotes it if it is empty or contains spaces or quotes.
     package static func name(_ text: String) -> String {
         let shown = visible(text)
-        return shown.isEmpty || shown.contains(" ") || shown.contains("\"") ? "\"\(shown.replacing("\"", with: "\\\""))\"" : shown
+        return shown.isEmpty || shown.contains(" ") || shown.contains("\"")
+            ? "\"\(shown.replacing("\"", with: "\\\""))\"" : shown
     }
 
-    /// Bytes as text, or in hexadecimal if they are not UTF-8.
+    /// Decodes bytes as UTF-8, or formats them in hexadecimal if they are not valid UTF-8.
     package static func text(_ bytes: some Collection<UInt8>) -> String {
         String(validating: bytes, as: UTF8.self) ?? "0x\(hexadecimal(bytes))"
     }
@@ -64,8 +68,9 @@ package enum Escaping {
         bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
-    /// For XML, HTML and SVG, also inside quotes.
+    /// Escapes text for XML, HTML and SVG, including attribute values in double quotes.
     package static func markup(_ text: String) -> String {
-        text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;").replacing("\"", with: "&quot;")
+        text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;").replacing(
+            "\"", with: "&quot;")
     }
 }

@@ -1,4 +1,5 @@
-/// Why a tool could not do its work, in words. It says nothing about the lock.
+/// An error of a command-line tool itself, such as a server that does not start. It is no evidence of a fault in the
+/// lock.
 package struct ToolFailure: Error, CustomStringConvertible {
     package let description: String
 

@@ -1,7 +1,8 @@
 import ArgumentParser
 import Foundation
 
-/// The exit statuses of `redlock`, from sysexits(3) and the shell. They are part of its interface, and `redlock --help` explains them.
+/// The exit statuses of `redlock`, from sysexits(3) and the shell. They are part of its interface, and `redlock --help`
+/// explains them.
 enum ExitStatus {
     static let warnings: Int32 = 1
     static let unhealthy: Int32 = 2
@@ -14,17 +15,18 @@ enum ExitStatus {
     static let notFound: Int32 = 127
 }
 
-/// A command that failed: what to print on standard error, and the exit status.
+/// The failure of a subcommand: the messages for standard error, and the exit status.
 struct CommandFailure: Error {
     let status: Int32
-    /// One line each, without the `redlock: ` in front.
+    /// The lines to print, without the `redlock: ` prefix.
     let messages: [String]
 }
 
 extension CommandFailure {
     init(_ status: Int32, _ messages: String...) { self.init(status: status, messages: messages) }
 
-    /// The system refuses something that the command cannot do without.
+    /// A failure because the system refused an essential resource, such as a process or a thread. `code` is the errno
+    /// value.
     init(lacking thing: String, _ code: Int32) {
         let remedy =
             switch code {
@@ -37,7 +39,7 @@ extension CommandFailure {
     }
 }
 
-/// Complains about the command line, or about the settings.
-func require(_ isRight: Bool, _ complaint: @autoclosure () -> String) throws {
-    if !isRight { throw ValidationError(complaint()) }
+/// Throws a usage error with the message unless the condition on the command line or the settings holds.
+func require(_ condition: Bool, _ message: @autoclosure () -> String) throws {
+    if !condition { throw ValidationError(message()) }
 }

@@ -34,17 +34,19 @@ struct RedlockCommand: AsyncParsableCommand {
             """,
         version: Redlock.version,
         subcommands: [
-            RunCommand.self, InspectCommand.self, StatusCommand.self, DoctorCommand.self, ListCommand.self, WatchCommand.self,
+            RunCommand.self, InspectCommand.self, StatusCommand.self, DoctorCommand.self, ListCommand.self,
+            WatchCommand.self,
             ReleaseCommand.self, AdmitCommand.self, BenchCommand.self, CompletionsCommand.self,
         ])
 
-    /// A script that forgot the subcommand must notice.
+    /// Without a subcommand, prints the help and fails, so that a script that forgot the subcommand notices.
     func run() throws {
         print(Self.helpMessage(columns: StandardOutput.width))
         throw ExitCode(ExitStatus.usage)
     }
 
-    /// Where the process begins: what it was started with is looked at before anything can change it.
+    /// The entry point. It records the inherited signal dispositions and descriptors before any library can change
+    /// them.
     static func main() async {
         openStandardDescriptors()
         _ = InheritedState.atStart
@@ -62,40 +64,54 @@ struct RedlockCommand: AsyncParsableCommand {
         } catch let code as ExitCode {
             Foundation.exit(code.rawValue)
         } catch let failure as CommandFailure {
-            failure.messages.forEach(StandardError.say)
+            failure.messages.forEach(StandardError.log)
             Foundation.exit(failure.status)
         } catch {
-            // A request for help or the version is no failure and goes to standard output.
-            if exitCode(for: error) == .success { exit(withError: error) }
-            let message = withoutArguments(message(for: error))
-            for line in message.split(separator: "\n") { StandardError.say(String(line)) }
-            if message.contains("nexpected argument"), RawArguments.text.contains(where: { $0.contains("://") }) {
-                StandardError.say("write --node before each URL")
-            }
-            // The last line names the help to look at; the usage before it is longer than anybody reads.
-            let hint = fullMessage(for: error, columns: 80).split(separator: "\n").last?.drop(while: { $0 == " " })
-            if let hint, hint.hasPrefix("See ") { StandardError.say(String(hint)) }
-            Foundation.exit(exitCode(for: error).rawValue)
+            exit(afterParserError: error)
         }
     }
 
-    /// The parser would complain of all words that follow.
+    /// Prints an error of the argument parser, without any argument that may be a secret, and exits.
+    private static func exit(afterParserError error: any Error) -> Never {
+        // A request for help or the version is not a failure, and goes to standard output.
+        if exitCode(for: error) == .success { exit(withError: error) }
+        let message = withoutArguments(message(for: error))
+        for line in message.split(separator: "\n") { StandardError.log(String(line)) }
+        // The parser writes both "Unexpected argument" and "2 unexpected arguments".
+        if message.contains("nexpected argument"), RawArguments.text.contains(where: { $0.contains("://") }) {
+            StandardError.log("write --node before each URL")
+        }
+        // Keep only the last line of the full message, which refers to --help. The usage text before it is too long.
+        let hint = fullMessage(for: error, columns: 80).split(separator: "\n").last?.drop(while: { $0 == " " })
+        if let hint, hint.hasPrefix("See ") { StandardError.log(String(hint)) }
+        Foundation.exit(exitCode(for: error).rawValue)
+    }
+
+    /// Rejects an unknown subcommand and suggests a similar one. The parser would instead report every later argument
+    /// as unexpected.
     private static func refuseUnknownCommand() throws(CommandFailure) {
         let names = configuration.subcommands.compactMap { $0.configuration.commandName } + ["help"]
-        guard let word = RawArguments.text.dropFirst().first, !word.hasPrefix("-"), !names.contains(word) else { return }
+        guard let word = RawArguments.text.dropFirst().first, !word.hasPrefix("-"), !names.contains(word) else {
+            return
+        }
         let near = names.filter { Set($0).symmetricDifference(word).count < 3 && $0.first == word.first }
         throw CommandFailure(
             ExitStatus.usage,
             "there is no command \(Escaping.name(word)); "
-                + (near.isEmpty ? "write one of \(names.joined(separator: ", "))" : "did you mean \(near.joined(separator: " or "))?"))
+                + (near.isEmpty
+                    ? "write one of \(names.joined(separator: ", "))"
+                    : "did you mean \(near.joined(separator: " or "))?"))
     }
 
-    /// The parser repeats arguments in quotes. One can be a token without `--token`, or a URL with its password. Its number says as much.
+    /// Replaces the arguments that a parser error quotes by their positions, because one could be a token or a URL with
+    /// a password.
     private static func withoutArguments(_ message: String) -> String {
         var shown = message
         for (index, argument) in RawArguments.text.enumerated().dropFirst(2) {
-            for secret in [argument, argument.split(separator: "=", maxSplits: 1).last.map(String.init) ?? ""] where secret.count > 7 {
-                shown = shown.replacing("The value '\(secret)'", with: "Argument \(index)").replacing("'\(secret)'", with: "\(index)")
+            for secret in [argument, argument.split(separator: "=", maxSplits: 1).last.map(String.init) ?? ""]
+            where secret.count > 7 {
+                shown = shown.replacing("The value '\(secret)'", with: "Argument \(index)").replacing(
+                    "'\(secret)'", with: "\(index)")
             }
         }
         return shown.replacing(#/, but \d+ was specified/#, with: "")

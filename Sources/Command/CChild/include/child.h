@@ -4,30 +4,32 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-// What `redlock run` needs between fork and exec, where no Swift may run.
+// Process creation for `redlock run`. It is written in C because no Swift code may run between fork and exec.
 
-/// The arguments of this process, also in a chroot without /proc, where Swift finds none. Null with musl.
+/// The argv of this process. Unlike Swift's, it is also available in a chroot without /proc. Null with musl.
 char **child_own_arguments(void);
 
 /// Whether this process ignores a signal. Swift cannot compare a handler with SIG_IGN.
 bool child_ignores(int signal);
 
-/// Starts a program in a process group of its own, with no signal blocked, and only these ignored.
+/// Starts a program in a new process group, with no signal blocked, and only the given signals ignored.
 ///
 /// - Parameters:
-///   - arguments: begin with a free place, which is needed to run a script without an interpreter line.
-///   - ignored: has a bit for each signal.
-///   - guard: what `child_start_guard` returned, or -1. The guard knows the group before the program begins.
-/// - Returns: 0, or the reason why there is no child. The program never begins if this process ends before.
+///   - arguments: the argv, preceded by one spare element that is needed to run a script without a shebang line.
+///   - ignored: a bit mask, in which bit N stands for signal N.
+///   - guard: the pipe from `child_start_guard`, or -1. The guard learns the process group before the program starts.
+/// - Returns: 0 or an errno value. The program never starts if this process dies first.
 int child_start(const char *path, char **arguments, char **environment, unsigned ignored, int guard, pid_t *child);
 
-/// Starts a process that ends a process group if this process ends first.
+/// Starts the guard: a watchdog process that kills a process group if this process dies.
 ///
 /// - Parameters:
-///   - script: what /bin/sh does, with `seconds` as its argument. Without a shell, the new process itself does the same.
-///   - seconds: from SIGTERM to SIGKILL, and `grace` is the same in milliseconds.
-/// - Returns: 0 or an error. `end` becomes the end of a pipe that takes lines: the number of a group, 0 for no grace, or an empty line to
-///   dismiss the guard.
+///   - script: the guard's script for /bin/sh. Without a shell, the forked process does the same work in C.
+///   - seconds: the grace period from SIGTERM to SIGKILL, as the argument of the script.
+///   - grace: the grace period in milliseconds.
+///   - end: receives the writing end of a pipe to the guard. Each line is a message: the id of the process group, 0 to
+///     skip the grace period, or an empty line to dismiss the guard.
+/// - Returns: 0 or an errno value.
 int child_start_guard(const char *script, const char *seconds, unsigned grace, int *end);
 
 #endif

@@ -4,53 +4,71 @@ import Redlock
 import RedlockCore
 import RedlockNode
 
-/// What some workers measured at the same time. Each acquires and releases its own lock, again and again.
+/// The result of one trial of `redlock bench`, in which each worker repeatedly acquires and releases its own lock. The
+/// property names are JSON keys.
 struct BenchTrial: Encodable, Sendable {
     let workers: Int
     let elapsedMs: Int64
-    /// How many locks were taken and released, and how many a second.
+    /// The number of completed cycles of acquire and release.
     let cycles: Int
     let cyclesPerS: Double
-    /// From the call to the lease, and from the call of release to its end.
+    /// The latencies of the acquire calls and of the release calls, in microseconds.
     let acquireUs, releaseUs: Latency
+    /// The number of failed acquisitions, by error code.
     let failures: [String: Int]
-    /// The number of locks that were acquired faster than this, and not faster than the previous limit.
+    /// The distribution of acquire latencies, without the empty buckets at either end.
     let acquireHistogram: [Bucket]
 
     struct Latency: Encodable {
         let p50, p90, p99, p999, max: UInt64
 
         fileprivate init(_ histogram: Histogram<UInt64>) {
-            let values = [50, 90, 99, 99.9, 100].map { histogram.valueAtPercentile($0) / 1000 }
-            (p50, p90, p99, p999, max) = (values[0], values[1], values[2], values[3], values[4])
+            func microseconds(at percentile: Double) -> UInt64 { histogram.valueAtPercentile(percentile) / 1000 }
+            p50 = microseconds(at: 50)
+            p90 = microseconds(at: 90)
+            p99 = microseconds(at: 99)
+            p999 = microseconds(at: 99.9)
+            max = microseconds(at: 100)
         }
     }
 
+    /// The number of latencies below `belowUs` that are not below the limit of the previous bucket.
     struct Bucket: Encodable {
         let belowUs, count: UInt64
     }
 
     init(_ samples: BenchSamples) {
-        (workers, elapsedMs) = (samples.workers, samples.elapsed.milliseconds)
-        (cycles, failures) = (samples.cycles, samples.failures)
+        workers = samples.workers
+        elapsedMs = samples.elapsed.milliseconds
+        cycles = samples.cycles
+        failures = samples.failures
+        // Rounded to one decimal place.
         cyclesPerS = elapsedMs > 0 ? (Double(cycles) * 10_000 / Double(elapsedMs)).rounded() / 10 : 0
-        (acquireUs, releaseUs) = (Latency(samples.acquire), Latency(samples.release))
-        // Limits of 1, 2 and 5 times a power of ten.
+        acquireUs = Latency(samples.acquire)
+        releaseUs = Latency(samples.release)
+        acquireHistogram = Self.buckets(of: samples.acquire)
+    }
+
+    /// Groups latencies into buckets whose limits are 1, 2 and 5 times a power of ten, in microseconds.
+    private static func buckets(of histogram: Histogram<UInt64>) -> [Bucket] {
         let powers: [UInt64] = [10, 100, 1000, 10_000, 100_000, 1_000_000, 10_000_000]
         let limits = powers.flatMap { power in [power, power * 2, power * 5] }
         var counts = [UInt64](repeating: 0, count: limits.count)
-        for value in samples.acquire.recordedValues() {
-            counts[limits.firstIndex { value.value / 1000 < $0 } ?? limits.count - 1] += value.count
+        for recorded in histogram.recordedValues() {
+            let bucket = limits.firstIndex { recorded.value / 1000 < $0 } ?? limits.count - 1
+            counts[bucket] += recorded.count
         }
         let used = counts.indices.filter { counts[$0] > 0 }
-        acquireHistogram = used.isEmpty ? [] : (used[0]...used[used.count - 1]).map { Bucket(belowUs: limits[$0], count: counts[$0]) }
+        guard let first = used.first, let last = used.last else { return [] }
+        return (first...last).map { Bucket(belowUs: limits[$0], count: counts[$0]) }
     }
 }
 
+/// The raw measurements of one benchmark worker, or of all workers of a trial together.
 struct BenchSamples: Sendable {
     let workers: Int
     private(set) var elapsed = Duration.zero
-    /// In nanoseconds.
+    /// The latencies of acquire and of release, in nanoseconds.
     private(set) var acquire = Self.empty
     private(set) var release = Self.empty
     private(set) var failures: [String: Int] = [:]
@@ -65,6 +83,7 @@ struct BenchSamples: Sendable {
 
     static func resource(_ worker: Int) -> String { "worker-\(worker + 1)" }
 
+    /// Runs concurrent workers for `duration`, and merges their measurements.
     static func take(from redlock: Redlock, workers: Int, for duration: Duration, ttl: Duration) async -> BenchSamples {
         let begun = BootClock.now()
         let end = begun + Nanoseconds(duration)
@@ -73,8 +92,9 @@ struct BenchSamples: Sendable {
                 group.addTask {
                     var samples = BenchSamples()
                     while BootClock.now() < end && !Task.isCancelled {
-                        // Nodes that are down must not be asked as fast as the loop can turn.
-                        if await !samples.cycle(redlock, worker, ttl: ttl, waiting: .zero) { try? await Task.sleep(for: .milliseconds(10)) }
+                        let isAcquired = await samples.cycle(redlock, worker, ttl: ttl, waiting: .zero)
+                        // Back off after a failure, so that nodes that are down are not retried in a tight loop.
+                        if !isAcquired { try? await Task.sleep(for: .milliseconds(10)) }
                     }
                     return samples
                 }
@@ -90,7 +110,7 @@ struct BenchSamples: Sendable {
         }
     }
 
-    /// Takes and releases the lock of a worker once. Returns whether it was obtained.
+    /// Acquires and releases a worker's lock once, and records the latencies. Returns whether the lock was acquired.
     mutating func cycle(_ redlock: Redlock, _ worker: Int, ttl: Duration, waiting: Duration) async -> Bool {
         let asked = BootClock.now()
         do throws(RedlockError) {

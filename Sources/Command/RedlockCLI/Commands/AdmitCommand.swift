@@ -49,111 +49,137 @@ struct AdmitCommand: AsyncParsableCommand {
         let deployment = try nodes.deployment()
         let admission = Admission(
             deployment: deployment, chosen: try positions(in: deployment.endpoints),
-            visits: await Admission.look(at: deployment, findsLocks: !yes))
-        let refusal = yes || admission.doubts.isEmpty ? nil : confirm(admission)
-        var faults = refusal == nil ? await admission.admit() : []
-        let status = await Status(of: deployment)
-        if refusal == nil, faults.isEmpty { faults = admission.chosen.compactMap { Self.fault(of: status.nodes[$0]) } }
-        (refusal ?? faults).forEach(StandardError.say)
-        if refusal == nil || json { try StandardOutput.write(status, json: json) }
-        if refusal != nil { throw ExitCode(ExitStatus.notObtained) }
+            responses: await Admission.probe(deployment, findsLocks: !yes))
+        if !yes, !admission.riskSigns.isEmpty, let refusal = refusal(of: admission) {
+            let status = await StatusReport(of: deployment)
+            refusal.forEach(StandardError.log)
+            if json { try StandardOutput.write(status, json: true) }
+            throw ExitCode(ExitStatus.notObtained)
+        }
+        var faults = await admission.admit()
+        let status = await StatusReport(of: deployment)
+        if faults.isEmpty { faults = admission.chosen.compactMap { Self.fault(of: status.nodes[$0]) } }
+        faults.forEach(StandardError.log)
+        try StandardOutput.write(status, json: json)
         guard faults.isEmpty, status.isAvailable else { throw ExitCode(ExitStatus.unavailable) }
     }
 
+    /// The message for a node that does not vote although it was admitted, or nil if it votes.
     private static func fault(of node: NodeRow) -> String? {
         if node.state == "votes" { return nil }
         return "\(node.node) still does not vote: it "
-            + (node.reason ?? "restarted since, or this user may not read \(LockKey.admittedName); run admit again, or grant +get")
+            + (node.reason
+                ?? "restarted since, or this user may not read \(LockKey.admittedName); run admit again, or grant +get")
     }
 
+    /// The indices of the nodes that were named as arguments, or of all nodes if none was named.
     private func positions(in endpoints: [NodeEndpoint]) throws -> [Int] {
         guard !chosen.isEmpty else { return Array(endpoints.indices) }
         return try chosen.map { text in
             let wanted = try? NodeEndpoint(text.contains("://") ? text : "redis://\(text)")
-            if let wanted, let position = endpoints.firstIndex(where: { $0.identity == wanted.identity }) { return position }
+            if let wanted, let position = endpoints.firstIndex(where: { $0.identity == wanted.identity }) {
+                return position
+            }
             throw CommandFailure(
-                ExitStatus.usage, "\(wanted?.description ?? "an argument") is not one of the nodes; name one of these, or none for all:",
+                ExitStatus.usage,
+                "\(wanted?.description ?? "an argument") is not one of the nodes; name one of these, or none for all:",
                 endpoints.map(\.description).joined(separator: " "))
         }
     }
 
-    /// Why nothing is admitted; nil if the user wants it all the same.
-    private func confirm(_ admission: Admission) -> [String]? {
-        let wait = admission.patience.map(\.countdown)
+    /// Asks the operator to confirm a risky admission.
+    ///
+    /// - Returns: the messages that explain why nothing is admitted, or nil if the operator confirmed.
+    private func refusal(of admission: Admission) -> [String]? {
+        let wait = admission.longestQuarantine.map(\.countdown)
         guard Confirmation.isPossible else {
             let advice = wait.map { "wait \($0)" } ?? "do what redlock doctor says about those that were replicas"
-            return admission.doubts + ["nothing was admitted; \(advice), or add --yes if the servers are new and replace no others"]
+            return admission.riskSigns + [
+                "nothing was admitted; \(advice), or add --yes if the servers are new and replace no others"
+            ]
         }
         let question =
             "These signs say that locks were given before. Servers that restarted may have forgotten them, and can then give them to a "
             + "second holder." + (wait.map { " Without admission they vote in \($0)." } ?? "")
-        let lines = (admission.doubts + [question]).flatMap { wrapped($0, width: Terminal.error.size.columns) }
+        let lines = (admission.riskSigns + [question]).flatMap { wrapped($0, width: Terminal.error.size.columns) }
         return Confirmation.ask(lines, for: "admit") ? nil : ["not confirmed; nothing was admitted"]
     }
 }
 
-/// Which servers to admit, and what speaks against it.
+/// Ends the restart quarantine of new servers by writing an admission marker key to each.
+///
+/// Admitting a server that only restarted is unsafe, because it may have forgotten locks that are still held. So the
+/// nodes are first probed for signs that the deployment has granted locks before.
 struct Admission: Sendable {
     let deployment: Deployment
-    /// The nodes that the operator named, by their positions.
+    /// The indices of the nodes that the operator wants to admit.
     let chosen: [Int]
-    /// For each node, a lock that it has, if any.
-    let visits: [Visit<String?>]
+    /// For each node, the name of one lock that it stores, if any.
+    let responses: [NodeResponse<String?>]
 
-    /// Clients that hold locks come back to a server that restarted, and store their keys again. That takes them up to a second for the
-    /// next try, and one to connect.
-    private static let settling: Int64 = 3
+    /// The uptime that a server needs before the absence of locks on it means anything.
+    ///
+    /// Lock holders reconnect to a restarted server and restore their keys. That takes up to a second until the next
+    /// retry, and another second to connect.
+    private static let settlingSeconds: Int64 = 3
 
-    /// What is known of the servers that an admission would let vote, by their positions.
-    private var candidates: [Int: NodeStanding] {
+    /// The chosen nodes that are quarantined and otherwise fit to vote, by index.
+    private var candidates: [Int: NodeVotingStatus] {
         chosen.reduce(into: [:]) { candidates, index in
-            if visits[index].fault == nil, visits[index].standing?.quarantine != nil { candidates[index] = visits[index].standing }
-        }
-    }
-
-    /// How long until the last of them votes without being admitted; nil if one never will, because it was a replica.
-    var patience: Duration? {
-        candidates.values.contains(where: \.identity.wasReplica) ? nil : candidates.values.compactMap(\.quarantine).max() ?? .zero
-    }
-
-    /// Signs that locks were given before these servers started. None of them is there when a deployment is new.
-    var doubts: [String] {
-        guard !candidates.isEmpty else { return [] }
-        return zip(deployment.nodes, visits).compactMap { node, visit in
-            switch visit.vote {
-            case .failure(let fault): "\(node) may have locks, but cannot be asked: it \(fault.detail)"
-            case .success(let lock?): "\(node) has locks, for example \(lock)"
-            case .success(nil): visit.standing?.quarantine == nil ? "\(node) votes already, so locks may have been given" : nil
+            if responses[index].fault == nil, responses[index].votingStatus?.quarantine != nil {
+                candidates[index] = responses[index].votingStatus
             }
         }
     }
 
-    /// Leaves the marks, and says why some could not be left.
+    /// The time until every candidate votes without admission, or nil if one never will, because it was a replica.
+    var longestQuarantine: Duration? {
+        candidates.values.contains(where: \.identity.wasReplica)
+            ? nil : candidates.values.compactMap(\.quarantine).max() ?? .zero
+    }
+
+    /// Signs that locks were granted before the candidates started, one sentence each. A new deployment shows none.
+    var riskSigns: [String] {
+        guard !candidates.isEmpty else { return [] }
+        return zip(deployment.nodes, responses).compactMap { node, response in
+            switch response.vote {
+            case .failure(let fault): "\(node) may have locks, but cannot be asked: it \(fault.detail)"
+            case .success(let lock?): "\(node) has locks, for example \(lock)"
+            case .success(nil):
+                response.votingStatus?.quarantine == nil ? "\(node) votes already, so locks may have been given" : nil
+            }
+        }
+    }
+
+    /// Writes the admission marker to each candidate. Returns a message for each chosen node that was not admitted.
     func admit() async -> [String] {
-        let answers = await OpenNodes(deployment).visit { node, _ throws(NodeFault) in
-            // It names the process that was looked at: if another has taken its place since, nobody is admitted.
+        let answers = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
+            // The marker names the server process that was probed, so it cannot admit a later one.
             guard let server = candidates[node.client.id.index]?.identity else { return }
-            try await node.ask(AdmissionMark.command(admitting: server))
+            try await node.send(AdmissionMark.command(admitting: server))
         }
         return chosen.compactMap { index in
-            let fault = visits[index].fault ?? (candidates[index] == nil ? nil : answers[index].fault)
+            let fault = responses[index].fault ?? (candidates[index] == nil ? nil : answers[index].fault)
             return fault.map { "\(deployment.nodes[index]) was not admitted: it \($0.detail)" }
         }
     }
 
-    static func look(at deployment: Deployment, findsLocks: Bool) async -> [Visit<String?>] {
-        await OpenNodes(deployment).visit { node, standing throws(NodeFault) in
+    /// Reads the voting status of every node and, if `findsLocks` is set, searches it for a lock.
+    static func probe(_ deployment: Deployment, findsLocks: Bool) async -> [NodeResponse<String?>] {
+        await NodeConnections(deployment).query { node, votingStatus throws(NodeFault) in
             guard findsLocks else { return nil }
-            let missing = settling - standing.identity.uptimeSeconds
+            let missing = settlingSeconds - votingStatus.identity.uptimeSeconds
             if missing > 0 { try? await Task.sleep(for: .seconds(missing)) }
             return try await lock(on: node, prefix: Array(deployment.prefix.utf8))
         }
     }
 
-    /// A lock that is still there after a moment. Older clients that wait for new servers leave keys, too, but take them back at once.
+    /// The name of a lock on the node whose value is unchanged after 100 ms, or nil if there is none.
     ///
-    /// Every client will count the server's votes. So it looks for locks with other prefixes too, as far as this user may see them.
-    private static func lock(on node: VisitedNode, prefix: [UInt8]) async throws(NodeFault) -> String? {
+    /// The second read skips the keys of older clients that are waiting for the new servers, because those clients roll
+    /// their attempts back at once. An admission affects every client, so the search includes other prefixes, as far as
+    /// the ACL allows.
+    private static func lock(on node: ConnectedNode, prefix: [UInt8]) async throws(NodeFault) -> String? {
         var scan = KeyScan(pattern: "*")
         while let keys = try await scan.next(from: node) {
             let before = try await values(of: keys, prefix, on: node)
@@ -168,10 +194,13 @@ struct Admission: Sendable {
         return nil
     }
 
-    /// The beginning of each lock's value, and nothing for keys that are no locks. Under the prefix, every text is a lock. Elsewhere, only
-    /// values that this library has written are.
-    private static func values(of keys: [[UInt8]], _ prefix: [UInt8], on node: VisitedNode) async throws(NodeFault) -> [[UInt8]] {
-        let replies = try await node.replies(to: keys.map { [Array("GETRANGE".utf8), $0] + ["0", "200"].words })
+    /// For each key, the first bytes of its value if it is a lock, and otherwise no bytes.
+    ///
+    /// Under our prefix, every string is a lock. Elsewhere, only values in this library's format are.
+    private static func values(of keys: [[UInt8]], _ prefix: [UInt8], on node: ConnectedNode) async throws(NodeFault)
+        -> [[UInt8]]
+    {
+        let replies = try await node.replies(to: keys.map { [Array("GETRANGE".utf8), $0] + ["0", "200"].asBytes })
         return try zip(keys, replies).map { key, reply throws(NodeFault) in
             let isOwn = key.starts(with: prefix)
             if isOwn, case .error(let text) = reply, !text.hasPrefix("WRONGTYPE") { throw NodeFault(errorReply: text) }

@@ -54,67 +54,91 @@ struct BenchCommand: AsyncParsableCommand {
         configuration.keyPrefix += "redlock-bench:\(UInt64.random(in: .min ... .max)):"
         configuration.connection.clientName = "redlock-bench"
         configuration.fencing = configuration.fencing && !noFencing
-        let redlock = try Redlock.silent(configuration)
+        let redlock = try Redlock.withoutLogging(configuration)
 
-        let (ends, send) = AsyncStream.makeStream(of: Int32?.self)
-        try SignalRelay.start([SIGINT, SIGTERM, SIGHUP]) { send.yield($0) }
-        let (ttl, patience) = (min(.seconds(10), configuration.maxTTL), deployment.lookTimeout.duration + configuration.attemptTimeout)
+        // Yields a signal's number if the benchmark is interrupted, and nil when it completes.
+        let (endings, continuation) = AsyncStream.makeStream(of: Int32?.self)
+        try SignalRelay.start([SIGINT, SIGTERM, SIGHUP]) { continuation.yield($0) }
+        let ttl = min(.seconds(10), configuration.maxTTL)
+        let warmUpTimeout = deployment.queryTimeout.duration + configuration.attemptTimeout
         let measuring = Task { [workers] in
-            defer { send.yield(nil) }
-            // The first lock waits for the connections, so it is not measured.
-            var first = BenchSamples()
-            guard await first.cycle(redlock, 0, ttl: ttl, waiting: patience) else { return [first] }
-            let counts = workers == 1 ? [1] : [1, workers]
-            var measured: [BenchSamples] = []
-            for count in counts where !Task.isCancelled {
-                measured.append(await .take(from: redlock, workers: count, for: span / counts.count, ttl: ttl))
-            }
-            return measured
+            defer { continuation.yield(nil) }
+            return await Self.measure(redlock, workers: workers, for: span, ttl: ttl, warmUpTimeout: warmUpTimeout)
         }
-        let ended = await ends.first { _ in true } ?? nil
+        let interruption = await endings.first { _ in true } ?? nil
         measuring.cancel()
         let measured = await measuring.value
         await redlock.shutdown()
-        let absent = await tidyUp(configuration.keyPrefix, deployment)
-        if let ended { endBySignal(ended) }
+        let absent = await deleteKeys(under: configuration.keyPrefix, deployment)
+        if let interruption { endBySignal(interruption) }
+        try report(measured, absent: absent)
+    }
 
+    /// Runs a trial with one worker and then one with all workers. If the warm-up fails, only its failure is returned.
+    private static func measure(
+        _ redlock: Redlock, workers: Int, for span: Duration, ttl: Duration, warmUpTimeout: Duration
+    ) async -> [BenchSamples] {
+        // The first lock waits for the connections, so it is not measured.
+        var warmUp = BenchSamples()
+        guard await warmUp.cycle(redlock, 0, ttl: ttl, waiting: warmUpTimeout) else { return [warmUp] }
+        let counts = workers == 1 ? [1] : [1, workers]
+        var measured: [BenchSamples] = []
+        for count in counts where !Task.isCancelled {
+            measured.append(await .take(from: redlock, workers: count, for: span / counts.count, ttl: ttl))
+        }
+        return measured
+    }
+
+    /// Prints the results, and throws the exit status for a benchmark that acquired no lock at all.
+    private func report(_ measured: [BenchSamples], absent: [String]) throws {
         let failure = measured.allSatisfy { $0.cycles == 0 } ? measured.compactMap(\.lastFailure).last : nil
         if let failure {
-            StandardError.say("no lock was obtained: \(failure.message)")
-            for node in failure.nodes where node.outcome != .granted && node.reason != nil { StandardError.say("  \(node)") }
+            StandardError.log("no lock was obtained: \(failure.message)")
+            for node in failure.nodes where node.outcome != .granted && node.reason != nil {
+                StandardError.log("  \(node)")
+            }
         }
         if failure == nil || json {
             try StandardOutput.write(BenchReport(trials: measured.map(BenchTrial.init), absent: absent), json: json)
         }
         if failure != nil { throw ExitCode(ExitStatus.unavailable) }
-        if json { absent.forEach(StandardError.say) }
+        if json { absent.forEach(StandardError.log) }
     }
 
-    /// Deletes all keys that may remain. Nodes that answered have released them already. Says which nodes took no part, and why.
-    private func tidyUp(_ prefix: String, _ deployment: Deployment) async -> [String] {
+    /// Deletes the benchmark's fencing counters, and any of its locks whose release did not reach a node.
+    ///
+    /// - Returns: a sentence for each node that does not vote, with the reason.
+    private func deleteKeys(under prefix: String, _ deployment: Deployment) async -> [String] {
         let keys = (0..<workers).map { LockKey(prefix + BenchSamples.resource($0)) }
-        let visits = await OpenNodes(deployment).visit { node, _ throws(NodeFault) in
-            _ = try await node.ask(["DEL"] + keys.flatMap { [$0.name, $0.fenceName] })
+        let responses = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
+            _ = try await node.send(["DEL"] + keys.flatMap { [$0.name, $0.fenceName] })
         }
-        return zip(deployment.nodes, visits).map { NodeRow($0, $1.standing, $1.fault) }.remarks
+        return zip(deployment.nodes, responses).map { NodeRow($0, $1.votingStatus, $1.fault) }.remarks
     }
 }
 
+/// The output of `redlock bench`.
 struct BenchReport: Report {
     let trials: [BenchTrial]
-    /// Which nodes took no part, and why, a sentence each.
+    /// A sentence for each node that did not vote in the benchmark, with the reason.
     let absent: [String]
 
     enum CodingKeys: CodingKey { case trials }
 
     func lines(width: Int) -> [String] {
         var table = Table(
-            .right("WORKERS"), "STEP", .right("P50"), .right("P90"), .right("P99"), .right("P99.9"), .right("MAX"), .right("CYCLES/S"))
+            .right("WORKERS"), "STEP", .right("P50"), .right("P90"), .right("P99"), .right("P99.9"), .right("MAX"),
+            .right("CYCLES/S"))
         for trial in trials {
             for (step, latency) in [("acquire", trial.acquireUs), ("release", trial.releaseUs)] {
-                let values = [latency.p50, latency.p90, latency.p99, latency.p999, latency.max].map { Duration.microseconds($0).latency }
+                let values = [latency.p50, latency.p90, latency.p99, latency.p999, latency.max].map {
+                    Duration.microseconds($0).latency
+                }
                 let isFirst = step == "acquire"
-                table.add([isFirst ? "\(trial.workers)" : "", step] + values + [isFirst ? "\(Int(trial.cyclesPerS.rounded()))" : ""])
+                table.add(
+                    [isFirst ? "\(trial.workers)" : "", step] + values + [
+                        isFirst ? "\(Int(trial.cyclesPerS.rounded()))" : ""
+                    ])
             }
         }
         let failed = trials.filter { !$0.failures.isEmpty }.map { trial in

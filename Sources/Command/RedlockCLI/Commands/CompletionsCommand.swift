@@ -25,6 +25,8 @@ struct CompletionsCommand: ParsableCommand {
     var shell: Shell
 
     func run() throws {
-        try StandardOutput.write([RedlockCommand.completionScript(for: CompletionShell(rawValue: shell.rawValue) ?? .bash)])
+        try StandardOutput.write([
+            RedlockCommand.completionScript(for: CompletionShell(rawValue: shell.rawValue) ?? .bash)
+        ])
     }
 }

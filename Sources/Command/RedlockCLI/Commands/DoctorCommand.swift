@@ -60,7 +60,7 @@ struct DoctorCommand: AsyncParsableCommand {
             (.milliseconds(10)...longest).contains(ttl ?? longest),
             "--ttl is \(ttl?.text ?? ""); it must be 10ms to \(longest.text), which --max-ttl raises")
         let diagnosis = Diagnosis(
-            facts: await Examination(deployment: deployment).facts(), deployment: deployment,
+            facts: await NodeFactCollector(deployment: deployment).facts(), deployment: deployment,
             ttl: Nanoseconds(ttl ?? min(.seconds(30), longest)), now: Int64(Date().timeIntervalSince1970))
         let report = DoctorReport(diagnosis, explains: explain)
         try StandardOutput.write(report, json: json)
@@ -69,38 +69,44 @@ struct DoctorCommand: AsyncParsableCommand {
     }
 }
 
+/// The output of `redlock doctor`.
 struct DoctorReport: Report {
     let verdict: Finding.Level
     let quorum: Int
     let counts: [String: Int]
     let nodes: [NodeRow]
     let checks: [Finding]
-    /// Whether it is said everywhere why it matters.
+    /// Whether the text output also explains the checks that passed (`--explain`).
     private let explains: Bool
 
     enum CodingKeys: CodingKey { case verdict, quorum, counts, nodes, checks }
 
     init(_ diagnosis: Diagnosis, explains: Bool = false) {
-        let (facts, findings) = (diagnosis.facts, diagnosis.findings)
+        let facts = diagnosis.facts
+        let findings = diagnosis.findings
         verdict = findings.map(\.level).max() ?? .ok
         quorum = diagnosis.needed
-        counts = Finding.Level.allCases.reduce(into: [:]) { counts, level in counts[level.rawValue] = findings.count { $0.level == level } }
-        let standings = facts.map { node in
-            node.server.map { NodeStanding(identity: $0, quarantine: diagnosis.deployment.quarantineLeft(of: $0)) }
+        counts = Finding.Level.allCases.reduce(into: [:]) { counts, level in
+            counts[level.rawValue] = findings.count { $0.level == level }
         }
-        let refusals = NodeStanding.refusals(standings, named: facts.map(\.name))
+        let votingStatuses = facts.map { node in
+            node.server.map { NodeVotingStatus(identity: $0, quarantine: diagnosis.deployment.quarantineLeft(of: $0)) }
+        }
+        let refusals = NodeVotingStatus.refusals(votingStatuses, named: facts.map(\.name))
         nodes = facts.indices.map { index in
-            var row = NodeRow(facts[index].name, standings[index], facts[index].voteFault ?? refusals[index])
-            if let server = facts[index].server { row.introduce(server) }
+            var row = NodeRow(facts[index].name, votingStatuses[index], facts[index].voteFault ?? refusals[index])
+            if let server = facts[index].server { row.addServerDetails(server) }
             return row
         }
-        (checks, self.explains) = (findings, explains)
+        checks = findings
+        self.explains = explains
     }
 
     /// One line for each finding. Problems are followed by the nodes, why it matters, and how to fix it.
     func lines(width: Int) -> [String] {
         checks.flatMap { finding in
-            let (level, title) = (finding.level.rawValue, finding.check.rawValue.replacing("_", with: " "))
+            let level = finding.level.rawValue
+            let title = finding.check.rawValue.replacing("_", with: " ")
             var lines = wrapped(finding.detail, width: width, after: level.padded(to: 9) + title.padded(to: 13))
             lines[0] = Terminal.output.styled(level, Self.style(finding.level)) + lines[0].dropFirst(level.count)
             let why = finding.level > .ok || explains ? finding.why : nil
@@ -117,5 +123,11 @@ struct DoctorReport: Report {
         return problems.map { "\($1) \($0)\($1 == 1 ? "" : "s")" }.joined(separator: ", ")
     }
 
-    private static func style(_ level: Finding.Level) -> Terminal.Style { level == .ok ? .green : level == .warning ? .yellow : .red }
+    private static func style(_ level: Finding.Level) -> Terminal.Style {
+        switch level {
+        case .ok: .green
+        case .warning: .yellow
+        case .error: .red
+        }
+    }
 }

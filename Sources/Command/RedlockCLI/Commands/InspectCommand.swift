@@ -56,19 +56,20 @@ struct InspectCommand: AsyncParsableCommand {
     func run() async throws {
         let deployment = try nodes.deployment()
         for resource in resources { try ResourceName.validate(resource, prefix: deployment.prefix) }
-        let names = permits.map { permits in resources.flatMap { name in (0..<permits).map { "\(name)#\($0)" } } } ?? resources
-        let readings = await LockReading.read(names.map { deployment.key(of: $0) }, on: deployment)
-        let locks = zip(names, readings).map { name, readings in
-            Inspection.Lock(name, key: deployment.key(of: name), nodes: deployment.nodes, readings)
+        let names =
+            permits.map { permits in resources.flatMap { name in (0..<permits).map { "\(name)#\($0)" } } } ?? resources
+        let snapshots = await LockSnapshot.read(names.map { deployment.key(of: $0) }, on: deployment)
+        let locks = zip(names, snapshots).map { name, snapshots in
+            InspectReport.Lock(name, key: deployment.key(of: name), nodes: deployment.nodes, snapshots)
         }
-        let inspection = Inspection(locks, quorum: deployment.quorum)
+        let inspection = InspectReport(locks, quorum: deployment.quorum)
         try StandardOutput.write(inspection, json: json)
         if inspection.verdict == "unknown" { throw ExitCode(ExitStatus.unavailable) }
     }
 }
 
-/// Some locks, as all nodes see them.
-struct Inspection: Report {
+/// The output of `redlock inspect`: the state of the requested locks on every node.
+struct InspectReport: Report {
     let verdict: String
     let quorum: Int
     let counts: [String: Int]
@@ -78,7 +79,7 @@ struct Inspection: Report {
         let resource, key, verdict, detail: String
         var holder, holderName: String?
         var heldBy: Int?
-        /// For how long at least, if it is held and expires.
+        /// The least time for which the lock stays held unless it is released. Nil if it is not held or never expires.
         var ttlMs: Int64?
         let fencingToken: UInt64?
         let sharing, waiting: Int?
@@ -97,24 +98,32 @@ struct Inspection: Report {
     func lines(width: Int) -> [String] { Array(locks.map { $0.lines(width: width) }.joined(separator: [""])) }
 }
 
-extension Inspection.Lock {
-    init(_ resource: String, key: LockKey, nodes names: [String], _ readings: [LockReading]) {
-        let result = LockVerdict(readings)
-        let (readers, waiters) = (WaiterTally(readings.map(\.sharing)), WaiterTally(readings.compactMap(\.waiting)))
+extension InspectReport.Lock {
+    init(_ resource: String, key: LockKey, nodes names: [String], _ snapshots: [LockSnapshot]) {
+        let result = LockVerdict(snapshots)
+        let readers = WaiterTally(snapshots.map(\.sharing))
+        let waiters = WaiterTally(snapshots.compactMap(\.waiting))
         self.resource = resource
         self.key = key.name
-        (verdict, detail) = (result.name, result.sentence(nodes: names.count))
+        verdict = result.name
+        detail = result.sentence(nodes: names.count)
         if case .held(let token, let nodes, let atLeast) = result {
-            (holder, holderName, heldBy, ttlMs) = (Escaping.token(token), LockValue(token).name, nodes, atLeast?.milliseconds)
+            holder = Escaping.token(token)
+            holderName = LockValue(token).name
+            heldBy = nodes
+            ttlMs = atLeast?.milliseconds
         }
-        fencingToken = readings.compactMap(\.fencing).max()
-        (sharing, sharingNames) = (readers.count == 0 ? nil : readers.count, readers.names.isEmpty ? nil : readers.names)
-        (waiting, waitingNames) = (waiters.count == 0 ? nil : waiters.count, waiters.names.isEmpty ? nil : waiters.names)
-        nodes = zip(names, readings).map { NodeRow($0, $1) }
+        fencingToken = snapshots.compactMap(\.fencing).max()
+        sharing = readers.count == 0 ? nil : readers.count
+        sharingNames = readers.names.isEmpty ? nil : readers.names
+        waiting = waiters.count == 0 ? nil : waiters.count
+        waitingNames = waiters.names.isEmpty ? nil : waiters.names
+        nodes = zip(names, snapshots).map { NodeRow($0, $1) }
     }
 
-    /// The names behind the values when nobody holds the lock. The verdict already names a holder.
-    private var strangers: [String] {
+    /// Sentences that give the client's name for each token in the table. Empty for a held lock, whose verdict names
+    /// the holder.
+    private var tokenOwners: [String] {
         guard verdict != "held" else { return [] }
         return nodes.reduce(into: []) { sentences, node in
             guard let holder = node.holder, let name = node.holderName.map(Escaping.name) else { return }
@@ -122,7 +131,8 @@ extension Inspection.Lock {
         }
     }
 
-    private var shortage: [String] {
+    /// A warning if nobody holds the lock, but too few nodes vote for anybody to acquire it.
+    private var quorumWarning: [String] {
         let voting = nodes.count { ["free", "held", "wrong_type"].contains($0.state) && $0.quarantineMs == nil }
         let quorum = Quorum(nodes: nodes.count).needed
         guard ["free", "split"].contains(verdict), voting < quorum else { return [] }
@@ -136,9 +146,10 @@ extension Inspection.Lock {
             let vote = left.map { $0 > LockVerdict.longestQuarantine ? "no" : "no, \($0.countdown)" } ?? "yes"
             return [node.holder ?? "free", ttl, vote, node.fencingToken.map { "\($0)" } ?? "-"]
         }
-        let others = [("shared by", sharing, sharingNames), ("waiting", waiting, waitingNames)].compactMap { verb, count, names in
+        let others = [("shared by", sharing, sharingNames), ("waiting", waiting, waitingNames)].compactMap {
+            verb, count, names in
             WaiterTally(count: count ?? 0, names: names ?? []).sentence(verb)
         }
-        return section(resource, [detail] + strangers + others + shortage, table, width: width)
+        return section(resource, [detail] + tokenOwners + others + quorumWarning, table, width: width)
     }
 }

@@ -46,20 +46,21 @@ struct ListCommand: AsyncParsableCommand {
     func run() async throws {
         try ResourceName.validate(pattern: pattern)
         let deployment = try nodes.deployment()
-        // A program may read the names, so none is shortened for it.
-        let width = json ? nil : Terminal.output.isLive ? StandardOutput.width : .max
+        // Output to a pipe or file may be parsed, so names are never shortened there.
+        let tableWidth = Terminal.output.isLive ? StandardOutput.width : .max
+        let width = json ? nil : tableWidth
         var writer = LockListWriter(width: width, nodes: deployment.nodes.count)
-        var scan = LockScan(OpenNodes(deployment), pattern: pattern)
+        var scan = LockScan(NodeConnections(deployment), pattern: pattern)
         await scan.findNames()
         while let locks = await scan.next() { try StandardOutput.write(text: writer.text(of: locks)) }
         let list = scan.summary
         try StandardOutput.write(text: writer.end(of: list))
-        if json { list.nodes.remarks.forEach(StandardError.say) }
+        if json { list.nodes.remarks.forEach(StandardError.log) }
         guard list.verdict == "known" else { throw ExitCode(ExitStatus.unavailable) }
     }
 }
 
-/// The locks of all nodes, but for the locks themselves, which are written while they are read.
+/// The summary of `redlock list`. It omits the locks themselves, which ``LockListWriter`` streams as they are read.
 struct LockList: Encodable {
     let verdict: String
     let quorum: Int
@@ -72,44 +73,51 @@ struct LockList: Encodable {
 
     struct Lock: Encodable {
         let resource, key, verdict: String
-        /// On how many nodes a value is: the holder's if it is held.
+        /// The number of nodes that store the holder's value or, if no value has a quorum, any value.
         let heldBy: Int
         let holder: String
         let holderName: String?
-        /// For how long at least, if it expires.
+        /// The remaining ttl, or nil if the lock never expires.
         let ttlMs: Int64?
 
-        /// Nil if no node has a value.
-        init?(_ name: [UInt8], _ prefix: String, _ readings: [LockReading]) {
-            let held = readings.filter { $0.token != nil }
+        /// Combines the nodes' snapshots of one key. Fails if no node stores a value for it.
+        init?(_ name: [UInt8], _ prefix: String, _ snapshots: [LockSnapshot]) {
+            let held = snapshots.filter { $0.token != nil }
             guard !held.isEmpty else { return nil }
-            let result = LockVerdict(readings)
+            let result = LockVerdict(snapshots)
             let token: [UInt8]
             if case .held(let holder, let nodes, let atLeast) = result {
-                (token, heldBy, ttlMs) = (holder, nodes, atLeast?.milliseconds)
+                token = holder
+                heldBy = nodes
+                ttlMs = atLeast?.milliseconds
             } else {
-                // Without a quorum, the longest remaining ttl: after that, no key is in the way.
+                // Without a quorum, report the longest remaining ttl: after that, no key blocks the lock.
                 let longest = held.contains { $0.ttl == nil } ? nil : held.compactMap(\.ttl).max()
-                (token, heldBy, ttlMs) = (held.last?.token ?? [], held.count, longest?.milliseconds)
+                token = held.last?.token ?? []
+                heldBy = held.count
+                ttlMs = longest?.milliseconds
             }
-            (resource, key, verdict) = (Escaping.text(name.dropFirst(prefix.utf8.count)), Escaping.text(name), result.name)
-            (holder, holderName) = (Escaping.token(token), LockValue(token).name)
+            resource = Escaping.text(name.dropFirst(prefix.utf8.count))
+            key = Escaping.text(name)
+            verdict = result.name
+            holder = Escaping.token(token)
+            holderName = LockValue(token).name
         }
     }
 
-    init(_ names: [String], _ visits: [Visit<Void>], _ counts: Counts) {
+    init(_ names: [String], _ responses: [NodeResponse<Void>], _ counts: Counts) {
         self.counts = counts
         quorum = Quorum(nodes: names.count).needed
-        verdict = visits.count { $0.fault == nil } >= quorum ? "known" : "unknown"
-        nodes = zip(names, visits).map { name, visit in
-            var row = NodeRow(name, visit.standing, visit.fault)
-            // Who may not SCAN may vote all the same.
-            if visit.fault?.kind == .denied { row.state = "unseen" }
+        verdict = responses.count { $0.fault == nil } >= quorum ? "known" : "unknown"
+        nodes = zip(names, responses).map { name, response in
+            var row = NodeRow(name, response.votingStatus, response.fault)
+            // A node whose ACL denies SCAN can still vote.
+            if response.fault?.kind == .denied { row.state = "unseen" }
             return row
         }
     }
 
-    /// What stands below the table.
+    /// The lines below the table: the nodes that have problems, and the number of locks.
     func remarks(width: Int) -> [String] {
         let foreign = counts.otherKeys == 0 ? "" : "; \(counts.otherKeys) keys of other types are not shown"
         let summary = "\(counts.locks) \(counts.locks == 1 ? "lock" : "locks")\(foreign)"
@@ -117,37 +125,40 @@ struct LockList: Encodable {
     }
 }
 
-/// Writes a ``LockList`` while it is read: a table for people, or one object for programs.
+/// Formats the output of `redlock list` page by page, as a table or as one JSON object.
 struct LockListWriter {
-    /// Of the table; nil for JSON.
+    /// The width of the table, or nil for JSON.
     let width: Int?
-    /// How many there are.
+    /// The number of nodes in the deployment.
     let nodes: Int
     private(set) var table = Table("RESOURCE", "STATE", "TTL", "HOLDER")
-    private(set) var isBegun = false
+    private(set) var hasWrittenLocks = false
 
     private static let head = "{\n  \"locks\" : ["
     private static let tail = "\n  ]\n}"
 
+    /// The output for the next page of locks.
     mutating func text(of locks: [LockList.Lock]) -> String {
         guard !locks.isEmpty else { return "" }
         guard let width else {
-            defer { isBegun = true }
-            // As deep as in a whole object.
-            let text = ["locks": locks].json(isPretty: true, snakeCase: true).dropFirst(Self.head.count).dropLast(Self.tail.count)
-            return (isBegun ? "," : Self.head) + text
+            defer { hasWrittenLocks = true }
+            // Encode the page inside an object and strip that again, to get the indentation of the final output.
+            let text = ["locks": locks].json(isPretty: true, snakeCase: true).dropFirst(Self.head.count).dropLast(
+                Self.tail.count)
+            return (hasWrittenLocks ? "," : Self.head) + text
         }
         for lock in locks {
             table.add(
                 Escaping.name(lock.resource), "\(lock.verdict) \(lock.heldBy)/\(nodes)",
-                lock.ttlMs.map { Duration.milliseconds($0).text } ?? "never", lock.holderName.map(Escaping.name) ?? lock.holder)
+                lock.ttlMs.map { Duration.milliseconds($0).text } ?? "never",
+                lock.holderName.map(Escaping.name) ?? lock.holder)
         }
         return table.nextLines(width: width).map { $0 + "\n" }.joined()
     }
 
-    /// What is known only at the end.
+    /// The end of the output, with the summary that is known only after the last page.
     func end(of list: LockList) -> String {
         if let width { return list.remarks(width: width).map { $0 + "\n" }.joined() }
-        return (isBegun ? "" : Self.head) + "\n  ],\(list.json(isPretty: true, snakeCase: true).dropFirst())\n"
+        return (hasWrittenLocks ? "" : Self.head) + "\n  ],\(list.json(isPretty: true, snakeCase: true).dropFirst())\n"
     }
 }

@@ -53,7 +53,8 @@ struct ReleaseCommand: AsyncParsableCommand {
 
     func run() async throws {
         try require(
-            !force || token == nil, "--force takes the lock from any holder, so it needs no --token; leave one of them out")
+            !force || token == nil,
+            "--force takes the lock from any holder, so it needs no --token; leave one of them out")
         try require(force || !yes, "--yes works only with --force; add --force, or leave out --yes")
         try require(
             !force || yes || Confirmation.isPossible,
@@ -61,77 +62,100 @@ struct ReleaseCommand: AsyncParsableCommand {
         let deployment = try nodes.deployment()
         try ResourceName.validate(resource, prefix: deployment.prefix)
         let key = deployment.key(of: resource)
-        let (verdict, outcomes, fence) = force ? await takeAway(key, deployment) : try await release(key, deployment)
-        try StandardOutput.write(Removal(resource, key, deployment.nodes, verdict, outcomes, fence: fence), json: json)
+        let (verdict, outcomes, fence) =
+            force ? await forceRelease(key, deployment) : try await release(key, deployment)
+        try StandardOutput.write(
+            ReleaseReport(resource, key, deployment.nodes, verdict, outcomes, fence: fence), json: json)
         if verdict.status != 0 { throw ExitCode(verdict.status) }
     }
 
-    /// What became of the lock, and what the fencing counters were to be raised to.
-    private typealias End = (verdict: RemovalVerdict, outcomes: [LockRemoval.Outcome], fence: UInt64?)
+    /// The result of a release: the overall verdict, each node's outcome, and the value to which the fencing counters
+    /// were to be raised.
+    private typealias ReleaseResult = (verdict: RemovalVerdict, outcomes: [LockRemoval.Outcome], fence: UInt64?)
 
-    private func release(_ key: LockKey, _ deployment: Deployment) async throws -> End {
+    /// Releases the lock with its holder's token.
+    private func release(_ key: LockKey, _ deployment: Deployment) async throws -> ReleaseResult {
         guard let token = try TokenArgument.read(option: token) else {
             throw ValidationError(
-                "there is no token; write --token -, set \(TokenArgument.variable), or take the lock from any holder with --force")
+                "there is no token; write --token -, set \(TokenArgument.variable), or take the lock from any holder with --force"
+            )
         }
         let outcomes = await LockRemoval.release(key, token: token, deployment)
         return (RemovalVerdict(outcomes, anyHolder: false), outcomes, nil)
     }
 
-    private func takeAway(_ key: LockKey, _ deployment: Deployment) async -> End {
-        let before = await LockReading.read([key], on: deployment)[0]
-        // One more than the largest counter. Lua cannot count further than 2^53.
-        let largest = before.compactMap(\.fencing).max()
-        let fence = before.contains { $0.token != nil } ? largest.flatMap { $0 < 1 << 53 ? $0 + 1 : nil } : nil
-        if !yes, before.contains(where: { $0.token != nil }), !confirm(key, deployment, before, fence) {
-            StandardError.say("the name does not match; nothing was released")
+    /// Lua numbers are doubles, so a fencing counter cannot be raised beyond 2^53.
+    private static let fencingTokenLimit: UInt64 = 1 << 53
+
+    /// Takes the lock from whoever holds it, after asking for confirmation unless `--yes` was given.
+    private func forceRelease(_ key: LockKey, _ deployment: Deployment) async -> ReleaseResult {
+        let before = await LockSnapshot.read([key], on: deployment)[0]
+        let hasValue = before.contains { $0.token != nil }
+        // A token above every counter lets the protected storage reject the old holder.
+        var fence: UInt64?
+        if hasValue, let largest = before.compactMap(\.fencing).max(), largest < Self.fencingTokenLimit {
+            fence = largest + 1
+        }
+        if !yes, hasValue, !confirm(key, deployment, before, fence) {
+            StandardError.log("the name does not match; nothing was released")
             return (.unconfirmed, before.map { .init(state: $0.state) }, nil)
         }
-        let outcomes = await LockRemoval.takeAway(key, seen: before, raising: fence, deployment)
-        let forgetful = zip(before, outcomes).count { $0.state == .free && $0.quarantine != nil && $1.state == .free }
-        return (RemovalVerdict(outcomes, anyHolder: true, forgetful: forgetful), outcomes, fence)
+        let outcomes = await LockRemoval.forceRelease(key, seen: before, raising: fence, deployment)
+        let quarantined = zip(before, outcomes).count { $0.state == .free && $0.quarantine != nil && $1.state == .free }
+        return (RemovalVerdict(outcomes, anyHolder: true, quarantined: quarantined), outcomes, fence)
     }
 
-    private func confirm(_ key: LockKey, _ deployment: Deployment, _ before: [LockReading], _ fence: UInt64?) -> Bool {
+    private func confirm(_ key: LockKey, _ deployment: Deployment, _ before: [LockSnapshot], _ fence: UInt64?) -> Bool {
         let width = Terminal.error.size.columns
         let rejected =
             fence.map { "Pass \($0) to the protected storage, and it will reject the old holder's writes." }
             ?? "This lock has no fencing token, so nothing rejects the old holder's writes."
         let warning =
             "Stop the holder first if you can: it goes on until it next extends the lock, or until the ttl is over. \(rejected)"
-        let lock = Inspection.Lock(resource, key: key, nodes: deployment.nodes, before)
+        let lock = InspectReport.Lock(resource, key: key, nodes: deployment.nodes, before)
         return Confirmation.ask(lock.lines(width: width) + wrapped(warning, width: width), for: resource)
     }
 }
 
-/// What became of a lock that was to be taken from the nodes.
-struct Removal: Report {
+/// The output of `redlock release`.
+struct ReleaseReport: Report {
     let resource, key, verdict, detail: String
     let fencingToken: UInt64?
     let nodes: [NodeRow]
 
     init(
-        _ resource: String, _ key: LockKey, _ names: [String], _ verdict: RemovalVerdict, _ outcomes: [LockRemoval.Outcome], fence: UInt64?
+        _ resource: String, _ key: LockKey, _ names: [String], _ verdict: RemovalVerdict,
+        _ outcomes: [LockRemoval.Outcome], fence: UInt64?
     ) {
-        (self.resource, self.key, self.verdict, detail) = (resource, key.name, verdict.name, verdict.sentence)
+        self.resource = resource
+        self.key = key.name
+        self.verdict = verdict.name
+        detail = verdict.sentence
         nodes = zip(names, outcomes).map { name, outcome in
-            var row = NodeRow(name, LockReading(state: outcome.state))
-            (row.outcome, row.state) = (outcome.isReleased ? "released" : row.state, nil)
-            // How long another holder has the lock is for `inspect`, except where the user looked at it and did not confirm.
+            var row = NodeRow(name, LockSnapshot(state: outcome.state))
+            row.outcome = outcome.isReleased ? "released" : row.state
+            row.state = nil
+            // The ttl of another holder is left to `inspect`, unless the operator saw it and declined to confirm.
             if !outcome.isReleased, verdict != .unconfirmed { row.ttlMs = nil }
             return row
         }
-        // Nodes with another holder left their counters alone.
+        // A node with another holder does not raise its fencing counter.
         fencingToken = nodes.contains { $0.outcome == "released" || $0.outcome == "free" } ? fence : nil
     }
 
     func lines(width: Int) -> [String] {
         let table = Table("NODE", "RESULT", "HOLDER", "TTL", nodes: nodes) { node in
-            let result = node.outcome == "held" ? "not changed" : node.outcome == "free" ? "was free" : "released"
+            let result =
+                switch node.outcome {
+                case "held": "not changed"
+                case "free": "was free"
+                default: "released"
+                }
             return [result, node.holder ?? "-", node.ttlMs.map { Duration.milliseconds($0).text } ?? "-"]
         }
-        let losers = Set(nodes.filter { $0.outcome == "released" }.compactMap(\.holderName).map(Escaping.name)).sorted()
-        let taken = losers.isEmpty ? nil : "taken from \(losers.joined(separator: ", "))"
+        let formerHolders = Set(nodes.filter { $0.outcome == "released" }.compactMap(\.holderName).map(Escaping.name))
+            .sorted()
+        let taken = formerHolders.isEmpty ? nil : "taken from \(formerHolders.joined(separator: ", "))"
         let fence = fencingToken.map {
             "fencing counters raised to \($0); pass \($0) to the protected storage now, and it will reject the old holder's writes"
         }

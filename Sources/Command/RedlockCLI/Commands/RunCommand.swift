@@ -4,7 +4,9 @@ import Foundation
 import Redlock
 import RedlockCore
 
-/// It is not asynchronous, because it needs the main thread.
+/// `redlock run`: holds a lock while a child command runs. ``RunSession`` does the work.
+///
+/// Unlike the other subcommands it is synchronous, because it takes over the main thread (see ``MainThreadExecutor``).
 struct RunCommand: ParsableCommand, Sendable {
     static let configuration = CommandConfiguration(
         commandName: "run",
@@ -61,7 +63,8 @@ struct RunCommand: ParsableCommand, Sendable {
     @Argument(help: ArgumentHelp("The lock to hold, or several.", valueName: "resource"))
     var words: [String]
 
-    @Flag(name: .shortAndLong, help: "Share the lock with other commands that use --shared. For commands that only read.")
+    @Flag(
+        name: .shortAndLong, help: "Share the lock with other commands that use --shared. For commands that only read.")
     var shared = false
 
     @Option("Let this many commands run at the same time", 1...1_000)
@@ -70,15 +73,20 @@ struct RunCommand: ParsableCommand, Sendable {
     @Flag(name: [.customShort("n"), .customLong("try")], help: "Do not wait if another client holds the lock.")
     var once = false
 
-    @Option(.shortAndLong, duration: "How long to wait for the lock: 10m, a number of seconds, or forever. (default: 10s)", read: Self.wait)
+    @Option(
+        .shortAndLong, duration: "How long to wait for the lock: 10m, a number of seconds, or forever. (default: 10s)",
+        read: Self.wait)
     var wait: Duration?
 
     @Option(
-        duration: "How long to wait while too few nodes vote, for example until the network is up. Also with --try. (default: as --wait)")
+        duration:
+            "How long to wait while too few nodes vote, for example until the network is up. Also with --try. (default: as --wait)"
+    )
     var waitForNodes: Duration?
 
     @Option(
-        name: [.customShort("E"), .customLong("on-held")], "The exit status if another client holds the lock", 0...255, valueName: "status")
+        name: [.customShort("E"), .customLong("on-held")], "The exit status if another client holds the lock", 0...255,
+        valueName: "status")
     var statusIfHeld = ExitStatus.notObtained
 
     @Flag(name: .shortAndLong, help: "Say nothing if another client holds the lock. Errors are still printed.")
@@ -104,7 +112,8 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Option(
         name: [.customShort("c"), .customLong("command")],
-        help: ArgumentHelp("Let a shell run this line, as flock -c does. It takes the place of -- COMMAND.", valueName: "line"))
+        help: ArgumentHelp(
+            "Let a shell run this line, as flock -c does. It takes the place of -- COMMAND.", valueName: "line"))
     var line: String?
 
     @Flag(help: "Take no fencing token. The nodes then do less work for each lock.")
@@ -113,7 +122,9 @@ struct RunCommand: ParsableCommand, Sendable {
     @Flag(help: "Let COMMAND inherit REDLOCK_NODES, the other settings and the passwords, for a redlock of its own.")
     var passNodes = false
 
-    @Option(help: ArgumentHelp("The name that inspect and list show as the holder. (default: COMMAND@host:pid)", valueName: "text"))
+    @Option(
+        help: ArgumentHelp(
+            "The name that inspect and list show as the holder. (default: COMMAND@host:pid)", valueName: "text"))
     var name: String?
 
     @Flag(help: "Do not show a name.")
@@ -121,32 +132,34 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @OptionGroup(title: "Nodes") var nodes: NodeOptions
 
-    /// The names of the locks, and the command after them. The parser keeps no order of two lists, so it puts all words into one.
+    /// The positional arguments, split at `--` into lock names and the command. ArgumentParser cannot keep two lists
+    /// apart, so it puts all of them into `words`.
     private var split: (resources: [String], command: [[UInt8]]) {
         let last = RawArguments.afterTerminator
         let names = Array(words.dropLast(last.count))
-        // `run -- -name -- COMMAND`: the first one ends the options.
+        // In `run -- -name -- COMMAND`, the first `--` only ends the options.
         guard names.isEmpty, let end = last.firstIndex(of: Array("--".utf8)) else { return (names, last) }
         return (Array(words[..<end]), Array(last[(end + 1)...]))
     }
 
     var resources: [String] { split.resources }
 
-    /// A line has the shell that `flock -c` takes.
+    /// The argv of the command. With `-c`, the line is run by $SHELL or /bin/sh, as `flock -c` does.
     private var arguments: [[UInt8]] {
         guard let line else { return split.command }
         let shell = getenv("SHELL").map { [UInt8](cString: $0) } ?? []
         return [shell.isEmpty ? Array("/bin/sh".utf8) : shell, Array("-c".utf8), Array(line.utf8)]
     }
 
+    /// Whether the lock is acquired with a fencing token.
     func takesToken(_ deployment: Deployment) -> Bool { !noFencing && !shared && deployment.configuration.fencing }
 
-    /// Without a unit, the number of seconds, as for `flock`.
+    /// Parses `--wait`. A number without a unit means seconds, as for `flock`.
     private static func wait(_ text: String) throws -> Duration {
         text == "forever" ? .seconds(Int64.max) : try .argument(text.last?.isNumber == true ? text + "s" : text)
     }
 
-    /// Checks all that needs no node, and divides the time.
+    /// Validates the options as far as that is possible without a node, and computes the timing of the run.
     private func timing(_ deployment: Deployment) throws -> RunTiming {
         try require(!resources.isEmpty, "there is no resource; write its name before --")
         for resource in resources {
@@ -157,21 +170,30 @@ struct RunCommand: ParsableCommand, Sendable {
             (line != nil && !split.command.isEmpty, "there are two commands, in -c and after --"),
             (permits != nil && (resources.count > 1 || shared), "--permits is for one resource, and without --shared"),
             (atMost != nil && onLost == .ignore, "--at-most ends COMMAND, and --on-lost ignore never does"),
-            (once && wait != nil, "--try does not wait, so --wait has no meaning with it (--wait-for-nodes waits for the network)"),
-            (waitForNodes != nil && permits != nil, "--wait-for-nodes does not work with --permits, but --wait waits for nodes, too"),
+            (
+                once && wait != nil,
+                "--try does not wait, so --wait has no meaning with it (--wait-for-nodes waits for the network)"
+            ),
+            (
+                waitForNodes != nil && permits != nil,
+                "--wait-for-nodes does not work with --permits, but --wait waits for nodes, too"
+            ),
             (noName && name != nil, "--no-name leaves no name, so --name has no meaning"),
         ]
-        for (isThere, reason) in contradictions { try require(!isThere, "\(reason); leave one of them out") }
+        for (applies, reason) in contradictions { try require(!applies, "\(reason); leave one of them out") }
         try require(
             !arguments.isEmpty,
-            "there is no command; write it after --, as in: redlock run \(resources.prefix(1).map(Escaping.name).joined()) -- make deploy")
+            "there is no command; write it after --, as in: redlock run \(resources.prefix(1).map(Escaping.name).joined()) -- make deploy"
+        )
         try require(
             deployment.usesScripts || !takesToken(deployment) && !shared,
             "scripts is false in the settings, so there are no fencing tokens and no shared locks; "
                 + (shared ? "leave --shared out, or allow scripts" : "add --no-fencing, or allow scripts"))
         let maxTTL = deployment.configuration.maxTTL
         if let atLeast {
-            try require(atLeast <= maxTTL, "--at-least is \(atLeast.text), longer than --max-ttl (\(maxTTL.text)); write a shorter time")
+            try require(
+                atLeast <= maxTTL,
+                "--at-least is \(atLeast.text), longer than --max-ttl (\(maxTTL.text)); write a shorter time")
         }
         if let fault = name.flatMap(LockValue.fault) { throw ValidationError("--name \(fault)") }
         return try RunTiming(ttl: ttl ?? min(.seconds(30), maxTTL), grace: grace, maxTTL: maxTTL, onLost: onLost)
@@ -182,7 +204,8 @@ struct RunCommand: ParsableCommand, Sendable {
         let timing = try timing(deployment)
         let session = try RunSession(
             RunRequest(
-                command: self, deployment: deployment, timing: timing, program: try ProgramLookup.find(arguments[0]), arguments: arguments))
+                command: self, deployment: deployment, timing: timing, program: try ProgramLookup.find(arguments[0]),
+                arguments: arguments))
         let outcome = session.run()
         session.endIfInterrupted(outcome)
         throw ExitCode(outcome.status)

@@ -55,15 +55,16 @@ struct StatusCommand: AsyncParsableCommand {
         }
         let deployment = try nodes.deployment()
         while watch {
-            try show(await Status(of: deployment))
+            try show(await StatusReport(of: deployment))
             try await Task.sleep(for: interval ?? .seconds(1))
         }
-        let status = await Status(of: deployment)
+        let status = await StatusReport(of: deployment)
         try StandardOutput.write(status, json: json)
         guard status.isAvailable else { throw ExitCode(ExitStatus.unavailable) }
     }
 
-    private func show(_ status: Status) throws(CommandFailure) {
+    /// Prints one update of `--watch`.
+    private func show(_ status: StatusReport) throws(CommandFailure) {
         let now = clockTime(Date())
         if json {
             try StandardOutput.write([status.json(snakeCase: true)])
@@ -75,61 +76,69 @@ struct StatusCommand: AsyncParsableCommand {
     }
 }
 
-/// All nodes, and whether locks can be taken. Also the output of `redlock admit`.
-struct Status: Report {
+/// The output of `redlock status` and `redlock admit`: the state of each node, and whether locks can be acquired.
+struct StatusReport: Report {
     let verdict: String
     let quorum: Int
     let counts: Counts
     let nodes: [NodeRow]
-    let oddClients: [ClientCensus.Odd]?
+    let oddClients: [ClientSettingsComparison.Outliers]?
 
     struct Counts: Encodable {
         let nodes, answering, voting: Int
     }
 
+    /// The measurements that `redlock status` makes on one node.
     struct Health: Sendable {
         /// The shortest of several round trips.
         var roundTripUs: Int64
-        /// Why no lock can be taken there, if that was tried.
+        /// Why the probe lock failed or the node is too slow to vote. Nil if the node passed or was not tested.
         var fault: NodeFault?
         var clients: Set<ConnectedClient> = []
     }
 
-    init(_ names: [String], _ visits: [Visit<Health>]) {
-        nodes = zip(names, visits).map { name, visit in
-            let health = try? visit.answer.get()
-            var row = NodeRow(name, visit.standing, visit.fault ?? health?.fault)
-            guard let health, let server = visit.standing?.identity else { return row }
+    init(_ names: [String], _ responses: [NodeResponse<Health>]) {
+        nodes = zip(names, responses).map { name, response in
+            let health = try? response.answer.get()
+            var row = NodeRow(name, response.votingStatus, response.fault ?? health?.fault)
+            guard let health, let server = response.votingStatus?.identity else { return row }
             row.roundTripUs = health.roundTripUs
-            row.introduce(server)
+            row.addServerDetails(server)
             return row
         }
         quorum = Quorum(nodes: nodes.count).needed
         counts = Counts(
-            nodes: nodes.count, answering: nodes.count { $0.state != "unreachable" }, voting: nodes.count { $0.state == "votes" })
+            nodes: nodes.count, answering: nodes.count { $0.state != "unreachable" },
+            voting: nodes.count { $0.state == "votes" })
         verdict = counts.voting >= quorum ? "available" : "unavailable"
-        let odd = ClientCensus(visits.reduce(into: []) { $0.formUnion((try? $1.answer.get())?.clients ?? []) }).odd
-        oddClients = odd.isEmpty ? nil : odd
+        let outliers = ClientSettingsComparison(
+            responses.reduce(into: []) { $0.formUnion((try? $1.answer.get())?.clients ?? []) }
+        ).outliers
+        oddClients = outliers.isEmpty ? nil : outliers
     }
 
-    /// A node that is far away is asked only once.
-    private static let measuring = Nanoseconds.milliseconds(50)
+    /// No further round trip is measured after this time, so a distant node is measured only once.
+    private static let measurementBudget = Nanoseconds.milliseconds(50)
 
+    /// Queries all nodes: measures the round trip, acquires a probe lock, and lists the connected clients.
     init(of deployment: Deployment) async {
-        let visits = await OpenNodes(deployment).visit(asksUnfit: true) { node, standing throws(NodeFault) in
+        let responses = await NodeConnections(deployment).query(includingUnfit: true) {
+            node, votingStatus throws(NodeFault) in
             let began = BootClock.now()
             var best = try await node.roundTrip()
-            for _ in 1..<5 where BootClock.now() - began < Self.measuring { best = min(best, try await node.roundTrip()) }
+            for _ in 1..<5 where BootClock.now() - began < Self.measurementBudget {
+                best = min(best, try await node.roundTrip())
+            }
             var health = Health(roundTripUs: best.count / 1000)
-            if standing.quarantine == nil, Preflight.refusal(of: standing.identity) == nil {
-                let trial = TrialLock(prefix: deployment.prefix, usesScripts: deployment.usesScripts)
-                do throws(NodeFault) { try await trial.take(on: node) } catch { health.fault = error }
-                health.fault = health.fault ?? deployment.adaptiveTimeout(best)
+            if votingStatus.quarantine == nil, Preflight.refusal(of: votingStatus.identity) == nil {
+                let probe = ProbeLock(prefix: deployment.prefix, usesScripts: deployment.usesScripts)
+                do throws(NodeFault) { try await probe.take(on: node) } catch { health.fault = error }
+                health.fault = health.fault ?? deployment.latencyFault(best)
             }
             health.clients = await node.connectedClients() ?? []
             return health
         }
-        self.init(deployment.nodes, visits)
+        self.init(deployment.nodes, responses)
     }
 
     var isAvailable: Bool { verdict == "available" }
@@ -137,12 +146,15 @@ struct Status: Report {
     func lines(width: Int) -> [String] {
         let table = Table("NODE", "STATE", "RTT", "SERVER", "UPTIME", nodes: nodes) { node in
             [
-                node.vote, Duration.microseconds(node.roundTripUs ?? 0).latency, "\(node.flavour ?? "") \(node.version ?? "")",
+                node.vote, Duration.microseconds(node.roundTripUs ?? 0).latency,
+                "\(node.flavour ?? "") \(node.version ?? "")",
                 Duration.milliseconds(node.uptimeMs ?? 0).text,
             ]
         }
-        let odd = (oddClients ?? []).map { "other settings than most clients, so two can hold the same lock: \($0)" }
-        return table.lines(width: width) + (odd + [summary]).flatMap { wrapped($0, width: width) }
+        let outliers = (oddClients ?? []).map {
+            "other settings than most clients, so two can hold the same lock: \($0)"
+        }
+        return table.lines(width: width) + (outliers + [summary]).flatMap { wrapped($0, width: width) }
     }
 
     var summary: String {

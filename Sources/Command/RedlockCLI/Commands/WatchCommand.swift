@@ -62,7 +62,8 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
     func run() async throws {
         try ResourceName.validate(pattern: pattern)
         try require(
-            (.milliseconds(100) ... .seconds(3600)).contains(period), "--interval is \(period.text); it must be 100ms to 1h")
+            (.milliseconds(100) ... .seconds(3600)).contains(period),
+            "--interval is \(period.text); it must be 100ms to 1h")
         let deployment = try nodes.deployment()
         guard !json, let terminal = WatchTerminal() else { return try await printLines(about: deployment) }
         if let number = try await showScreen(of: deployment, on: terminal) { endBySignal(number) }

@@ -2,18 +2,19 @@ import CommandOutput
 import RedlockCore
 import RedlockNode
 
-/// What each server is, how it is set up, and what its user may do.
+/// The doctor's checks of each server's role, configuration, ACL permissions and data.
 extension Diagnosis {
     var role: [Finding] {
-        each(.role, otherwise: "all are masters without replicas") { node in
+        checkEachNode(.role, otherwise: "all are masters without replicas") { node in
             guard let server = node.server else { return nil }
             if server.role == "slave" {
                 return Finding(
                     .role, .error, "is a replica and does not vote",
                     "stop the former primary for good if this node takes its place, and wait for maxTTL; then `REPLICAOF NO ONE`, "
-                        + "remove replicaof from redis.conf, and restart it, because it has forgotten its own locks; or use another server")
+                        + "remove replicaof from redis.conf, and restart it, because it has forgotten its own locks; or use another server"
+                )
             }
-            // Sentinels and Clusters are named by their mode.
+            // Sentinels and Cluster nodes are reported by the mode check.
             if server.mode == "standalone", let refusal = node.refusal {
                 return Finding(.role, .error, refusal.detail, Self.remedy(of: refusal))
             }
@@ -24,15 +25,19 @@ extension Diagnosis {
             }
             guard server.replicas > 0 else { return nil }
             return Finding(
-                .role, .warning, "has \(server.replicas) \(server.replicas == 1 ? "replica" : "replicas"), which a failover could promote",
-                "`REPLICAOF NO ONE` on the replicas, and remove replicaof from their redis.conf; or turn off automatic failover")
+                .role, .warning,
+                "has \(server.replicas) \(server.replicas == 1 ? "replica" : "replicas"), which a failover could promote",
+                "`REPLICAOF NO ONE` on the replicas, and remove replicaof from their redis.conf; or turn off automatic failover"
+            )
         }
     }
 
     var mode: [Finding] {
-        each(.mode, otherwise: "all are standalone") { node in
+        checkEachNode(.mode, otherwise: "all are standalone") { node in
             switch node.server?.mode {
-            case "sentinel": return Finding(.mode, .error, "is a Sentinel, which stores no keys", "use the URL of an independent server")
+            case "sentinel":
+                return Finding(
+                    .mode, .error, "is a Sentinel, which stores no keys", "use the URL of an independent server")
             case "cluster":
                 let slots = node.server?.servedSlots.map { "serves \($0) of \(ClusterSlots.count) slots" }
                 return Finding(
@@ -45,18 +50,21 @@ extension Diagnosis {
     }
 
     var version: [Finding] {
-        let versions = Set(known.compactMap { node in node.server.map { "\($0.flavour) \(NodeFault.safe($0.version))" } }).sorted()
-        return each(.version, otherwise: versions.joined(separator: ", ")) { node in
+        let versions = Set(
+            known.compactMap { node in node.server.map { "\($0.flavour) \(NodeFault.safe($0.version))" } }
+        ).sorted()
+        return checkEachNode(.version, otherwise: versions.joined(separator: ", ")) { node in
             guard let server = node.server, server.flavour == "redis" else { return nil }
             let numbers = server.version.split(separator: ".").compactMap { Int($0) }
             guard numbers.count > 1, (numbers[0], numbers[1]) < (6, 2) else { return nil }
             return Finding(
-                .version, .error, "runs redis \(NodeFault.safe(server.version))", "upgrade it to Redis 6.2 or later, or to Valkey")
+                .version, .error, "runs redis \(NodeFault.safe(server.version))",
+                "upgrade it to Redis 6.2 or later, or to Valkey")
         }
     }
 
     var memory: [Finding] {
-        each(.memory, otherwise: "none evicts, and none is near its limit") { node in
+        checkEachNode(.memory, otherwise: "none evicts, and none is near its limit") { node in
             guard let server = node.server else { return nil }
             let limit = node.memory?.limit ?? 0
             if server.maxmemoryPolicy != "noeviction" {
@@ -64,14 +72,16 @@ extension Diagnosis {
                 return Finding(
                     .memory, limit > 0 ? .error : .warning,
                     "may evict locks: maxmemory-policy \(NodeFault.safe(server.maxmemoryPolicy))\(condition)",
-                    Self.set("maxmemory-policy noeviction"))
+                    Self.configRemedy("maxmemory-policy noeviction"))
             }
+            // Report from 90 % of maxmemory on. Both sides are divided, so that nothing overflows.
             guard let memory = node.memory, limit > 0, memory.used / 9 >= limit / 10 else { return nil }
-            let (isFull, most) = (memory.used >= limit, max(limit, memory.used) >> 20)
+            let isFull = memory.used >= limit
+            let mebibytes = max(limit, memory.used) >> 20
             return Finding(
                 .memory, isFull ? .error : .warning,
                 "\(isFull ? "all" : "\(memory.used / (limit / 100 + 1))%") of its maxmemory (\(limit >> 20) MiB) is in use",
-                "\(Self.set("maxmemory \(most * 2 + 1)mb")); or move other data away")
+                "\(Self.configRemedy("maxmemory \(mebibytes * 2 + 1)mb")); or move other data away")
         }
     }
 
@@ -79,12 +89,14 @@ extension Diagnosis {
         guard deployment.quarantine == nil else {
             return [Finding(.persistence, .ok, "restarted nodes wait before they vote, so they need not save locks")]
         }
-        return each(.persistence, otherwise: "all keep every write (appendfsync always)") { node in
+        return checkEachNode(.persistence, otherwise: "all keep every write (appendfsync always)") { node in
             guard let server = node.server else { return nil }
             if !server.keepsAppendOnlyFile {
                 return Finding(
-                    .persistence, .error, "forgets its locks when it restarts, but votes at once, because the quarantine is off",
-                    "remove --no-quarantine (or set quarantine: true), or \(Self.set("appendonly yes", "appendfsync always"))")
+                    .persistence, .error,
+                    "forgets its locks when it restarts, but votes at once, because the quarantine is off",
+                    "remove --no-quarantine (or set quarantine: true), or \(Self.configRemedy("appendonly yes", "appendfsync always"))"
+                )
             }
             guard let policy = node.appendfsync else {
                 return Finding(
@@ -95,31 +107,36 @@ extension Diagnosis {
             return Finding(
                 .persistence, .error,
                 "may forget its newest locks when it restarts, but votes at once: appendfsync \(NodeFault.safe(policy))",
-                "\(Self.set("appendfsync always")); or turn the quarantine on")
+                "\(Self.configRemedy("appendfsync always")); or turn the quarantine on")
         }
     }
 
     var rights: [Finding] {
-        let unknown = found { node in
+        let unknown = nodeFindings { node in
             let commands = node.missing.filter(\.isUnknown).map { $0.grant.dropFirst().uppercased() }
             guard !commands.isEmpty else { return nil }
             return Finding(
                 .rights, .warning, "does not know \(commands.joined(separator: ", "))",
                 "remove the rename-command lines for them from redis.conf, and restart it",
-                why: "The node still votes. \(LockRight.Purpose.tools.rawValue)")
+                why: "The node still votes. \(ACLPermission.Purpose.tools.rawValue)")
         }
-        let missing = found { node in
+        let missing = nodeFindings { node in
             let missing = node.missing.filter { !$0.isUnknown }
             guard !missing.isEmpty else { return nil }
-            let lost = LockRight.Purpose.allCases.filter { purpose in missing.contains { $0.purposes.contains(purpose) } }
-            let (user, grants) = (Escaping.name(node.user ?? "default"), missing.map(\.grant))
-            // A server looks at the channel only if it allows one of these commands.
+            let lost = ACLPermission.Purpose.allCases.filter { purpose in
+                missing.contains { $0.purposes.contains(purpose) }
+            }
+            let user = Escaping.name(node.user ?? "default")
+            let grants = missing.map(\.grant)
+            // A server checks the channel only if it allows one of these commands, so its permission is still unknown.
             let hidesChannels = Set(grants).isSuperset(of: ["+publish", "+subscribe"])
             let channels =
                 hidesChannels
-                ? ", then `ACL SETUSER \(user) \(RightsProbe.channels)` (an error here means that all channels are allowed)" : ""
+                ? ", then `ACL SETUSER \(user) \(ACLProbe.channels)` (an error here means that all channels are allowed)"
+                : ""
             let databases =
-                grants.contains { $0.hasPrefix("db=") } ? " (db= replaces the user's list, so add its other databases with commas)" : ""
+                grants.contains { $0.hasPrefix("db=") }
+                ? " (db= replaces the user's list, so add its other databases with commas)" : ""
             return Finding(
                 .rights, node.mayLock ? .warning : .error, "user \(user) lacks \(grants.joined(separator: " "))",
                 "`ACL SETUSER \(user) \(grants.joined(separator: " "))`\(databases)\(channels); add the same rights to `user \(user)` in "
@@ -130,8 +147,8 @@ extension Diagnosis {
     }
 
     var writes: [Finding] {
-        each(.writes, otherwise: "all nodes accepted and deleted a test key") { node in
-            // The refusal of what can be no node is said with its role or mode.
+        checkEachNode(.writes, otherwise: "all nodes accepted and deleted a test key") { node in
+            // A server that cannot be a node at all is reported by the role check or the mode check.
             guard let fault = node.writeFault, node.refusal == nil else { return nil }
             return Finding(.writes, .error, fault.detail, Self.remedy(of: fault))
         }
@@ -140,7 +157,9 @@ extension Diagnosis {
     var certificates: [Finding] {
         let day: Int64 = 24 * 3600
         let first = facts.compactMap(\.certificateEnd).min()
-        return each(.tls, otherwise: first.map { "the first certificate ends in \(($0 - now) / day) days" } ?? "not in use") { node in
+        return checkEachNode(
+            .tls, otherwise: first.map { "the first certificate ends in \(($0 - now) / day) days" } ?? "not in use"
+        ) { node in
             guard let end = node.certificateEnd, end - now < 14 * day else { return nil }
             let left = max(end - now, 0)
             return Finding(
@@ -150,17 +169,18 @@ extension Diagnosis {
     }
 
     var leftovers: [Finding] {
-        let looked = facts.compactMap(\.leftovers)
+        let scans = facts.compactMap(\.leftovers)
         let scope = deployment.prefix.isEmpty ? "" : " under the prefix"
-        let most = "\(looked.allSatisfy(\.isComplete) ? "all" : "the first") \(looked.map(\.seen).max() ?? 0) keys\(scope)"
-        let strangers = found { node in
-            guard let stranger = node.stranger else { return nil }
+        let extent =
+            "\(scans.allSatisfy(\.isComplete) ? "all" : "the first") \(scans.map(\.seen).max() ?? 0) keys\(scope)"
+        let foreignKeys = nodeFindings { node in
+            guard let foreignKey = node.foreignKey else { return nil }
             return Finding(
-                .leftovers, .warning, "has data that is no lock, for example \(stranger)",
+                .leftovers, .warning, "has data that is no lock, for example \(foreignKey)",
                 "give locks servers of their own; a prefix or another database does not help against FLUSHALL",
                 why: "Programs that empty a cache often delete all keys, and the locks with them.")
         }
-        let left = found { node in
+        let left = nodeFindings { node in
             guard let left = node.leftovers, left.count > 0 else { return nil }
             return Finding(
                 .leftovers, .warning,
@@ -169,6 +189,7 @@ extension Diagnosis {
                     ? "use a prefix for locks if this server has other data; otherwise `DEL` the keys that nobody holds"
                     : "`redlock inspect` shows who holds it; `DEL` the keys that nobody holds")
         }
-        return ok(.leftovers, looked.isEmpty ? "not known" : "none without a ttl among \(most)", unless: left + strangers)
+        return ok(
+            .leftovers, scans.isEmpty ? "not known" : "none without a ttl among \(extent)", unless: left + foreignKeys)
     }
 }

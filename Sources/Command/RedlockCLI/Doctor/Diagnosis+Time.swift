@@ -2,13 +2,15 @@ import CommandOutput
 import RedlockCore
 import RedlockNode
 
-/// Uptime, clocks, round trips, and what is left of a lease.
+/// The doctor's checks of uptime, clocks, round-trip times, and the validity that remains of a ttl.
 extension Diagnosis {
     var uptime: [Finding] {
         let least = Duration.seconds(known.compactMap { $0.server?.uptimeSeconds }.min() ?? 0).text
-        return each(.uptime, otherwise: "up for \(least) or more\(deployment.quarantine == nil ? "; there is no quarantine" : "")") {
-            node in
-            guard let server = node.server, !server.wasReplica, let left = deployment.quarantineLeft(of: server) else { return nil }
+        let summary = "up for \(least) or more\(deployment.quarantine == nil ? "; there is no quarantine" : "")"
+        return checkEachNode(.uptime, otherwise: summary) { node in
+            guard let server = node.server, !server.wasReplica, let left = deployment.quarantineLeft(of: server) else {
+                return nil
+            }
             let age = server.uptimeSeconds == 0 ? "just now" : "\(Duration.seconds(server.uptimeSeconds).text) ago"
             return Finding(
                 .uptime, .warning, "started \(age) and votes in \(left.countdown)",
@@ -21,16 +23,22 @@ extension Diagnosis {
         guard let least = clocks.first, let most = clocks.last else { return ok(.clock, "not known") }
         let median = clocks[clocks.count / 2]
         let apart = most - least < .milliseconds(1) ? "less than 1ms" : "at most \((most - least).duration.text)"
-        return each(.clock, otherwise: (clocks.count == 1 ? "" : "\(apart) apart, and ") + "not set while we looked") { node in
+        let summary = (clocks.count == 1 ? "" : "\(apart) apart, and ") + "not set while we looked"
+        return checkEachNode(.clock, otherwise: summary) { node in
             if let step = node.clockStep {
                 return Finding(
                     .clock, .error, "its clock was set by \(step.duration.text) while we looked",
                     "let chrony correct the clock, with the lines `makestep 1 3` and `rtcsync`; systemd-timesyncd, ntpdate and "
                         + "`makestep 1.0 -1` set it at any time")
             }
-            guard let clock = node.clock, clock > median + .seconds(1) || clock + .seconds(1) < median else { return nil }
-            let risk = max(most - clock, clock - least) > deployment.clockTolerance ? ", so fencing tokens can fall" : ""
-            let distance = clock > median ? "\((clock - median).duration.text) ahead of" : "\((median - clock).duration.text) behind"
+            guard let clock = node.clock, clock > median + .seconds(1) || clock + .seconds(1) < median else {
+                return nil
+            }
+            let risk =
+                max(most - clock, clock - least) > deployment.clockTolerance ? ", so fencing tokens can fall" : ""
+            let distance =
+                clock > median
+                ? "\((clock - median).duration.text) ahead of" : "\((median - clock).duration.text) behind"
             return Finding(
                 .clock, .warning, "its clock is \(distance) the others\(risk)",
                 "check `chronyc tracking` on its machine; before you set the clock, stop the server")
@@ -38,12 +46,13 @@ extension Diagnosis {
     }
 
     var roundTrip: [Finding] {
-        let measured = facts.compactMap(\.pace)
+        let measured = facts.compactMap(\.latency)
         guard let slowest = measured.max(by: { $0.p99 < $1.p99 }) else { return ok(.roundTrip, "not known") }
         let count = measured.map(\.count).min() ?? 0
         let summary = "p50 \(slowest.p50.duration.latency), p99 \(slowest.p99.duration.latency) over \(count)"
-        return each(.roundTrip, otherwise: summary + (measured.count == 1 ? "" : " at the slowest node")) { node in
-            guard let (count, p50, p99) = node.pace, p99 * 2 > deployment.attemptTimeout else { return nil }
+        let scope = measured.count == 1 ? "" : " at the slowest node"
+        return checkEachNode(.roundTrip, otherwise: summary + scope) { node in
+            guard let (count, p50, p99) = node.latency, p99 * 2 > deployment.attemptTimeout else { return nil }
             return Finding(
                 .roundTrip, p50 > deployment.attemptTimeout ? .error : .warning,
                 "p50 \(p50.duration.latency), p99 \(p99.duration.latency) over \(count), of \(deployment.attemptTimeout.duration.text) for a round",
@@ -51,10 +60,11 @@ extension Diagnosis {
         }
     }
 
+    /// Checks how much validity remains of the ttl after the acquisition time and the drift allowance are subtracted.
     var budget: [Finding] {
-        let trips = facts.compactMap(\.pace?.p99).sorted()
+        let trips = facts.compactMap(\.latency?.p99).sorted()
         guard trips.count >= needed else { return ok(.budget, "not known: no quorum answers") }
-        // A lock is taken when the quorum has answered; with a second round trip where fencing counters differ.
+        // An acquisition ends when a quorum has answered. It needs a second round trip if the fencing counters differ.
         let cost = trips[needed - 1] * 2
         let drift = deployment.drift.allowance(for: ttl)
         let left = ttl - drift - cost
@@ -69,7 +79,8 @@ extension Diagnosis {
             let isHopeless = left <= .zero || trips[needed - 1] > deadline
             return [Finding(.budget, isHopeless ? .error : .warning, detail, remedy)]
         }
-        // The allowance for slewing is the same share of every ttl, so a longer one would not help.
+        // Warn if less than 80 % remains. The slewing allowance (ttl / 13) is not counted: it is the same share of
+        // every ttl, so a longer ttl would not help.
         guard left + ttl / 13 < ttl / 10 * 8 else { return ok(.budget, sum) }
         return [Finding(.budget, .warning, sum, "use a longer ttl: --ttl \((ttl * 4).duration.argument)")]
     }

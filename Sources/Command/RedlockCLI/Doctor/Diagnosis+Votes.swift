@@ -2,7 +2,7 @@ import CommandOutput
 import RedlockCore
 import RedlockNode
 
-/// How many nodes there are, and whether their votes make a quorum.
+/// The doctor's checks of the number of nodes, their votes, and the settings of their clients.
 extension Diagnosis {
     var nodeCount: [Finding] {
         let count = facts.count
@@ -18,49 +18,54 @@ extension Diagnosis {
     }
 
     var reachable: [Finding] {
-        let greeted = facts.contains { $0.libraryFault != nil } ? "" : ", and accept a client"
-        return each(.reachable, otherwise: "all \(facts.count) answer\(greeted)") { node in
+        let handshakeNote = facts.contains { $0.libraryFault != nil } ? "" : ", and accept a client"
+        return checkEachNode(.reachable, otherwise: "all \(facts.count) answer\(handshakeNote)") { node in
             if let fault = node.fault { return Finding(.reachable, .error, fault.detail, Self.remedy(of: fault)) }
-            // What is wrong with the user's rights or the server's kind is said where it belongs.
+            // Missing ACL permissions and unfit servers are reported by checks of their own.
             guard let fault = node.libraryFault, node.mayLock, node.refusal == nil else { return nil }
-            return Finding(.reachable, .error, "answers, but clients cannot use it: \(fault.detail)", Self.remedy(of: fault))
+            return Finding(
+                .reachable, .error, "answers, but clients cannot use it: \(fault.detail)", Self.remedy(of: fault))
         }
     }
 
-    /// How to mend what a node answers, which is shown above it.
+    /// The remedy that the doctor prints below a node's fault.
     static func remedy(of fault: NodeFault) -> String {
-        let look = "check its process: it may be frozen, swapping or busy with a slow command"
-        let raise = "end some of its clients, then \(set("maxclients 10000"))"
+        let checkProcess = "check its process: it may be frozen, swapping or busy with a slow command"
+        let raiseClientLimit = "end some of its clients, then \(configRemedy("maxclients 10000"))"
         let hints = [
-            ("protected mode", "on its own machine, \(set("requirepass PASSWORD")); then \(login)"),
-            ("password", login), ("NOREPLICAS", set("min-replicas-to-write 0")),
-            ("rename-command", "remove these lines from redis.conf, and restart it"), ("limit of clients", raise),
-            ("it is frozen", look),
-            // A server that is full says so before it speaks TLS.
-            ("seem to speak TLS", "write redis:// if it has no TLS; otherwise it has too many clients: \(raise)"),
+            ("protected mode", "on its own machine, \(configRemedy("requirepass PASSWORD")); then \(loginRemedy)"),
+            ("password", loginRemedy), ("NOREPLICAS", configRemedy("min-replicas-to-write 0")),
+            ("rename-command", "remove these lines from redis.conf, and restart it"),
+            ("limit of clients", raiseClientLimit),
+            ("it is frozen", checkProcess),
+            // A server at its client limit sends that error in plain text, before the TLS handshake.
+            (
+                "seem to speak TLS",
+                "write redis:// if it has no TLS; otherwise it has too many clients: \(raiseClientLimit)"
+            ),
         ]
         if let hint = hints.first(where: { fault.detail.contains($0.0) }) { return hint.1 }
         return switch fault.kind {
         case .protocolViolation: "correct the URL, because another program listens there"
         case .denied, .cannotListen, .notServing, .tls, .unfit: "fix the error shown above, then run doctor again"
-        case .notConnected where fault.detail.contains("does not answer"), .stalled, .timedOut: look
+        case .notConnected where fault.detail.contains("does not answer"), .stalled, .timedOut: checkProcess
         case .tooBusy: "run doctor again when this machine has less to do"
         case .notConnected, .closed, .overloaded, .quarantined: "start the server, or correct its URL"
         }
     }
 
-    private static let login =
+    private static let loginRemedy =
         "add the user and the password to the file for --config (user: with password-file: or password-env:), or to REDLOCK_NODES"
 
     var quorum: [Finding] {
         let servers = facts.filter { $0.voteFault == nil }.compactMap(\.server)
-        // A server that is named twice has one vote.
+        // A server that is listed twice has one vote.
         let votes = Set(servers.filter { deployment.quarantineLeft(of: $0) == nil }.map(\.runID)).count
-        let later = Set(servers.filter { !$0.wasReplica || $0.isAdmitted }.map(\.runID)).count
+        let eventualVotes = Set(servers.filter { !$0.wasReplica || $0.isAdmitted }.map(\.runID)).count
         let count = "\(votes) of \(facts.count) nodes can vote, the quorum is \(needed)"
         if votes < needed {
             let remedy =
-                later >= needed
+                eventualVotes >= needed
                 ? "wait for the quarantine to end, or admit new servers, as said under uptime"
                 : "fix the nodes shown here until \(needed) can vote"
             return [Finding(.quorum, .error, "\(count): no lock can be taken", remedy)]
@@ -71,58 +76,68 @@ extension Diagnosis {
     }
 
     var distinct: [Finding] {
-        each(.distinct, otherwise: facts.count == 1 ? "1 server" : "\(known.count) different servers") { node in
+        let summary = facts.count == 1 ? "1 server" : "\(known.count) different servers"
+        return checkEachNode(.distinct, otherwise: summary) { node in
             if node.runIDs.count > 1 {
                 return Finding(
                     .distinct, .error, "is several servers: another one answers on each connection, as behind a proxy",
                     "use the URL of each server itself, in every client")
             }
-            guard let server = node.server, let first = facts.first(where: { $0.server?.runID == server.runID }), first.name != node.name
+            guard let server = node.server, let first = facts.first(where: { $0.server?.runID == server.runID }),
+                first.name != node.name
             else { return nil }
             return Finding(
-                .distinct, .error, "is the same server as \(first.name)", "replace it by the URL of another server, in every client")
+                .distinct, .error, "is the same server as \(first.name)",
+                "replace it by the URL of another server, in every client")
         }
     }
 
     var clients: [Finding] {
         let lists = facts.compactMap(\.clients)
         guard !lists.isEmpty else { return ok(.clients, "not known: no node answered CLIENT LIST (+client|list)") }
-        let census = ClientCensus(lists.reduce(into: []) { $0.formUnion($1) })
-        var problems = census.odd.map { odd in
+        let comparison = ClientSettingsComparison(lists.reduce(into: []) { $0.formUnion($1) })
+        var problems = comparison.outliers.map { outliers in
             Finding(
-                .clients, odd.isCertain ? .error : .warning, "\(odd)",
+                .clients, outliers.isCertain ? .error : .warning, "\(outliers)",
                 "use the same settings in all clients; stop those that differ until then")
         }
-        problems += census.split.map { name in
+        problems += comparison.namesWithSeveralPrefixes.map { name in
             Finding(
                 .clients, .warning, "clients named \(name) use several prefixes, so they do not exclude each other",
                 "use the same keyPrefix, or give different services a connection.clientName of their own")
         }
-        let own = differences(from: census)
+        let own = differences(from: comparison)
         if !own.isEmpty {
             let remedy = "give it the clients' nodes, prefix and max-ttl, for example in the file for --config"
             problems.append(
-                Finding(.clients, .warning, "this command has other settings than the clients: \(own.joined(separator: ", "))", remedy))
+                Finding(
+                    .clients, .warning,
+                    "this command has other settings than the clients: \(own.joined(separator: ", "))", remedy))
         }
-        let count = census.hosts == 1 ? "1 machine" : "\(census.hosts) machines"
+        let count = comparison.hosts == 1 ? "1 machine" : "\(comparison.hosts) machines"
         return ok(
-            .clients, census.hosts == 0 ? "none is connected" : "those on \(count) have the same settings",
+            .clients, comparison.hosts == 0 ? "none is connected" : "those on \(count) have the same settings",
             unless: problems)
     }
 
-    /// How the settings of this command differ from those of the clients. Otherwise all that it says may be about other locks.
-    private func differences(from census: ClientCensus) -> [String] {
+    /// How this command's settings differ from those of the connected clients. If they differ, the diagnosis may be
+    /// about other locks than the clients'.
+    private func differences(from comparison: ClientSettingsComparison) -> [String] {
         let own = deployment.terms
-        guard let usual = census.usual[own.prefix] else {
-            // Without a prefix, it looks at all services together, if there are several.
-            let isMeant = deployment.prefix.isEmpty && census.usual.count > 1
-            return census.hosts == 0 || isMeant ? [] : ["none of them uses its prefix \"\(Escaping.name(deployment.prefix))\""]
+        guard let majority = comparison.majority[own.prefix] else {
+            // Running without a prefix is taken as deliberate if there are several services with different prefixes.
+            let isDeliberate = deployment.prefix.isEmpty && comparison.majority.count > 1
+            return comparison.hosts == 0 || isDeliberate
+                ? [] : ["none of them uses its prefix \"\(Escaping.name(deployment.prefix))\""]
         }
-        let found = own.differences(from: usual)
-        // Other names for the same nodes are no difference, and then clients are connected to all of them.
-        let unused = facts.filter { node in node.clients.map { !$0.contains { $0.terms.prefix == own.prefix } } ?? false }
+        let found = own.differences(from: majority)
+        // A different node list may only use other host names. It is reported if some node has no client with our
+        // prefix.
+        let unused = facts.filter { node in node.clients.map { !$0.contains { $0.terms.prefix == own.prefix } } ?? false
+        }
         let others =
-            found.allSatisfy(\.isCertain) || unused.isEmpty ? [] : ["none of them uses \(unused.map(\.name).joined(separator: ", "))"]
+            found.allSatisfy(\.isCertain) || unused.isEmpty
+            ? [] : ["none of them uses \(unused.map(\.name).joined(separator: ", "))"]
         return found.filter(\.isCertain).map(\.description) + others
     }
 }

@@ -2,33 +2,40 @@ import CommandOutput
 import RedlockCore
 import RedlockNode
 
-/// Facts → findings. Pure: no server, no clock.
+/// Turns the facts that were collected from the nodes into the findings of `redlock doctor`.
+///
+/// It is pure: it uses no server and no clock. Each check is a property in one of the extensions.
 struct Diagnosis: Sendable {
     let facts: [NodeFacts]
     /// The settings of this command, which should be those of the clients.
     var deployment: Deployment
+    /// The ttl that clients are assumed to use.
     var ttl: Nanoseconds
-    /// The wall clock, in seconds since 1970: for certificates alone.
+    /// The wall-clock time in seconds since 1970. Only the check of certificates uses it.
     var now: Int64
 
-    /// At least one finding for each check. Equal ones of several nodes are one.
+    /// The findings of all checks, at least one for each. Equal findings of several nodes are merged.
     var findings: [Finding] {
         let all = [
-            nodeCount, reachable, quorum, distinct, role, mode, version, roundTrip, budget, memory, persistence, uptime, clock, clients,
+            nodeCount, reachable, quorum, distinct, role, mode, version, roundTrip, budget, memory, persistence, uptime,
+            clock, clients,
             rights, writes, certificates, leftovers,
         ]
         return all.joined().reduce(into: []) { found, finding in
-            let same = found.firstIndex { $0.check == finding.check && $0.detail == finding.detail && $0.remedy == finding.remedy }
+            let same = found.firstIndex {
+                $0.check == finding.check && $0.detail == finding.detail && $0.remedy == finding.remedy
+            }
             if let same { found[same].nodes += finding.nodes } else { found.append(finding) }
         }
     }
 
-    /// One finding for each node that has one. Without any, `detail` is true of all nodes, if enough of them were asked.
-    func each(_ check: Finding.Check, otherwise detail: String, _ judge: (NodeFacts) -> Finding?) -> [Finding] {
-        ok(check, detail, unless: found(judge))
+    /// Runs a check on every node. If no node has a finding, the result is one ok finding with `detail`.
+    func checkEachNode(_ check: Finding.Check, otherwise detail: String, _ judge: (NodeFacts) -> Finding?) -> [Finding] {
+        ok(check, detail, unless: nodeFindings(judge))
     }
 
-    func found(_ judge: (NodeFacts) -> Finding?) -> [Finding] {
+    /// The findings that `judge` returns, each labelled with its node.
+    func nodeFindings(_ judge: (NodeFacts) -> Finding?) -> [Finding] {
         facts.compactMap { node in
             var finding = judge(node)
             finding?.nodes = [node.name]
@@ -36,7 +43,10 @@ struct Diagnosis: Sendable {
         }
     }
 
-    /// That nothing was found says nothing about nodes that did not answer.
+    /// Returns `findings`, or one ok finding with `detail` if there are none.
+    ///
+    /// If fewer than a quorum of the nodes answered, the absence of findings proves nothing, and the detail is "not
+    /// known".
     func ok(_ check: Finding.Check, _ detail: String, unless findings: [Finding] = []) -> [Finding] {
         guard findings.isEmpty else { return findings }
         let isKnown = known.count >= needed || [.nodes, .reachable].contains(check)
@@ -44,14 +54,17 @@ struct Diagnosis: Sendable {
         return [Finding(check, .ok, isKnown ? detail : "not known: \(answering)")]
     }
 
-    /// Changes settings of a running server, and says where they stay. `CONFIG REWRITE` would often fail, because a container cannot write its
-    /// redis.conf.
-    static func set(_ settings: String...) -> String {
+    /// A remedy that changes settings with `CONFIG SET` and also in redis.conf.
+    ///
+    /// It avoids `CONFIG REWRITE`, which often fails because a container cannot write its redis.conf.
+    static func configRemedy(_ settings: String...) -> String {
         func list(_ form: (String) -> String) -> String { settings.map(form).joined(separator: " and ") }
-        return "\(list { "`CONFIG SET \($0)`" }), and write \(list { "`\($0)`" }) to redis.conf, because a restart undoes the command"
+        return
+            "\(list { "`CONFIG SET \($0)`" }), and write \(list { "`\($0)`" }) to redis.conf, because a restart undoes the command"
     }
 
+    /// The size of a quorum.
     var needed: Int { Quorum(nodes: facts.count).needed }
-    /// The nodes that say what they are.
+    /// The nodes whose server identity could be read.
     var known: [NodeFacts] { facts.filter { $0.server != nil } }
 }

@@ -1,22 +1,26 @@
-/// The result of one check, in words for an operator.
+/// One result of a check of `redlock doctor`, worded for an operator. The property names are JSON keys.
 struct Finding: Encodable, Sendable, Hashable {
     let check: Check
     let level: Level
-    /// The nodes that it concerns; empty if it concerns all of them.
+    /// The affected nodes. Empty if the finding concerns the deployment as a whole.
     var nodes: [String] = []
     let detail: String
     let why: String
-    /// How to fix it, with commands and lines of a configuration in backticks; nil if nothing is wrong.
+    /// How to fix the problem, with commands and configuration lines in backticks. Nil if nothing is wrong.
     let remedy: String?
 
     init(_ check: Check, _ level: Level, _ detail: String, _ remedy: String? = nil, why: String? = nil) {
-        (self.check, self.level, self.detail, self.remedy, self.why) = (check, level, detail, remedy, why ?? check.why)
+        self.check = check
+        self.level = level
+        self.detail = detail
+        self.remedy = remedy
+        self.why = why ?? check.why
     }
 
     enum Level: String, Encodable, Sendable, Comparable, CaseIterable {
-        /// As it should be, or not known.
+        /// The check passed, or its result is not known.
         case ok
-        /// Works now, but may cause an outage or an unsafe lock later.
+        /// Locking works now, but an outage or an unsafe lock may follow later.
         case warning
         /// Locks cannot be taken, or are not safe.
         case error
@@ -26,26 +30,33 @@ struct Finding: Encodable, Sendable, Hashable {
 
     /// The checks, in the order in which they are shown. The raw value is the name in JSON.
     enum Check: String, Encodable, Sendable, CaseIterable {
-        case nodes, reachable, quorum, distinct, role, mode, version, roundTrip = "round_trip", budget, memory, persistence, uptime
+        case nodes, reachable, quorum, distinct, role, mode, version, roundTrip = "round_trip", budget, memory,
+            persistence, uptime
         case clock, clients, rights, writes, tls, leftovers
 
+        /// Why the check matters, as the doctor explains it.
         var why: String {
             switch self {
-            case .nodes: "Locking survives the loss of a node only with three or more. An even number adds cost but no safety."
+            case .nodes:
+                "Locking survives the loss of a node only with three or more. An even number adds cost but no safety."
             case .reachable: "A node that cannot be reached cannot vote, but still counts in the number of nodes."
             case .quorum: "A lock needs the votes of more than half of all nodes."
-            case .distinct: "Each URL must reach a server of its own, and always the same one. Otherwise, the votes mean nothing."
+            case .distinct:
+                "Each URL must reach a server of its own, and always the same one. Otherwise, the votes mean nothing."
             case .role: "A replica that is promoted has forgotten the newest locks, and gives them away again."
             case .mode: "Redlock needs independent servers. Cluster and Sentinel move keys and masters between them."
-            case .version: "Locks are tested with Redis 6.2 and later, and with Valkey. Older servers may refuse their scripts."
+            case .version:
+                "Locks are tested with Redis 6.2 and later, and with Valkey. Older servers may refuse their scripts."
             case .roundTrip: "Each lock needs one round trip to more than half of the nodes."
-            case .budget: "The time spent acquiring a lock is subtracted from its ttl, and a round that takes too long fails."
+            case .budget:
+                "The time spent acquiring a lock is subtracted from its ttl, and a round that takes too long fails."
             case .memory: "A server that evicts keys gives locks away, and a full server cannot grant any."
             case .persistence: "Risk: two clients can hold the same lock after a node restarts."
-            case .uptime: "A restarted node may have forgotten locks, so its votes are ignored until all of them have expired."
+            case .uptime:
+                "A restarted node may have forgotten locks, so its votes are ignored until all of them have expired."
             case .clock: "Keys expire by the server's clock, so setting it forward ends locks early."
             case .clients: "Two clients with different settings can hold the same lock."
-            case .rights: LockRight.Purpose.locks.rawValue
+            case .rights: ACLPermission.Purpose.locks.rawValue
             case .writes: "Taking a lock is a write, so a server that refuses writes cannot vote."
             case .tls: "When the certificate expires, no client can connect to the node any more."
             case .leftovers: "A key without a ttl blocks the lock of that name forever."

@@ -1,57 +1,70 @@
 import CommandOutput
 import RedlockCore
 
-/// What the nodes together say about one lock. Pure.
+/// The state of one lock, derived from the snapshots of all nodes. Pure.
 enum LockVerdict: Sendable, Hashable {
-    /// A quorum stores the same value for at least `atLeast`; nil for a key that never expires, which only other programs write.
+    /// A quorum stores the same value, for at least `atLeast`. That is nil if the keys never expire, which means that
+    /// another program wrote them.
     case held(token: [UInt8], nodes: Int, atLeast: Duration?)
-    /// No node stores a value, and too few are silent to hide one.
+    /// No node stores a value, and the unavailable nodes are too few to hold the lock.
     case free
-    /// So many nodes restarted recently that they may have forgotten a lock that is still held.
+    /// So many nodes restarted recently that they may have forgotten a lock that is still held. `left` is the time
+    /// until that is ruled out.
     case quarantined(nodes: Int, left: Duration)
-    /// There are values, but none has a quorum, even with the silent nodes: several clients tried at the same time, or left keys behind, or
-    /// a key of another type is in the way.
+    /// No value has a quorum, even with the unavailable nodes. Several clients tried at the same time or left keys
+    /// behind, or a key of another type (`isForeign`) blocks the lock.
     case split(String, isForeign: Bool = false)
-    /// The silent nodes could complete a quorum.
+    /// The unavailable nodes could complete a quorum.
     case unknown(answering: Int)
 
-    /// A longer one has no end: the node was a replica, and must be restarted.
+    /// A quarantine longer than this is treated as endless: the node was a replica, and must be restarted.
     static let longestQuarantine = Duration.seconds(10 * 86_400)
 
-    init(_ readings: [LockReading]) {
-        let (count, quorum) = (readings.count, Quorum(nodes: readings.count).needed)
+    init(_ snapshots: [LockSnapshot]) {
+        let count = snapshots.count
+        let quorum = Quorum(nodes: count).needed
         var holders: [[UInt8]: [Duration?]] = [:]
-        var silent = 0
+        var unavailable = 0
         var foreign = 0
-        var forgetful: [Duration] = []
-        for reading in readings {
-            switch reading.state {
-            case .silent: silent += 1
-            // Its client does not count this node either, and another may hold the lock.
-            case .held where reading.quarantine != nil, .free where reading.quarantine != nil: forgetful += [reading.quarantine ?? .zero]
+        var quarantined: [Duration] = []
+        for snapshot in snapshots {
+            switch snapshot.state {
+            case .unavailable: unavailable += 1
+            // A value on a quarantined node is no vote: its client does not count it either, and another client may
+            // hold the lock.
+            case .held where snapshot.quarantine != nil, .free where snapshot.quarantine != nil:
+                quarantined += [snapshot.quarantine ?? .zero]
             case .held(let token, let ttl): holders[token, default: []].append(ttl)
             case .wrongType: foreign += 1
             case .free: break
             }
         }
         let largest = holders.max { $0.value.count < $1.value.count }
-        let possible = (largest?.value.count ?? 0) + silent
+        let possible = (largest?.value.count ?? 0) + unavailable
         if let largest, largest.value.count >= quorum {
-            // Other clients can take the lock when less than a quorum is left: at the quorum-th largest ttl.
-            let (nodes, falling) = (largest.value.count, largest.value.compactMap(\.self).sorted(by: >))
-            let endless = nodes - falling.count
-            self = .held(token: largest.key, nodes: nodes, atLeast: endless < quorum ? falling[quorum - 1 - endless] : nil)
+            // The lock ends when fewer than a quorum of its keys are left, that is, at the quorum-th largest ttl.
+            let nodes = largest.value.count
+            let descendingTTLs = largest.value.compactMap(\.self).sorted(by: >)
+            let endless = nodes - descendingTTLs.count
+            self = .held(
+                token: largest.key, nodes: nodes, atLeast: endless < quorum ? descendingTTLs[quorum - 1 - endless] : nil
+            )
         } else if possible >= quorum {
-            self = .unknown(answering: readings.count - silent)
-        } else if possible + forgetful.count >= quorum {
-            // The moment when enough of these nodes vote again.
-            self = .quarantined(nodes: forgetful.count, left: forgetful.sorted()[possible + forgetful.count - quorum])
+            self = .unknown(answering: snapshots.count - unavailable)
+        } else if possible + quarantined.count >= quorum {
+            // The verdict holds until so many quarantines have ended that the rest cannot complete a quorum.
+            self = .quarantined(
+                nodes: quarantined.count, left: quarantined.sorted()[possible + quarantined.count - quorum])
         } else if foreign > 0 {
-            self = .split("a key of another type is in the way on \(foreign) of \(count) nodes; nobody holds the lock", isForeign: true)
+            self = .split(
+                "a key of another type is in the way on \(foreign) of \(count) nodes; nobody holds the lock",
+                isForeign: true)
         } else if holders.count > 1 {
-            self = .split("\(holders.count) clients hold some nodes, none has the \(quorum) it needs; nobody holds the lock")
+            self = .split(
+                "\(holders.count) clients hold some nodes, none has the \(quorum) it needs; nobody holds the lock")
         } else if let largest {
-            let (nodes, isFree) = (largest.value.count, count - largest.value.count >= quorum)
+            let nodes = largest.value.count
+            let isFree = count - nodes >= quorum
             self = .split(
                 "one client holds \(nodes) of \(count) nodes and needs \(quorum); nobody holds the lock, "
                     + "and \(isFree ? "other clients can take it" : "nobody can take it until these keys expire")")
@@ -60,6 +73,7 @@ enum LockVerdict: Sendable, Hashable {
         }
     }
 
+    /// The verdict as it appears in JSON and in tables.
     var name: String {
         switch self {
         case .held: "held"
@@ -70,6 +84,7 @@ enum LockVerdict: Sendable, Hashable {
         }
     }
 
+    /// The verdict as a sentence for the operator, in a deployment of `count` nodes.
     func sentence(nodes count: Int) -> String {
         switch self {
         case .held(let token, let nodes, let atLeast?):

@@ -2,7 +2,7 @@ import CommandOutput
 import RedlockCore
 import RedlockNode
 
-/// One node in the JSON of every command. Keys without a value are left out.
+/// One node in the output of any subcommand. The property names are JSON keys, and nil properties are omitted.
 struct NodeRow: Encodable, Sendable {
     let node: String
     var state, outcome, holder, holderName, type, reason, flavour, version, role, mode: String?
@@ -11,36 +11,52 @@ struct NodeRow: Encodable, Sendable {
 
     init(_ node: String) { self.node = node }
 
-    /// Whether its vote counts, and why not.
-    init(_ node: String, _ standing: NodeStanding?, _ fault: NodeFault?) {
+    /// A row with the node's voting state (votes, quarantined, unfit or unreachable) and the reason for it.
+    init(_ node: String, _ votingStatus: NodeVotingStatus?, _ fault: NodeFault?) {
         self.node = node
-        quarantineMs = standing?.endlessReason == nil ? standing?.quarantine?.milliseconds : nil
-        state = fault.map { $0.isRefusal ? "unfit" : "unreachable" } ?? (standing?.quarantine == nil ? "votes" : "quarantined")
-        reason = fault?.detail ?? standing?.endlessReason
+        quarantineMs = votingStatus?.endlessQuarantineReason == nil ? votingStatus?.quarantine?.milliseconds : nil
+        if let fault {
+            state = fault.isRefusal ? "unfit" : "unreachable"
+        } else {
+            state = votingStatus?.quarantine == nil ? "votes" : "quarantined"
+        }
+        reason = fault?.detail ?? votingStatus?.endlessQuarantineReason
     }
 
-    mutating func introduce(_ server: ServerIdentity) {
-        (flavour, version, role, mode) = (server.flavour, NodeFault.safe(server.version), server.role, server.mode)
+    mutating func addServerDetails(_ server: ServerIdentity) {
+        flavour = server.flavour
+        version = NodeFault.safe(server.version)
+        role = server.role
+        mode = server.mode
         uptimeMs = server.uptimeSeconds * 1000
     }
 
-    init(_ node: String, _ reading: LockReading) {
+    /// A row with what the node stores for one lock.
+    init(_ node: String, _ snapshot: LockSnapshot) {
         self.node = node
-        (fencingToken, quarantineMs) = (reading.fencing, reading.quarantine?.milliseconds)
-        switch reading.state {
+        fencingToken = snapshot.fencing
+        quarantineMs = snapshot.quarantine?.milliseconds
+        switch snapshot.state {
         case .free: state = "free"
         case .held(let token, let ttl):
-            (state, holder, holderName, ttlMs) = ("held", Escaping.token(token), LockValue(token).name, ttl?.milliseconds)
-        case .wrongType(let type): (state, self.type) = ("wrong_type", type)
-        case .silent(let fault): (state, reason) = (fault.isRefusal ? "unfit" : "unreachable", fault.detail)
+            state = "held"
+            holder = Escaping.token(token)
+            holderName = LockValue(token).name
+            ttlMs = ttl?.milliseconds
+        case .wrongType(let type):
+            state = "wrong_type"
+            self.type = type
+        case .unavailable(let fault):
+            state = fault.isRefusal ? "unfit" : "unreachable"
+            reason = fault.detail
         }
     }
 
-    /// Whether its vote counts, in words.
-    var vote: String { complaint ?? quarantineMs.map { "quarantined \(Duration.milliseconds($0).countdown)" } ?? "votes" }
+    /// The node's voting state, as tables show it.
+    var vote: String { problem ?? quarantineMs.map { "quarantined \(Duration.milliseconds($0).countdown)" } ?? "votes" }
 
-    /// What stands beside the node's name if there is nothing else to tell.
-    fileprivate var complaint: String? {
+    /// The text that replaces the cells of the node's table row if the node has no data to show.
+    fileprivate var problem: String? {
         switch state ?? outcome {
         case nil: "not asked yet"
         case "unseen": "votes; to see its locks the user needs +scan +getrange +pttl, and no rename-command for them"
@@ -54,14 +70,14 @@ struct NodeRow: Encodable, Sendable {
 }
 
 extension [NodeRow] {
-    /// The nodes whose votes do not count, or that hide something, and why.
+    /// A sentence for each node that does not vote or whose locks cannot be read, with the reason.
     var remarks: [String] { filter { $0.state != "votes" }.map { "\($0.node): \($0.vote)" } }
 }
 
 extension Table {
-    /// A row for each node: its name with these cells, or with the reason why there is nothing to tell.
+    /// A table with one row for each node. A node without data shows the reason instead of its cells.
     init(_ columns: Column..., nodes: [NodeRow], cells: (NodeRow) -> [String]) {
         self.init(columns)
-        for node in nodes { add([node.node] + (node.complaint.map { [$0] } ?? cells(node))) }
+        for node in nodes { add([node.node] + (node.problem.map { [$0] } ?? cells(node))) }
     }
 }

@@ -1,14 +1,15 @@
 import CommandOutput
 import RedlockCore
 
-/// The clients that wait for a lock or share it, as all nodes together know them. Pure.
+/// The number and names of the clients that wait for a lock or share it, merged over all nodes. Pure.
 struct WaiterTally: Sendable, Hashable {
     let count: Int
-    /// The names of the clients, the next one first, once for each client. Clients without a name are left out.
+    /// The name of each client that has one, in queue order.
     let names: [String]
 
     private static let mostShown = 8
 
+    /// A summary such as `waiting: 3 (billing ×2, …)`, or nil if there are no clients.
     func sentence(_ verb: String) -> String? {
         guard count > 0 else { return nil }
         var groups: [(name: String, count: Int)] = []
@@ -22,10 +23,11 @@ struct WaiterTally: Sendable, Hashable {
 }
 
 extension WaiterTally {
-    /// Each client stands in line at all nodes, but counts once. The longest line gives the order.
-    init(_ lines: [[[UInt8]]]) {
+    /// Merges the nodes' queues. A client that is queued on several nodes counts once, and the longest queue sets the
+    /// order.
+    init(_ queues: [[[UInt8]]]) {
         var seen: Set<[UInt8]> = []
-        let all = lines.sorted { $0.count > $1.count }.joined().filter { seen.insert($0).inserted }
+        let all = queues.sorted { $0.count > $1.count }.joined().filter { seen.insert($0).inserted }
         count = all.count
         names = all.compactMap { LockValue($0).name }
     }

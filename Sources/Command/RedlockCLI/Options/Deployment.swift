@@ -3,12 +3,14 @@ import Redlock
 import RedlockCore
 import RedlockNode
 
-/// The nodes, and what all their clients agree on.
+/// The resolved configuration of a subcommand: the nodes, and the settings that all their clients share.
 struct Deployment: Sendable {
     var endpoints: [NodeEndpoint]
     var configuration: RedlockConfiguration
-    /// How long a node may take to connect and answer, if somebody said it.
+    /// The timeout for connecting and for each reply, if the user has set one.
     var timeout: Duration?
+    /// The environment variables that the configuration file names as passwords. `redlock run` hides them from its
+    /// command.
     let passwordVariables: [String]
 
     var nodes: [String] { endpoints.map(\.description) }
@@ -24,13 +26,14 @@ struct Deployment: Sendable {
     var clockTolerance: Nanoseconds { configuration.clockTolerance }
     var handshakeKind: NodeClientOptions.HandshakeKind { configuration.handshakeKind }
     var terms: SharedSettings { configuration.terms(of: endpoints) }
-    /// How long one node may take to connect, and then for each answer, when nothing but a look at it is wanted. A client tries again and
-    /// again, so this must be longer than one of its tries.
-    var lookTimeout: Nanoseconds { Nanoseconds(timeout ?? .seconds(3)) }
+    /// The timeout of a diagnostic query, for connecting and then for each reply.
+    ///
+    /// It is longer than a library client's timeout, because a client retries and a query does not.
+    var queryTimeout: Nanoseconds { Nanoseconds(timeout ?? .seconds(3)) }
 
     func key(of resource: String) -> LockKey { LockKey(prefix + resource) }
 
-    /// For how much longer the votes of a server do not count; nil when they do.
+    /// The remaining restart quarantine of a server, or nil if its votes count.
     func quarantineLeft(of server: ServerIdentity) -> Duration? {
         let left = server.trusted(after: quarantine, drift: drift) - server.readAt
         return left > .zero ? left.duration : nil
@@ -38,11 +41,12 @@ struct Deployment: Sendable {
 }
 
 extension Redlock {
-    /// What a client would log belongs to `status`, and standard error to the command that runs.
-    static func silent(_ configuration: RedlockConfiguration) throws(CommandFailure) -> Redlock {
+    /// Creates a client that logs nothing, because standard error belongs to the child command. `redlock status` shows
+    /// what it would log.
+    static func withoutLogging(_ configuration: RedlockConfiguration) throws(CommandFailure) -> Redlock {
         let logger = Logger(label: "redlock", factory: { _ in SwiftLogNoOpLogHandler() })
         var configuration = configuration
-        // Not every command says whether it wants a token.
+        // Fencing needs scripts, and not every subcommand turns it off by itself.
         configuration.fencing = configuration.fencing && configuration.usesScripts
         do { return try Redlock(configuration: configuration, logger: logger) } catch {
             throw CommandFailure(ExitStatus.usage, error.message)

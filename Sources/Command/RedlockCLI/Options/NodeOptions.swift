@@ -5,7 +5,7 @@ import Redlock
 import RedlockCore
 import RedlockNode
 
-/// The nodes and the settings of their clients. All commands have these options.
+/// The options that all subcommands share: the nodes, and the settings of their clients.
 struct NodeOptions: ParsableArguments, Sendable {
     @Option(
         help: ArgumentHelp(
@@ -14,7 +14,9 @@ struct NodeOptions: ParsableArguments, Sendable {
     var node: [String] = []
 
     @Option(
-        help: ArgumentHelp("A YAML or JSON file with nodes, max-ttl, prefix, passwords, TLS. (default: REDLOCK_CONFIG)", valueName: "file"),
+        help: ArgumentHelp(
+            "A YAML or JSON file with nodes, max-ttl, prefix, passwords, TLS. (default: REDLOCK_CONFIG)",
+            valueName: "file"),
         completion: .file())
     var config: String?
 
@@ -43,20 +45,25 @@ struct NodeOptions: ParsableArguments, Sendable {
             valueName: "duration"))
     var timeout: String?
 
-    /// An option wins over the file of `--config`, that over the environment, and that over the file of REDLOCK_CONFIG.
+    /// Resolves the configuration. In order of precedence: options, the file of `--config`, environment variables, the
+    /// file of REDLOCK_CONFIG.
     func deployment() throws -> Deployment {
         let environment = ProcessInfo.processInfo.environment
-        UnknownVariables.warnings(about: environment).forEach(StandardError.say)
+        UnknownVariables.warnings(about: environment).forEach(StandardError.log)
         var settings = Settings()
         if config == nil, let path = environment["REDLOCK_CONFIG"]?.withoutSurroundings, !path.isEmpty {
-            do { try ConfigurationReader(path: path, environment: environment).read(into: &settings) } catch let error as ValidationError {
+            do { try ConfigurationReader(path: path, environment: environment).read(into: &settings) } catch let error
+                as ValidationError
+            {
                 throw ValidationError("REDLOCK_CONFIG cannot be used: \(error.message)")
             }
         }
         try settings.read(environment: environment)
         if let config { try ConfigurationReader(path: config, environment: environment).read(into: &settings) }
         if !node.isEmpty { try settings.setNodes(node, from: "--node") }
-        for (name, text) in [("prefix", prefix), ("max-ttl", maxTtl), ("timeout", timeout), ("attempt-timeout", timeout)] {
+        for (name, text) in [
+            ("prefix", prefix), ("max-ttl", maxTtl), ("timeout", timeout), ("attempt-timeout", timeout),
+        ] {
             if let text { try settings.set(name, to: text, at: "--\(name)") }
         }
         if noQuarantine { try settings.set("quarantine", to: "false", at: "--no-quarantine") }

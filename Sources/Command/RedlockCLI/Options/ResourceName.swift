@@ -3,11 +3,13 @@ import CommandOutput
 import RedlockCore
 import RedlockNode
 
-/// The name of a lock, or a pattern of names, on the command line.
+/// Validation of the lock names and patterns on the command line.
 enum ResourceName {
-    /// Refuses a name that a line end follows, as it does in a file from Windows: `$(cat name.txt)` keeps the `\r`, and another lock would be
-    /// taken. It is not removed, because clients of the library take each name as it is. They may have such a lock, and `inspect` and
-    /// `release` can name it.
+    /// Rejects a name that ends with a line break. `$(cat name.txt)` keeps the `\r` of a Windows file, which would name
+    /// a different lock.
+    ///
+    /// The name is not trimmed, because library clients use names verbatim. They may hold such a lock, so `inspect` and
+    /// `release` accept it.
     static func refuseLineEnd(_ resource: String) throws {
         try require(
             resource.last?.isNewline != true,
@@ -15,14 +17,15 @@ enum ResourceName {
                 + "tr -d '\\r\\n'")
     }
 
-    /// Checks a name with its prefix before any node is asked. Spaces, newlines and control characters are allowed.
+    /// Validates a lock name together with its key prefix. Spaces, newlines and control characters are allowed.
     static func validate(_ resource: String, prefix: String) throws {
         try require(!resource.isEmpty, "the resource has no name; give it one, for example orders/42")
         try refuseURL(resource)
         let key = LockKey(prefix + resource)
         try require(
             key.name.utf8.count <= LockKey.byteLimit,
-            "the key has \(key.name.utf8.count) bytes; at most \(LockKey.byteLimit) are allowed; use a hash of the name")
+            "the key has \(key.name.utf8.count) bytes; at most \(LockKey.byteLimit) are allowed; use a hash of the name"
+        )
         try require(!key.isReserved, LockKey.besideFault)
     }
 
@@ -33,7 +36,10 @@ enum ResourceName {
             "the pattern has \(pattern.utf8.count) bytes; write for example 'orders/*', or leave it out for all")
     }
 
-    /// After `--node U1 U2 U3`, two URLs would be names, and the lock would be taken on one node alone. They may contain a password.
+    /// Rejects a node URL in place of a name. After `--node U1 U2 U3`, two URLs would be lock names, and the lock would
+    /// use only one node.
+    ///
+    /// The message omits the URL, which may contain a password.
     private static func refuseURL(_ name: String) throws {
         let scheme = name.firstRange(of: "://").map { name[..<$0.lowerBound].lowercased() }
         try require(

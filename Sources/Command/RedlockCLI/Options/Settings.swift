@@ -5,27 +5,30 @@ import Redlock
 import RedlockCore
 import RedlockNode
 
-/// What files, the environment and the command line say about the nodes and their clients. What is read later wins.
+/// Accumulates settings from configuration files, the environment and the command line. A later source overrides an
+/// earlier one.
 ///
-/// A setting has one name: `max-ttl` in a file, `--max-ttl` on the command line, and REDLOCK_MAX_TTL in the environment. Services read the
-/// same names, so their settings may stand in the same file.
+/// A setting has one name: `max-ttl` in a file, `--max-ttl` on the command line, and REDLOCK_MAX_TTL in the
+/// environment. Services read the same names, so they can share the file.
 struct Settings: Sendable {
-    /// The nodes with their passwords, and where they come from, for messages.
+    /// The configured nodes, including their passwords.
     var nodes: [NodeEndpoint]?
+    /// The file, variable or option that listed the nodes, for error messages.
     var nodesSource = ""
     var passwordVariables: [String] = []
-    /// What each place says for all nodes. The first one wins.
+    /// The credentials and TLS options that each source sets for all nodes, highest precedence first.
     var common: [Access] = []
     private(set) var values: [String: String] = [:]
     private(set) var configuration = RedlockConfiguration(nodes: [])
 
+    /// Credentials and TLS options, and the source that set them.
     struct Access: Sendable {
         let source: String
         let login: NodeEndpoint.Login?
         let tls: NodeEndpoint.TLSOptions?
     }
 
-    /// An empty variable says nothing.
+    /// Reads the REDLOCK_ variables. An empty variable counts as unset.
     mutating func read(environment: [String: String]) throws {
         func value(_ name: String) -> String? {
             environment[Setting.variable(name)].flatMap { $0.withoutSurroundings.isEmpty ? nil : $0 }
@@ -33,8 +36,12 @@ struct Settings: Sendable {
         let urls = Setting.urls(in: value("nodes") ?? "")
         if !urls.isEmpty { try setNodes(urls, from: "REDLOCK_NODES") }
         let user = value("user")?.withoutSurroundings
-        let login = value("password").map { NodeEndpoint.Login.credentials(.init(user: user, password: Setting.password(in: $0))) }
-        do { common.insert(Access(source: "", login: login, tls: try Setting.tlsOptions { value("tls." + $0) }), at: 0) } catch {
+        let login = value("password").map {
+            NodeEndpoint.Login.credentials(.init(user: user, password: Setting.password(in: $0)))
+        }
+        do {
+            common.insert(Access(source: "", login: login, tls: try Setting.tlsOptions { value("tls." + $0) }), at: 0)
+        } catch {
             throw ValidationError("in the environment, \(error)")
         }
         for name in Setting.all.map(\.name) {
@@ -42,15 +49,17 @@ struct Settings: Sendable {
         }
     }
 
-    /// The errors contain no piece of a URL, because any piece can be the password.
+    /// Replaces the list of nodes. Errors quote no part of a URL, because any part could be the password.
     mutating func setNodes(_ urls: [String], from source: String) throws {
         nodesSource = source
         nodes = try urls.enumerated().map { index, url in
-            do { return try NodeEndpoint(url) } catch { throw ValidationError("node \(index + 1) in \(source) cannot be used: \(error)") }
+            do { return try NodeEndpoint(url) } catch {
+                throw ValidationError("node \(index + 1) in \(source) cannot be used: \(error)")
+            }
         }
     }
 
-    /// A complaint says where the value stands.
+    /// Parses and stores one setting. `place` names its source in the error message.
     mutating func set(_ name: String, to text: String, at place: String) throws {
         do { try Setting.all.first { $0.name == name }?.read(text, &configuration) } catch {
             throw ValidationError("\(place) is \(Escaping.name(text)); \(error)")
@@ -58,12 +67,14 @@ struct Settings: Sendable {
         values[name] = text
     }
 
+    /// Validates the list of nodes, and completes each node with the common credentials and TLS options.
     func deployment() throws -> Deployment {
         guard var endpoints = nodes else {
             let isNested = ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"] != nil
             throw ValidationError(
                 "there are no nodes; add --node redis://host:port for each, or list them in REDLOCK_NODES, separated by commas, "
-                    + "or in a file for --config" + (isNested ? "; redlock run passes them on to its command with --pass-nodes" : ""))
+                    + "or in a file for --config"
+                    + (isNested ? "; redlock run passes them on to its command with --pass-nodes" : ""))
         }
         try require(
             endpoints.count <= NodeSet.capacity,
@@ -71,9 +82,10 @@ struct Settings: Sendable {
         for (index, node) in endpoints.enumerated() {
             guard let first = endpoints[..<index].firstIndex(where: { $0.identity == node.identity }) else { continue }
             throw ValidationError(
-                "nodes \(first + 1) and \(index + 1) in \(nodesSource) are the same server (\(node)), which would vote twice; list it once")
+                "nodes \(first + 1) and \(index + 1) in \(nodesSource) are the same server (\(node)), which would vote twice; list it once"
+            )
         }
-        // The nodes of a file have its login and TLS options already.
+        // The nodes of a file already have that file's credentials and TLS options.
         for access in common where access.source != nodesSource {
             for (index, node) in endpoints.enumerated() {
                 do { endpoints[index] = try node.completed(login: access.login, tls: access.tls) } catch {
@@ -85,6 +97,7 @@ struct Settings: Sendable {
         configuration.nodes = endpoints.map(RedlockConfiguration.Node.init)
         let timeout = values["timeout"] == nil ? nil : configuration.connection.timeout
         if let timeout, values["attempt-timeout"] == nil { configuration.attemptTimeout = timeout }
-        return Deployment(endpoints: endpoints, configuration: configuration, timeout: timeout, passwordVariables: passwordVariables)
+        return Deployment(
+            endpoints: endpoints, configuration: configuration, timeout: timeout, passwordVariables: passwordVariables)
     }
 }

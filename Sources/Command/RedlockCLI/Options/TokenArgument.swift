@@ -1,29 +1,35 @@
 import Foundation
 import RedlockCore
 
-/// The ownership token of a lock that is to be released. Nothing prints it.
+/// Reads the ownership token for `redlock release`. The token is a secret, so no message prints it.
 enum TokenArgument {
-    /// The variable it is read from when no option names it.
+    /// The environment variable that supplies the token if `--token` is absent.
     static let variable = "REDLOCK_TOKEN"
-    private static let mostBytes = 4096
+    private static let byteLimit = 4096
 
-    /// The token from the option (`-` reads standard input) or from the environment; nil without both.
+    /// The token from `--token` (`-` means standard input) or else from the environment. Nil if neither is set.
     static func read(option: String?) throws -> [UInt8]? {
-        let (token, source): ([UInt8], String)
+        let token: [UInt8]
+        let source: String
         if option == "-" {
-            (token, source) = (standardInput(), "standard input")
+            token = standardInput()
+            source = "standard input"
         } else if let option {
-            (token, source) = (Array(option.utf8), "--token")
+            token = Array(option.utf8)
+            source = "--token"
         } else if let value = getenv(variable) {
-            (token, source) = (Array(cString: value), variable)
+            token = Array(cString: value)
+            source = variable
         } else {
             return nil
         }
         try require(!token.isEmpty, "the token in \(source) is empty")
-        try require(token.count <= mostBytes, "the token in \(source) has more than \(mostBytes) bytes, so it is not a token")
+        try require(
+            token.count <= byteLimit, "the token in \(source) has more than \(byteLimit) bytes, so it is not a token")
         try require(
             !token.suffix(3).elementsEqual("…".utf8),
-            "the token in \(source) is only the beginning, as inspect shows it; get all of it from the holder, or use --force")
+            "the token in \(source) is only the beginning, as inspect shows it; get all of it from the holder, or use --force"
+        )
         try require(
             token != LockValue.shared,
             "the token in \(source) is redlock.shared, which every shared lock has, so it belongs to no client; "
@@ -31,10 +37,10 @@ enum TokenArgument {
         return token
     }
 
-    /// All of standard input without the final line break. On a terminal, one line without echo.
+    /// Reads standard input and drops the final line break. On a terminal, it prompts for one line without echo.
     private static func standardInput() -> [UInt8] {
         if isatty(0) == 1 { return getpass("token: ").map { Array(cString: $0) } ?? [] }
-        var bytes = Array((try? FileHandle.standardInput.read(upToCount: mostBytes + 3)) ?? Data())
+        var bytes = Array((try? FileHandle.standardInput.read(upToCount: byteLimit + 3)) ?? Data())
         if bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
         if bytes.last == UInt8(ascii: "\r") { bytes.removeLast() }
         return bytes

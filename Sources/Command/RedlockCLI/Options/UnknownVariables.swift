@@ -1,17 +1,20 @@
 import CommandOutput
 import Redlock
 
-/// Variables that look like settings and are none. Most are misspelt, and the setting keeps its default.
+/// Detects REDLOCK_ variables that match no setting. Most are typos, which would silently leave a setting at its
+/// default.
 enum UnknownVariables {
     private static let known: Set<String> = {
-        let settings = ["nodes", "user", "password", "config"] + Setting.tlsNames.map { "tls." + $0 } + Setting.all.map(\.name)
+        let settings =
+            ["nodes", "user", "password", "config"] + Setting.tlsNames.map { "tls." + $0 } + Setting.all.map(\.name)
         // `redlock run` sets these for its command, and `release` reads the token.
         return Set((settings + ["token", "resource", "fencing-token", "slot"]).map(Setting.variable))
     }()
 
-    /// A sentence about each.
+    /// A warning for each unknown variable, with the closest known name if there is one.
     static func warnings(about environment: [String: String]) -> [String] {
-        environment.keys.filter { $0.hasPrefix("REDLOCK_") && !known.contains($0) && !isOfService($0) }.sorted().map { name in
+        environment.keys.filter { $0.hasPrefix("REDLOCK_") && !known.contains($0) && !isOfService($0) }.sorted().map {
+            name in
             let near = known.filter { $0.difference(from: name).count < 4 }.min {
                 ($0.difference(from: name).count, $0) < ($1.difference(from: name).count, $1)
             }
@@ -20,7 +23,7 @@ enum UnknownVariables {
         }
     }
 
-    /// Kubernetes tells each container the addresses of services. The variables of one named `redlock` or `redlock-…` begin like ours.
+    /// Whether Kubernetes set the variable to announce the address of a service named `redlock` or `redlock-…`.
     private static func isOfService(_ name: String) -> Bool {
         name.contains(/_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$/)
     }

@@ -1,15 +1,18 @@
 import CommandOutput
 import Foundation
 
-/// Asks the user to type a name, so that nobody deletes a lock by habit.
+/// Confirms a dangerous action by making the user type a name, which nobody does out of habit.
 enum Confirmation {
+    /// Whether standard input and standard error are terminals, so that the user can be prompted.
     static var isPossible: Bool { isatty(0) == 1 && isatty(2) == 1 }
 
-    /// Shows the lines, and answers whether the name was typed, as it is or as it is shown.
+    /// Prints the lines and a prompt. Returns whether the user typed the name, either verbatim or in its escaped form.
     static func ask(_ lines: [String], for name: String) -> Bool {
         let shown = Escaping.name(name)
-        // Standard output is for the result. If the terminal is gone, nobody answers.
-        do { try Terminal.error.write((lines + [""]).joined(separator: "\n") + "type \(shown) to go on: ") } catch { return false }
+        // The prompt goes to standard error, because standard output carries the result. A failed write counts as no.
+        do { try Terminal.error.write((lines + [""]).joined(separator: "\n") + "type \(shown) to go on: ") } catch {
+            return false
+        }
         let typed = readLine()
         return typed == name || typed == shown
     }

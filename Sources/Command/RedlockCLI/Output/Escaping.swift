@@ -2,10 +2,10 @@ import CommandOutput
 import RedlockCore
 
 extension Escaping {
-    /// The beginning of a lock's token: enough to recognize it, and too little to release the lock. At most 8 characters, and at
-    /// most half of it.
+    /// A prefix of a lock's token that is long enough to recognize it, but too short to release the lock: at most 8
+    /// characters, and at most half of the token.
     ///
-    /// Other libraries may write bytes that are not text. Four of them are shown in hexadecimal.
+    /// For the binary tokens of other libraries, up to four bytes are shown in hexadecimal.
     static func token(_ value: [UInt8]) -> String {
         if value == LockValue.shared { return "shared" }
         let bytes = LockValue(value).token
@@ -16,12 +16,12 @@ extension Escaping {
         return "0x\(hexadecimal(bytes.prefix(min(4, bytes.count / 2))))…"
     }
 
-    /// The holder of a lock in a table: the name, or the token without one.
+    /// A lock's holder for a table cell: the client's name, or the token's prefix if it has no name.
     static func holder(_ value: [UInt8]) -> String {
         LockValue(value).name.map(name) ?? token(value)
     }
 
-    /// The holder of a lock in a sentence: the token, and the name if there is one.
+    /// A lock's holder for a sentence: the token's prefix, followed by the client's name if it has one.
     static func holderInFull(_ value: [UInt8]) -> String {
         if value == LockValue.shared { return "clients that share it" }
         return token(value) + (LockValue(value).name.map { " (\(name($0)))" } ?? "")

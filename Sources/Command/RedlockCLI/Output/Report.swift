@@ -1,10 +1,11 @@
 import CommandOutput
 import Foundation
 
-/// What a command found: an object for programs, and lines for people.
+/// The result of a subcommand, which can be printed as JSON or as text.
 ///
-/// The object has `verdict`, which says the same as the exit status, `quorum`, `counts`, and rows under `nodes`, `locks` or `checks`. Keys
-/// without a value are left out; `jq` and JavaScript read that as null. Later versions only add keys.
+/// The JSON object has `verdict`, which corresponds to the exit status, `quorum`, `counts`, and rows under `nodes`,
+/// `locks` or `checks`. Keys without a value are omitted; `jq` and JavaScript read that as null. Later versions only
+/// add keys.
 protocol Report: Encodable {
     func lines(width: Int) -> [String]
 }
@@ -14,11 +15,11 @@ extension StandardOutput {
         try write(json ? [report.json(isPretty: true, snakeCase: true)] : report.lines(width: width))
     }
 
-    /// Tables lose too much on a terminal that is narrower than this.
+    /// The width for tables: that of the terminal, but at least 60 columns, below which too much would be cut.
     static var width: Int { max(Terminal.output.size.columns, 60) }
 }
 
-/// A lock: its name, and below it what there is to say and its nodes.
+/// Formats the report on one lock: its name, and indented below it the sentences and the table of nodes.
 func section(_ resource: String, _ sentences: [String], _ table: Table, width: Int) -> [String] {
     [Escaping.name(resource).shortened(to: width)] + sentences.flatMap { wrapped($0, width: width, after: "  ") }
         + table.lines(width: width - 2).map { "  " + $0 }

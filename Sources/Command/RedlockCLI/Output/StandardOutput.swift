@@ -1,35 +1,38 @@
 import CommandOutput
 import Foundation
 
+/// Writes results to standard output. A failed write ends the subcommand with ``ExitStatus/output``.
 enum StandardOutput {
     static func write(_ lines: [String]) throws(CommandFailure) { try write(text: lines.map { $0 + "\n" }.joined()) }
 
     static func write(text: String) throws(CommandFailure) {
         do { try Terminal.output.write(text) } catch {
-            throw CommandFailure(ExitStatus.output, "cannot write to standard output: \(String(cString: strerror(error.code.rawValue)))")
+            throw CommandFailure(
+                ExitStatus.output, "cannot write to standard output: \(String(cString: strerror(error.code.rawValue)))")
         }
     }
 
-    /// Writes the lines over those on the terminal, from its first line on, and clears the rest.
+    /// Redraws the terminal with these lines, starting at the top, and clears the rest of the screen.
     static func writeInPlace(_ lines: [String]) throws(CommandFailure) {
-        // Each line is cleared first: after one as wide as the terminal, the cursor stands on its last character.
+        // Clear each line before writing it. Clearing afterwards would erase the last character of a full-width line.
         let shown = lines.prefix(Terminal.output.size.rows).map { "\u{1B}[2K" + $0 }
         try write(text: "\u{1B}[H\(shown.joined(separator: "\n"))\u{1B}[J")
     }
 }
 
-/// Where `redlock` prints its own messages, one line each, so that they differ from the output of a command.
+/// Prints the messages of `redlock` itself, with a prefix that distinguishes them from a child command's output.
 enum StandardError {
-    /// If standard error is closed, the program goes on.
-    static func say(_ message: String) { try? Terminal.error.write("redlock: \(message)\n") }
+    /// Prints one line. Write errors are ignored, so the program continues if standard error is closed.
+    static func log(_ message: String) { try? Terminal.error.write("redlock: \(message)\n") }
 }
 
-/// Opens the standard descriptors that are closed. Otherwise, the first socket would become standard output, and would get our tables.
+/// Opens /dev/null on each closed standard descriptor. Otherwise the first socket could become standard output, and a
+/// node would receive our tables.
 ///
-/// Reading from the output and writing to the input still fail, as they should.
+/// Each is opened in the wrong direction, so reading the input and writing the output still fail, as they should.
 func openStandardDescriptors() {
     for number: Int32 in 0...2 where fcntl(number, F_GETFD) == -1 && errno == EBADF {
-        // The lowest free number is the one that is closed.
+        // `open` returns the lowest free descriptor, which is the closed one.
         _ = open("/dev/null", number == 0 ? O_WRONLY : O_RDONLY)
     }
 }

@@ -1,19 +1,24 @@
 import CChild
 @preconcurrency import Foundation
 
-/// The command that runs under the lock: a child with a process group of its own, so that all it starts can be stopped with it.
+/// The child process that runs under the lock. It has its own process group, so that its descendants can be signalled
+/// with it.
 struct ChildCommand: Sendable {
     let group: pid_t
 
-    /// Starts a program with our standard input, output and error, and signals as they were when we were started.
+    /// Starts a program with our standard input, output and error, and with the signal dispositions that we inherited.
     static func start(
         _ path: [UInt8], _ arguments: [[UInt8]], variables: [String: String?], guardedBy childGuard: CommandGuard?
     ) throws(CommandFailure) -> ChildCommand {
         InheritedState.atStart.hideLaterDescriptors()
-        var (arguments, environment) = ([nil] + strings(arguments), strings(changed(by: variables)))
+        // `child_start` needs a spare element before the argv.
+        var arguments = [nil] + strings(arguments)
+        var environment = strings(changed(by: variables))
         defer { for string in arguments.dropFirst() + environment { free(string) } }
-        // Ignored signals stay ignored, but nobody could wait for children without SIGCHLD.
-        let ignored: UInt32 = InheritedState.atStart.ignoredSignals.subtracting([SIGCHLD]).reduce(0) { $0 | 1 << UInt32($1) }
+        // Ignored signals stay ignored, except SIGCHLD, without which the command could not wait for its children.
+        let ignored: UInt32 = InheritedState.atStart.ignoredSignals.subtracting([SIGCHLD]).reduce(0) {
+            $0 | 1 << UInt32($1)
+        }
         var pid: pid_t = 0
         let file = path.map(CChar.init(bitPattern:)) + [0]
         let code = child_start(file, &arguments, &environment, ignored, childGuard?.pipe ?? -1, &pid)
@@ -22,37 +27,50 @@ struct ChildCommand: Sendable {
         return ChildCommand(group: pid)
     }
 
+    /// Allocates a null-terminated array of C strings. The caller frees them.
     private static func strings(_ bytes: [[UInt8]]) -> [UnsafeMutablePointer<CChar>?] {
         bytes.map { strdup($0.map(CChar.init(bitPattern:)) + [0]) } + [nil]
     }
 
-    /// What happened to it; nil if that is all.
-    func change(keyboard: @autoclosure () -> RunMachine.Keyboard, lockIsValid: @autoclosure () -> Bool) -> RunMachine.Event? {
+    /// Polls for the child's next change of state: stopped, continued or ended. Returns nil if there is none.
+    func change(foreground: @autoclosure () -> RunMachine.Foreground, lockIsValid: @autoclosure () -> Bool)
+        -> RunMachine.Event?
+    {
         var status: Int32 = 0
         var pid: pid_t
-        // Process 1 also gets orphans of other programs, and must wait for them.
+        // As process 1 of a container, we also inherit orphans, and must reap them.
         repeat { pid = waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED) } while pid > 0 && pid != group
         guard pid == group else { return nil }
-        // wait(2) in numbers, because the macros cannot be imported. The first number is for Linux, the second for BSD.
-        if status == 0xFFFF || status == SIGCONT << 8 | 0x7F { return .childContinued }
-        if status & 0xFF == 0x7F { return .childStopped(by: (status >> 8) & 0xFF, keyboard: keyboard()) }
-        return .childEnded(status & 0x7F == 0 ? .status((status >> 8) & 0xFF) : .signal(status & 0x7F), lockIsValid: lockIsValid())
+        // Swift cannot import the macros of wait(2). WIFCONTINUED is the first comparison on Linux, and the second on
+        // BSD.
+        let isContinued = status == 0xFFFF || status == SIGCONT << 8 | 0x7F
+        let isStopped = status & 0xFF == 0x7F
+        let terminatingSignal = status & 0x7F
+        let exitStatusOrStopSignal = (status >> 8) & 0xFF
+        if isContinued { return .childContinued }
+        if isStopped { return .childStopped(by: exitStatusOrStopSignal, foreground: foreground()) }
+        return .childEnded(
+            terminatingSignal == 0 ? .status(exitStatusOrStopSignal) : .signal(terminatingSignal),
+            lockIsValid: lockIsValid())
     }
 
-    /// Returns false if all of the group runs as another user, whom we may not signal.
+    /// Sends a signal to the process group. Returns false if all its members run as a user whom we may not signal.
     func signal(_ number: Int32) -> Bool { kill(-group, number) == 0 || errno != EPERM || !hasMembers }
 
+    /// Whether any process of the group is still alive.
     var hasMembers: Bool {
         guard kill(-group, 0) == 0 || errno == EPERM else { return false }
-        // Dead processes count for kill(2) until their parent has waited for them. In some containers process 1 never does.
+        // kill(2) also counts zombies, and in some containers process 1 never reaps them.
         #if os(Linux)
-        let members = (try? FileManager.default.contentsOfDirectory(atPath: "/proc"))?.compactMap(isAlive(member:)) ?? []
-        // None at all means that others' processes are hidden from us.
+        let members =
+            (try? FileManager.default.contentsOfDirectory(atPath: "/proc"))?.compactMap(isAlive(member:)) ?? []
+        // Finding no member at all means that /proc hides the processes of other users.
         return members.isEmpty || members.contains(true)
         #else
-        var (question, members) = ([CTL_KERN, KERN_PROC, KERN_PROC_PGRP, group], [kinfo_proc](repeating: kinfo_proc(), count: 64))
+        var query = [CTL_KERN, KERN_PROC, KERN_PROC_PGRP, group]
+        var members = [kinfo_proc](repeating: kinfo_proc(), count: 64)
         var size = members.count * MemoryLayout<kinfo_proc>.stride
-        guard sysctl(&question, 4, &members, &size, nil, 0) == 0 else { return true }
+        guard sysctl(&query, 4, &members, &size, nil, 0) == 0 else { return true }
         return members.prefix(size / MemoryLayout<kinfo_proc>.stride).contains { Int32($0.kp_proc.p_stat) != SZOMB }
         #endif
     }
@@ -74,13 +92,14 @@ struct ChildCommand: Sendable {
     }
     #endif
 
-    /// Our environment byte for byte, with these variables put in their place.
+    /// Our environment, byte for byte, with the given variables replaced. A nil value removes a variable.
     private static func changed(by variables: [String: String?]) -> [[UInt8]] {
         let entries: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>? = environ
         let ours = sequence(first: 0) { $0 + 1 }.lazy.map { entries?[$0] }.prefix { $0 != nil }
             .compactMap { entry in entry.map { Array(cString: $0) } }
         let replaced = variables.keys.map { Array("\($0)=".utf8) }
         return ours.filter { entry in !replaced.contains { entry.starts(with: $0) } }
-            + variables.sorted { $0.key < $1.key }.compactMap { name, value in value.map { Array("\(name)=\($0)".utf8) } }
+            + variables.sorted { $0.key < $1.key }.compactMap { name, value in value.map { Array("\(name)=\($0)".utf8) }
+            }
     }
 }

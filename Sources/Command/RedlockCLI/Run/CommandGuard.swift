@@ -1,9 +1,11 @@
 import CChild
 import Foundation
 
-/// Ends the command if this process is killed or crashes: nobody would extend the lock any more.
+/// A watchdog process that kills the child command if `redlock` is killed or crashes, because nothing would extend the
+/// lock then.
 ///
-/// It is a shell in a process group of its own, which waits for this process at the other end of a pipe.
+/// The guard is a shell in its own process group. It reads a pipe from this process, and acts when that reaches end of
+/// file.
 struct CommandGuard {
     let pipe: Int32
 
@@ -28,7 +30,8 @@ struct CommandGuard {
         kill -s KILL -- "-$group"
         """
 
-    /// Starts it, before there is a command. The lock outlives this process for longer than the grace.
+    /// Starts the guard, before the command is started. If this process dies, the lock stays valid for longer than
+    /// `grace`.
     static func start(grace: Duration) throws(CommandFailure) -> CommandGuard {
         InheritedState.atStart.hideLaterDescriptors()
         var pipe: Int32 = -1
@@ -37,19 +40,23 @@ struct CommandGuard {
         return CommandGuard(pipe: pipe)
     }
 
-    /// Only for a guard that takes the place of another one. The first one learns this from the command.
-    func watch(_ command: ChildCommand) { say("\(command.group)") }
+    /// Sends the command's process group to a replacement guard. The first guard receives it from the forked child.
+    func watch(_ command: ChildCommand) { send("\(command.group)") }
 
-    /// The lock ends soon. If this process ends now, the command must not get the whole grace again.
-    func hurry() { say("0") }
+    /// Makes the guard skip the grace period. The lock is about to end, so the command must not get a second one if
+    /// this process dies now.
+    func skipGrace() { send("0") }
 
-    func dismiss() { say("") }
+    /// Makes the guard exit without signalling the command.
+    func dismiss() { send("") }
 
-    /// Whether nobody reads the pipe any more. Linux reports that as an error, and macOS as a hang-up, but only if an event is asked for.
+    /// Whether the guard has died, so that the pipe has no reader.
+    ///
+    /// Linux reports that as POLLERR. macOS reports POLLHUP, but only if some event is requested.
     var isGone: Bool {
         var state = pollfd(fd: pipe, events: Int16(POLLOUT), revents: 0)
         return poll(&state, 1, 0) > 0 && state.revents & Int16(POLLERR | POLLHUP | POLLNVAL) != 0
     }
 
-    private func say(_ line: String) { _ = write(pipe, line + "\n", line.utf8.count + 1) }
+    private func send(_ line: String) { _ = write(pipe, line + "\n", line.utf8.count + 1) }
 }

@@ -1,38 +1,48 @@
 import Foundation
 
-/// Decides what `redlock run` does, and does nothing: what happens goes in, what to do comes out, in order.
+/// The pure state machine of `redlock run`: it takes events and returns the effects that ``RunSession`` performs, in
+/// order.
 ///
-/// Signals and timers always come before words.
+/// Its job is to end the command before another client can acquire the lock. When the lock is lost, the command's
+/// process group gets SIGTERM, and SIGKILL after the grace period. The run finishes only when the whole group is gone.
+/// The machine also mirrors job control: Ctrl-Z stops both processes, and the command resumes only if the lock is still
+/// valid.
+///
+/// Effects that send signals or arm timers always precede those that print messages.
 struct RunMachine: Hashable {
     enum State: Hashable {
-        /// The lock is being waited for. Can transition to: leaving, running, finished.
+        /// Waiting for the lock. Can transition to: leaving, running, finished.
         case waiting
-        /// A signal ended the wait, and it is being undone. Can transition to: finished.
+        /// A signal interrupted the wait, and the acquisition is being cancelled. Can transition to: finished.
         case leaving(signal: Int32)
-        /// The command runs under the lock, or is stopped for a while by `stop`. Can transition to: all that follow.
+        /// The command runs under the lock, or is suspended by the signal `stop`. Can transition to: ending, finished.
         case running(stop: Int32?)
-        /// The command has been asked to end, or was killed. With an outcome, only programs that it started are left. Can transition to: finished.
+        /// The process group is being terminated. Once the outcome is set, the command itself has exited and only its
+        /// descendants remain. Can transition to: finished.
         case ending(Outcome?, isKilled: Bool)
         case finished
     }
 
     var onLost = LossPolicy.term
-    /// How long programs that a command started may take to end once a signal has ended the command. The lock is held meanwhile.
-    var clearance = Duration.zero
+    /// How long the command's descendants may take to exit after a signal has ended the command. The lock is held
+    /// meanwhile.
+    var descendantGrace = Duration.zero
     private(set) var state = State.waiting
-    /// Whether the lock was lost and the command goes on all the same.
+    /// Whether the command continues although the lock was lost (`--on-lost ignore`).
     private(set) var runsWithoutLock = false
-    /// Whether the command was given the terminal, or wants it.
+    /// Whether the command has been moved to the terminal's foreground, or has tried to use the terminal.
     private(set) var usesTerminal = false
-    /// Whether a signal that asks programs to end was passed on to the command.
+    /// Whether SIGINT, SIGTERM, SIGHUP or SIGQUIT was forwarded to the command.
     private(set) var isAskedToEnd = false
 
-    /// How long the end of a wait may take. The client's thread may hang, as when the system refuses it something.
-    static let leaveTime = Duration.seconds(5)
-    /// How long killed processes may take to disappear. Only an input or output that hangs takes longer.
-    static let killTime = Duration.seconds(1)
+    /// The timeout for cancelling the acquisition. The client's thread may hang, for example if the system refuses it a
+    /// resource.
+    static let cancellationTimeout = Duration.seconds(5)
+    /// How long processes may take to disappear after SIGKILL. Only uninterruptible I/O takes longer.
+    static let killTimeout = Duration.seconds(1)
 
-    /// Takes what happened. What means nothing in the present state does nothing.
+    /// Applies an event and returns the effects to perform. An event that is irrelevant in the current state is
+    /// ignored.
     mutating func handle(_ event: Event) -> [Effect] {
         switch (state, event) {
         case (.waiting, .locked(isUsable: false)): return [.takeLock]
@@ -40,100 +50,105 @@ struct RunMachine: Hashable {
             state = .running(stop: nil)
             return [.startCommand]
         case (.waiting, .failed(let status)), (.running, .failed(let status)): return finish(.status(status))
-        // The lock may have been granted at the moment in which it was given up.
+        // The lock may have been granted just as the wait was cancelled.
         case (.leaving(let number), .locked), (.leaving(let number), .failed), (.leaving(let number), .graceOver):
             return finish(.signal(number))
         case (.running, .started(let isInteractive)):
             usesTerminal = isInteractive
-            return terminal
+            return terminalEffects
 
-        case (.waiting, .signalled(SIGTSTP)): return [.stopOurselves(group: false)]
+        case (.waiting, .signalled(SIGTSTP)): return [.suspendSelf(group: false)]
         case (.waiting, .signalled(SIGWINCH)): return []
         case (.waiting, .signalled(let number)):
             state = .leaving(signal: number)
-            return [.stopWaiting, .armGrace(Self.leaveTime)]
+            return [.stopWaiting, .armGrace(Self.cancellationTimeout)]
         case (.running, .signalled(let number)):
             if [SIGINT, SIGTERM, SIGHUP, SIGQUIT].contains(number) { isAskedToEnd = true }
             return [.signalGroup(number)]
-        // Nothing may be stopped now: it has to end.
+        // A command that is being terminated must not be suspended.
         case (.ending, .signalled(SIGTSTP)): return []
         case (.ending(_, isKilled: false), .signalled(let number)): return [.signalGroup(number)]
 
-        case (.running, .childStopped(let number, let keyboard)): return childStopped(number, keyboard)
+        case (.running, .childStopped(let number, let foreground)): return childStopped(number, foreground)
         case (.running(let stop?), .notStopped):
-            // Without a shell that could continue us, the system ignores Ctrl-Z. Other stops are meant.
-            guard stop == SIGTSTP else { return [.limitStop] }
+            // Without a job-control shell the system ignores Ctrl-Z, so the command resumes too. Other stop signals are
+            // deliberate.
+            guard stop == SIGTSTP else { return [.armSuspensionLimit] }
             state = .running(stop: nil)
-            return terminal + [.signalGroup(SIGCONT)]
+            return terminalEffects + [.signalGroup(SIGCONT)]
         case (.running(_?), .childContinued):
             state = .running(stop: nil)
-            return terminal
+            return terminalEffects
         case (.running(let stop), .continued(let lockIsValid)):
             state = .running(stop: nil)
-            // Nobody extended the lock meanwhile: the command must not run for another moment.
+            // The lock expired while we were suspended, so the command must not resume even briefly.
             if !lockIsValid && onLost != .ignore { return kill() }
-            return (stop == nil ? [] : terminal) + [.signalGroup(SIGCONT)] + (lockIsValid ? [] : goOnWithoutLock())
+            return (stop == nil ? [] : terminalEffects) + [.signalGroup(SIGCONT)]
+                + (lockIsValid ? [] : continueWithoutLock())
 
-        case (.running(_?), .stoppedTooLong(let grace)): return end(within: grace) + (onLost == .ignore ? [.releaseLock] : [])
+        case (.running(_?), .stoppedTooLong(let grace)):
+            return end(within: grace) + (onLost == .ignore ? [.releaseLock] : [])
         case (.running, .timeOver(let grace)), (.running, .lost(let grace)): return end(within: grace)
-        // The lock is taken from a command that was ending for another reason.
+        // The lock is lost while the command is already being terminated for another reason.
         case (.ending(let outcome, isKilled: false), .lost(let grace)):
             state = .ending(outcome.map { _ in .status(ExitStatus.lost) }, isKilled: false)
-            return onLost == .ignore ? goOnWithoutLock() : [.armGrace(grace), .announceLoss]
+            return onLost == .ignore ? continueWithoutLock() : [.armGrace(grace), .announceLoss]
 
         case (.running, .childEnded(let end, let lockIsValid)): return childEnded(end, lockIsValid)
         case (.ending(nil, let isKilled), .childEnded):
-            // What it started has the same grace.
+            // The command's descendants get the rest of the same grace period.
             state = .ending(.status(ExitStatus.lost), isKilled: isKilled)
-            return (isKilled ? [.armGrace(Self.killTime)] : []) + [.watchGroup]
+            return (isKilled ? [.armGrace(Self.killTimeout)] : []) + [.watchGroup]
         case (.ending(let outcome, isKilled: false), .graceOver):
             state = .ending(outcome, isKilled: true)
-            return [.signalGroup(SIGKILL)] + (outcome == nil ? [] : [.armGrace(Self.killTime)])
-        case (.ending(let outcome?, isKilled: true), .graceOver): return [.leaveLock] + finish(outcome)
+            return [.signalGroup(SIGKILL)] + (outcome == nil ? [] : [.armGrace(Self.killTimeout)])
+        case (.ending(let outcome?, isKilled: true), .graceOver): return [.letLockExpire] + finish(outcome)
         case (.ending(let outcome?, _), .groupGone): return finish(outcome)
         default: return []
         }
     }
 
-    private var terminal: [Effect] { usesTerminal ? [.giveTerminal] : [] }
+    /// The effect that returns the terminal to a command that uses it.
+    private var terminalEffects: [Effect] { usesTerminal ? [.giveTerminal] : [] }
 
     private mutating func finish(_ outcome: Outcome) -> [Effect] {
         state = .finished
         return [.finish(outcome)]
     }
 
-    private mutating func childStopped(_ number: Int32, _ keyboard: Keyboard) -> [Effect] {
+    private mutating func childStopped(_ number: Int32, _ foreground: Foreground) -> [Effect] {
         let wantsTerminal = number == SIGTTIN || number == SIGTTOU
-        if wantsTerminal && keyboard == .ours {
+        if wantsTerminal && foreground == .ours {
             usesTerminal = true
             return [.giveTerminal, .signalGroup(SIGCONT)]
         }
         state = .running(stop: number)
-        // Somebody stopped the command alone, and will let it alone go on. This process must run then.
-        if keyboard == .none || number == SIGSTOP && keyboard == .elsewhere { return [.limitStop] }
-        // Full-screen programs catch Ctrl-Z, tidy up, and stop themselves by SIGSTOP.
+        // Somebody stopped only the command, and will resume only the command. So this process must keep running.
+        if foreground == .none || number == SIGSTOP && foreground == .elsewhere { return [.armSuspensionLimit] }
+        // Full-screen programs catch Ctrl-Z, restore the screen, and stop themselves with SIGSTOP.
         if wantsTerminal || number == SIGSTOP { usesTerminal = true }
-        // Ctrl-Z has reached our whole group, unless the command had the terminal.
-        return [.stopOurselves(group: usesTerminal)]
+        // Ctrl-Z has already reached our whole process group, unless the command was in the foreground.
+        return [.suspendSelf(group: usesTerminal)]
     }
 
     private mutating func childEnded(_ end: Outcome, _ lockIsValid: Bool) -> [Effect] {
-        let words: [Effect] = lockIsValid ? [] : [.announceLateEnd]
+        let announcement: [Effect] = lockIsValid ? [] : [.announceLateEnd]
         let outcome = lockIsValid ? end : .status(ExitStatus.lost)
-        // What a command leaves in the background when it ends by itself is meant to go on.
-        guard isAskedToEnd || end.signal != nil else { return words + finish(outcome) }
+        // If the command exits by itself, the processes that it leaves in the background are meant to keep running.
+        guard isAskedToEnd || end.signal != nil else { return announcement + finish(outcome) }
         state = .ending(outcome, isKilled: false)
-        // These come from the terminal, to the whole group.
-        let isKnown = isAskedToEnd || [SIGINT, SIGQUIT, SIGHUP].contains(end.signal)
-        return (isKnown ? [] : [.signalGroup(SIGTERM), .signalGroup(SIGCONT)])
-            + [.armGrace(lockIsValid ? clearance : .zero), .watchGroup] + words
+        // The terminal sends these signals to the whole group, so the descendants have already received one.
+        let isGroupSignalled = isAskedToEnd || [SIGINT, SIGQUIT, SIGHUP].contains(end.signal)
+        return (isGroupSignalled ? [] : [.signalGroup(SIGTERM), .signalGroup(SIGCONT)])
+            + [.armGrace(lockIsValid ? descendantGrace : .zero), .watchGroup] + announcement
     }
 
+    /// Applies the loss policy to the running command.
     private mutating func end(within grace: Duration) -> [Effect] {
-        if onLost == .ignore { return goOnWithoutLock() }
+        if onLost == .ignore { return continueWithoutLock() }
         guard onLost == .term, grace > .zero else { return kill() }
         state = .ending(nil, isKilled: false)
-        // A stopped process sees SIGTERM only once it goes on.
+        // A stopped process handles SIGTERM only after SIGCONT.
         return [.signalGroup(SIGTERM), .signalGroup(SIGCONT), .armGrace(grace), .announceLoss]
     }
 
@@ -142,7 +157,8 @@ struct RunMachine: Hashable {
         return [.signalGroup(SIGKILL), .announceLoss]
     }
 
-    private mutating func goOnWithoutLock() -> [Effect] {
+    /// Lets the command continue without the lock, and announces that once.
+    private mutating func continueWithoutLock() -> [Effect] {
         defer { runsWithoutLock = true }
         return runsWithoutLock ? [] : [.announceLoss]
     }
@@ -150,37 +166,43 @@ struct RunMachine: Hashable {
 
 extension RunMachine {
     enum Event: Hashable {
-        /// The lock is held. It is not usable if it has nearly expired: this process was stopped just after the grant.
+        /// The lock was acquired. It is unusable if it has nearly expired, because this process was paused just after
+        /// the grant.
         case locked(isUsable: Bool)
-        /// The lock was not obtained, or the command cannot be started, and that has been said.
+        /// The lock was not acquired, or the command could not be started. The error has been printed.
         case failed(status: Int32)
-        /// The command runs. It is interactive if the terminal is ours, and its input and output are the terminal.
+        /// The command has started. It is interactive if we are in the foreground, and standard input and output are
+        /// the terminal.
         case started(isInteractive: Bool)
+        /// This process received a signal other than SIGCHLD and SIGCONT.
         case signalled(Int32)
-        /// This process goes on after a stop.
+        /// This process was resumed by SIGCONT.
         case continued(lockIsValid: Bool)
-        /// This process tried to stop itself and still runs: there is no shell with job control that could continue it.
+        /// This process tried to suspend itself but still runs, because there is no job-control shell that could resume
+        /// it.
         case notStopped
-        case childStopped(by: Int32, keyboard: Keyboard)
+        case childStopped(by: Int32, foreground: Foreground)
         case childContinued
-        /// The command has been stopped for a whole ttl. If the lock is given up, the command may take `grace` to end.
+        /// The command has been suspended for a whole ttl. If the lock is given up, the command has `grace` to exit.
         case stoppedTooLong(grace: Duration)
         case childEnded(Outcome, lockIsValid: Bool)
-        /// The command has had the lock for as long as it may.
+        /// The time limit of `--at-most` has passed. The command has `grace` to exit.
         case timeOver(grace: Duration)
-        /// The lock cannot be kept; the command may take this long to end.
+        /// The lock cannot be kept. The command has `grace` to exit.
         case lost(grace: Duration)
-        /// The time of ``Effect/armGrace(_:)`` is over.
+        /// The timer of ``Effect/armGrace(_:)`` has fired.
         case graceOver
-        /// Nothing is left of the command's process group.
+        /// The last process of the command's group has exited.
         case groupGone
     }
 
-    enum Keyboard: Hashable {
+    /// Which job is in the foreground of the controlling terminal.
+    enum Foreground: Hashable {
+        /// There is no controlling terminal.
         case none
-        /// This process or its command.
+        /// This process or its command is in the foreground.
         case ours
-        /// Another job of the same shell.
+        /// Another job of the same shell is in the foreground.
         case elsewhere
     }
 
@@ -189,25 +211,32 @@ extension RunMachine {
         case stopWaiting
         case startCommand
         case signalGroup(Int32)
-        /// Say that the lock ends, and what is done about it.
+        /// Print that the lock is ending, and what happens to the command.
         case announceLoss
+        /// Print that the lock expired before the command exited.
         case announceLateEnd
-        /// Tell when this time is over. There is one such timer: this replaces ``limitStop`` too.
+        /// Deliver ``Event/graceOver`` after this time. There is only one timer, so this also cancels
+        /// ``armSuspensionLimit``.
         case armGrace(Duration)
-        /// Tell when the command has been stopped for a whole ttl.
-        case limitStop
+        /// Deliver ``Event/stoppedTooLong(grace:)`` after one ttl.
+        case armSuspensionLimit
+        /// Poll the command's process group, and deliver ``Event/groupGone`` when it is empty.
         case watchGroup
+        /// Move the command to the terminal's foreground.
         case giveTerminal
-        /// Stop this process as the command is stopped, and the rest of its group if the terminal has not done so.
-        case stopOurselves(group: Bool)
+        /// Suspend this process along with the command. With `group`, also suspend the rest of our process group, which
+        /// Ctrl-Z did not reach.
+        case suspendSelf(group: Bool)
         case releaseLock
-        case leaveLock
+        /// Let the lock expire instead of releasing it, because processes have survived SIGKILL.
+        case letLockExpire
         case finish(Outcome)
     }
 
+    /// How the run ended, which determines the exit status.
     enum Outcome: Sendable, Hashable {
         case status(Int32)
-        /// As the command did, or by a signal that ended the wait.
+        /// A signal killed the command, or interrupted the wait for the lock.
         case signal(Int32)
 
         var status: Int32 {

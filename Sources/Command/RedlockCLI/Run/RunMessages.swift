@@ -3,7 +3,8 @@ import Foundation
 import RedlockNode
 import Synchronization
 
-/// Lines on standard error that nothing waits for: after Ctrl-S, or behind a pager, a write can take forever.
+/// Prints messages to standard error on a background thread. After Ctrl-S or behind a pager, a write can block forever,
+/// and must not stall the main thread.
 enum RunMessages {
     private static let lines = Mutex<[String]>([])
     private static let arrived = DispatchSemaphore(value: 0)
@@ -13,19 +14,19 @@ enum RunMessages {
         let code = SystemThread.start {
             while true {
                 arrived.wait()
-                StandardError.say(lines.withLock { $0.removeFirst() })
+                StandardError.log(lines.withLock { $0.removeFirst() })
                 unwritten.leave()
             }
         }
         if code != 0 { throw CommandFailure(lacking: "a thread", code) }
     }
 
-    static func say(_ message: String) {
+    static func log(_ message: String) {
         unwritten.enter()
         lines.withLock { $0.append(message) }
         arrived.signal()
     }
 
-    /// Waits until everything is written, or until the time is over: what nobody reads is lost then.
+    /// Waits until all messages are written, for at most `seconds`. Messages that are still blocked then are lost.
     static func finish(within seconds: Double) { _ = unwritten.wait(timeout: .now() + seconds) }
 }

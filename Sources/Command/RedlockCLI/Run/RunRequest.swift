@@ -3,26 +3,29 @@ import Foundation
 import Redlock
 import RedlockCore
 
-/// What `redlock run` was asked for, checked.
+/// The validated arguments of `redlock run`, with the code that acquires its lock and builds the command's environment.
 struct RunRequest: Sendable {
     let command: RunCommand
     let deployment: Deployment
     let timing: RunTiming
     let program: [UInt8]
-    /// The command's words. The first one is its name.
+    /// The argv of the command, beginning with its name.
     let arguments: [[UInt8]]
 
+    /// The names of the locks, escaped for messages.
     var name: String { command.resources.map(Escaping.name).joined(separator: ", ") }
 
-    /// How long to wait for the lock; nil means not to wait for a client that holds it.
+    /// How long to wait for the lock, or nil with `--try`.
     private var wait: Duration? { command.once ? nil : command.wait ?? deployment.configuration.waiting }
     private var fencing: Bool { command.takesToken(deployment) }
-    /// Whether this process was itself started under one of these locks.
+    /// Whether this process was started by an outer `redlock run` that holds one of the same locks.
     private var isNested: Bool {
-        let outer = ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"]?.split(separator: "\n").map(String.init) ?? []
+        let outer =
+            ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"]?.split(separator: "\n").map(String.init) ?? []
         return !command.resources.filter(outer.contains).isEmpty
     }
-    /// Whether somebody wants to know why this takes so long. A thousand commands in the background would only ask the nodes for nothing.
+    /// Whether to report the holder during a long wait. Background runs normally skip this, because a thousand of them
+    /// would query the nodes for nobody to read.
     var explainsWait: Bool { isNested || !command.quiet && isatty(STDERR_FILENO) == 1 }
 
     var configuration: RedlockConfiguration {
@@ -34,6 +37,7 @@ struct RunRequest: Sendable {
         return configuration
     }
 
+    /// Acquires the lock, or throws the messages and the exit status that explain why it was not acquired.
     func takeLock(of redlock: Redlock) async throws(CommandFailure) -> Lease {
         do throws(RedlockError) {
             if let lease = try await lease(of: redlock) { return lease }
@@ -42,16 +46,20 @@ struct RunRequest: Sendable {
             throw CommandFailure(
                 status: error.code == .invalidConfiguration ? ExitStatus.usage : ExitStatus.notObtained,
                 messages: [error.message] + nodes.map { "  \($0)" })
-        } catch {}
+        } catch {
+            // Contention is reported below, like a failed `--try`.
+        }
         throw await refusal()
     }
 
     private func lease(of redlock: Redlock) async throws(RedlockError) -> Lease? {
-        // It extends itself, and is given up early enough to end the command in time.
+        // The lease extends itself, and counts as lost early enough to terminate the command within its validity.
         let options = LeaseOptions(
             extendsItself: true, safetyMargin: timing.safetyMargin, fencing: fencing, atLeast: command.atLeast,
             waitingForNodes: command.waitForNodes)
-        let (names, mode, ttl) = (command.resources, command.shared ? LockMode.shared : .exclusive, timing.ttl)
+        let names = command.resources
+        let mode = command.shared ? LockMode.shared : .exclusive
+        let ttl = timing.ttl
         if let permits = command.permits {
             let semaphore = redlock.semaphore(names[0], permits: permits)
             guard let wait else { return try await semaphore.tryAcquire(ttl: ttl, options: options)?.lease }
@@ -65,26 +73,31 @@ struct RunRequest: Sendable {
         return try await redlock.tryAcquire(names, mode, ttl: ttl, options: options)
     }
 
+    /// The failure to report when another client holds the lock.
     private func refusal() async -> CommandFailure {
         if command.quiet { return CommandFailure(command.statusIfHeld) }
-        let end = wait.map { command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) is over" }
+        let end = wait.map {
+            command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) is over"
+        }
         return CommandFailure(command.statusIfHeld, await explanation() + (end ?? ""))
     }
 
-    /// Another client has the lock: which one, and whether waiting can help.
+    /// Queries the nodes and describes who holds the lock, and whether waiting can help.
     func explanation() async -> String {
         let nesting = isNested ? "; this command was itself started under that lock, so leave this redlock run out" : ""
         if let permits = command.permits { return "all \(permits) permits of \(name) are taken\(nesting)" }
-        // Nobody should wait long for the name of the holder.
+        // The holder's name is not worth a long wait.
         var deployment = deployment
         deployment.timeout = deployment.timeout ?? .seconds(1)
-        let readings = await LockReading.read(command.resources.map { deployment.key(of: $0) }, on: deployment)
-        for (resource, verdict) in zip(command.resources, readings.map(LockVerdict.init)) {
+        let snapshots = await LockSnapshot.read(command.resources.map { deployment.key(of: $0) }, on: deployment)
+        for (resource, verdict) in zip(command.resources, snapshots.map(LockVerdict.init)) {
             let state: String
             switch verdict {
-            case .held(let value, _, .some): state = "held by \(LockValue(value).name.map(Escaping.name) ?? "another client")"
-            // Nobody will release these, or nobody knows.
-            case .held, .split(_, isForeign: true), .unknown, .quarantined: state = verdict.sentence(nodes: deployment.endpoints.count)
+            case .held(let value, _, .some):
+                state = "held by \(LockValue(value).name.map(Escaping.name) ?? "another client")"
+            // In these states no client will release the lock, or the holder is unknown, so show the full verdict.
+            case .held, .split(_, isForeign: true), .unknown, .quarantined:
+                state = verdict.sentence(nodes: deployment.endpoints.count)
             default: continue
             }
             return "the lock on \(Escaping.name(resource)) is \(state)\(nesting)"
@@ -92,11 +105,12 @@ struct RunRequest: Sendable {
         return "the lock on \(name) is held by another client\(nesting)"
     }
 
-    /// How the command's environment differs from ours; nil takes a variable out.
+    /// The changes to our environment for the command. A nil value removes a variable.
     func variables(of lease: Lease) -> [String: String?] {
-        // Our settings and passwords are not the command's.
-        let ours = ProcessInfo.processInfo.environment.keys.filter { $0.hasPrefix("REDLOCK_") } + deployment.passwordVariables
-        // What an outer `redlock run` has set is not about this lock.
+        // The command does not inherit our settings and passwords, unless `--pass-nodes` is given.
+        let ours =
+            ProcessInfo.processInfo.environment.keys.filter { $0.hasPrefix("REDLOCK_") } + deployment.passwordVariables
+        // These are always set or removed, so that the values of an outer `redlock run` do not leak through.
         let own = [
             "REDLOCK_RESOURCE": command.resources.joined(separator: "\n"),
             "REDLOCK_FENCING_TOKEN": fencing ? "\(lease.fencingToken)" : nil,

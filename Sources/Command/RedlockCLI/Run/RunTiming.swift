@@ -1,35 +1,41 @@
 import ArgumentParser
 import CommandOutput
 
-/// What becomes of the command when the lock is lost while it runs.
+/// The values of `--on-lost`: what happens to the command if the lock is lost while it runs.
 enum LossPolicy: String, Sendable, Hashable, CaseIterable, ExpressibleByArgument {
-    /// SIGTERM, and SIGKILL after the grace: the command can tidy up.
+    /// Send SIGTERM, and SIGKILL after the grace period, so that the command can clean up.
     case term
+    /// Send SIGKILL at once.
     case kill
-    /// Nothing: the loss is said, and the command may run beside another holder.
+    /// Only report the loss. The command may then run at the same time as another holder.
     case ignore
 }
 
-/// How the time of a lease is divided between the command's work and its end.
+/// How `redlock run` divides a lease's validity between the command's work and its termination.
+///
+/// If the lease cannot be extended, SIGTERM is sent `grace + reserve` before the validity ends, and SIGKILL follows
+/// after `grace`.
 struct RunTiming: Sendable, Hashable {
     let ttl: Duration
     let onLost: LossPolicy
-    /// From SIGTERM to SIGKILL.
+    /// The time from SIGTERM to SIGKILL when the lock is lost.
     let grace: Duration
-    /// From the command's death by a signal to SIGKILL for the programs that it started. The lock is extended meanwhile.
-    let clearance: Duration
-    /// From SIGKILL to the end of validity: what the kernel and we may need.
+    /// The time from the command's death by a signal to SIGKILL for its descendants. The lock is extended meanwhile.
+    let descendantGrace: Duration
+    /// The time from SIGKILL to the end of validity, which covers delays in the kernel and in this process.
     let reserve: Duration
 
-    /// How long before the end of validity the command must be told to end.
+    /// How long before the end of validity the termination of the command must begin.
     var safetyMargin: Duration { grace + reserve }
 
     private static let leastTTL = Duration.milliseconds(500)
 
-    /// The margin may take half of the ttl. After the allowance for clocks, two fifths are left to try an extension, and to try again.
+    /// Validates the options. The safety margin may take at most half of the ttl, which after the drift allowance
+    /// leaves two fifths for an extension and its retries.
     init(ttl: Duration, grace: Duration?, maxTTL: Duration, onLost: LossPolicy = .term) throws {
         try require(
-            ttl >= Self.leastTTL, "--ttl is \(ttl.text); it must be 500ms or more, so that a command can be stopped before the lock ends")
+            ttl >= Self.leastTTL,
+            "--ttl is \(ttl.text); it must be 500ms or more, so that a command can be stopped before the lock ends")
         try require(
             ttl <= maxTTL,
             "--ttl is \(ttl.text), longer than --max-ttl (\(maxTTL.text)); use a shorter one, because the lock is extended while the command "
@@ -37,11 +43,13 @@ struct RunTiming: Sendable, Hashable {
         try require(
             onLost == .term || grace == nil,
             "--grace is the time from SIGTERM to SIGKILL, and --on-lost \(onLost) sends none; leave one of them out")
-        (self.ttl, self.onLost) = (ttl, onLost)
+        self.ttl = ttl
+        self.onLost = onLost
         reserve = min(ttl / 10, .seconds(1))
-        clearance = grace ?? min(.seconds(5), ttl / 4)
-        self.grace = onLost == .term ? clearance : .zero
-        // Below 10 s the reserve is a tenth of the ttl, above it is 1 s.
+        descendantGrace = grace ?? min(.seconds(5), ttl / 4)
+        self.grace = onLost == .term ? descendantGrace : .zero
+        // The least ttl that fits this grace, for the error message. The reserve is a tenth of a ttl below 10 s, and 1
+        // s above.
         let leastTTL = max(min(self.grace * 5 / 2, self.grace * 2 + .seconds(2)), Self.leastTTL) + .microseconds(999)
         try require(
             safetyMargin <= ttl / 2,

@@ -3,11 +3,11 @@ import Foundation
 import RedlockNode
 import Synchronization
 
-/// The pipe from the handler to the main thread.
+/// The ends of the pipe that carries signal numbers from the handler to the waiting thread.
 private let readingEnd = Atomic<Int32>(-1)
 private let writingEnd = Atomic<Int32>(-1)
 
-/// Does only what is allowed in a signal handler.
+/// The signal handler. It makes only async-signal-safe calls.
 private func relay(_ number: Int32) {
     let saved = errno
     var byte = UInt8(truncatingIfNeeded: number)
@@ -15,63 +15,67 @@ private func relay(_ number: Int32) {
     errno = saved
 }
 
-/// Turns signals into events, in the order in which they come.
+/// Turns signals into events, in order of arrival, through a handler that writes to a pipe.
 ///
-/// A handler and a pipe instead of blocked signals: it does not matter which threads there are, and nothing is passed on to a
-/// command but what was ignored before. There is one relay in a process, for the rest of its life.
+/// Unlike blocking the signals, this works whichever threads exist, and leaves no signal mask for the command to
+/// inherit. A process has one relay, which is never stopped.
 enum SignalRelay {
-    /// Begins to relay these signals. Those that were ignored at the start stay so, except SIGCHLD, without which no child can be
-    /// waited for.
+    /// Starts relaying the signals. Signals that were ignored at launch stay ignored, except SIGCHLD, which is needed
+    /// to wait for children.
     ///
-    /// SIGPIPE is ignored from now on: a killed guard or a closed standard error must not end this process before its command. SwiftNIO
-    /// does that on Linux only.
+    /// SIGPIPE is ignored from here on: a killed guard or a closed standard error must not end this process before its
+    /// command. SwiftNIO ignores it only on Linux.
     static func start(_ signals: [Int32]) throws(CommandFailure) {
         var ends: [Int32] = [-1, -1]
         guard pipe(&ends) == 0 else { throw CommandFailure(lacking: "a pipe for signals", errno) }
         for end in ends {
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)
-            // A full pipe must not stop the handler: that many signals are not needed.
+            // The handler must never block. If the pipe is full, further signals can be dropped.
             _ = fcntl(end, F_SETFL, O_NONBLOCK)
         }
         readingEnd.store(ends[0], ordering: .relaxed)
         writingEnd.store(ends[1], ordering: .relaxed)
-        for number in signals where number == SIGCHLD || !InheritedState.atStart.ignoredSignals.contains(number) { signal(number, relay) }
+        for number in signals where number == SIGCHLD || !InheritedState.atStart.ignoredSignals.contains(number) {
+            signal(number, relay)
+        }
         signal(SIGPIPE, SIG_IGN)
-        // Some parents hand down a mask in which signals are blocked.
+        // The parent may have left these signals blocked.
         var mask = sigset_t()
         sigemptyset(&mask)
         for number in signals { sigaddset(&mask, number) }
         pthread_sigmask(SIG_UNBLOCK, &mask, nil)
     }
 
-    /// Relays them to `receive`, on a thread of its own.
+    /// Starts relaying the signals to `receive`, which is called on a dedicated thread.
     static func start(_ signals: [Int32], _ receive: @escaping @Sendable (Int32) -> Void) throws(CommandFailure) {
         try start(signals)
         let code = SystemThread.start { while true { wait(for: nil).forEach(receive) } }
         if code != 0 { throw CommandFailure(lacking: "a thread", code) }
     }
 
-    /// Ends ``wait(for:)`` at once.
+    /// Makes ``wait(for:)`` return at once.
     static func wake() { relay(0) }
 
-    /// Waits for signals, but not longer than this; nil for no limit.
+    /// Waits for signals and returns their numbers. `span` is the timeout, or nil to wait indefinitely.
     static func wait(for span: Duration?) -> [Int32] {
         var state = pollfd(fd: readingEnd.load(ordering: .relaxed), events: Int16(POLLIN), revents: 0)
-        // Rounded up, or the last millisecond would be spent in turning.
-        let milliseconds = span.map { Int32((min(max($0, .zero), .seconds(3600)) / .milliseconds(1)).rounded(.up)) } ?? -1
+        // Round up, or the caller would spin during the last millisecond.
+        let milliseconds =
+            span.map { Int32((min(max($0, .zero), .seconds(3600)) / .milliseconds(1)).rounded(.up)) } ?? -1
         guard poll(&state, 1, milliseconds) > 0 else { return [] }
         var bytes = [UInt8](repeating: 0, count: 256)
         let count = read(state.fd, &bytes, bytes.count)
         return bytes.prefix(max(count, 0)).filter { $0 != 0 }.map(Int32.init)
     }
 
-    /// Stops this process as Ctrl-Z does, and returns when somebody lets it go on.
+    /// Suspends this process as Ctrl-Z does, and returns when it is resumed. With `group`, the whole process group is
+    /// suspended.
     ///
-    /// The system ignores this, and it returns at once, where no shell could let the process go on: in a process group without a
-    /// parent in the same session, and for process 1.
+    /// It returns at once where no shell could resume the process, because the system then ignores SIGTSTP: in an
+    /// orphaned process group, and for process 1.
     static func stopProcess(group: Bool) {
         if group {
-            // The others first, for nothing runs here after our own stop.
+            // Signal the others first, because nothing runs here after our own suspension.
             signal(SIGTSTP, SIG_IGN)
             _ = kill(0, SIGTSTP)
         }

@@ -1,9 +1,11 @@
 import CommandOutput
 import Foundation
 
-/// Something that changed between two looks: a line of `redlock watch`, as text or as JSON.
+/// A change between two samples of `redlock watch`, printed as one line of text or JSON. The property names are JSON
+/// keys.
 struct WatchEvent: Encodable, Sendable, Hashable {
-    /// Of a lock: held, granted, released, expired, ended, lost, contended. Of a node: votes, quarantined, unfit, unreachable, unseen.
+    /// The kind of event. For a lock: held, granted, released, expired, ended, lost, contended. For a node: votes,
+    /// quarantined, unfit, unreachable, unseen.
     let event: String
     let at: Date
     var resource: String?
@@ -11,13 +13,14 @@ struct WatchEvent: Encodable, Sendable, Hashable {
     var holderName: String?
     var fencingToken: UInt64?
     var node: String?
-    /// What happened, after the name.
+    /// The description that follows the name of the lock or node.
     let detail: String
 
-    /// The time, what it is about, and what happened.
+    /// The event as a line of text: the time, the lock or node, and the description.
     func line(_ zone: TimeZone = .current) -> String {
         let subject = resource.map(Escaping.name) ?? node ?? ""
-        return "\(clockTime(at, zone))  \(subject)  \(detail)\((holderName.map(Escaping.name) ?? holder).map { " (\($0))" } ?? "")"
+        return
+            "\(clockTime(at, zone))  \(subject)  \(detail)\((holderName.map(Escaping.name) ?? holder).map { " (\($0))" } ?? "")"
     }
 }
 
@@ -26,15 +29,17 @@ struct WatchSummary: Encodable {
     let event = "summary"
     let at: Date
     let nodes, voting, quorum: Int
-    /// Contended locks have values and no quorum, and of unknown ones the nodes that vote say too little.
+    /// The number of locks by verdict. A contended lock has values but no quorum. For an unknown lock, too few voting
+    /// nodes answered to decide.
     let held, contended, unknown: Int
     let grantsPerS, lossesPerS: Double
-    /// Whether these are all locks that there are.
+    /// Whether the counts cover all existing locks.
     let complete: Bool
 
     var hasQuorum: Bool { voting >= quorum }
 }
 
+/// The time of day as `HH:mm:ss`.
 func clockTime(_ date: Date, _ zone: TimeZone = .current) -> String {
     date.formatted(Date.ISO8601FormatStyle(timeZone: zone).time(includingFractionalSeconds: false))
 }

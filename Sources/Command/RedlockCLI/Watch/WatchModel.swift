@@ -3,43 +3,46 @@ import Foundation
 import RedlockCore
 import RedlockNode
 
-/// What is known about the nodes and locks: the samples so far, and what changed between them. Pure.
+/// The state of `redlock watch`: it compares each sample with the previous one to derive events and rates. Pure.
 struct WatchModel: Sendable {
-    /// The last one. Before it there are only the names of the nodes.
+    /// The latest sample. Before the first one, it has only the names of the nodes.
     private(set) var sample = WatchSample()
-    /// The last round trips to each node by its name, nil where there was no answer; the latest last.
+    /// The recent round-trip times by node name, oldest first. Nil stands for a sample without an answer.
     private(set) var roundTrips: [String: [Duration?]] = [:]
     /// The locks that are held or contended, or were recently.
     private(set) var locks: [[UInt8]: Lock] = [:]
-    /// What happened, the latest last.
+    /// The recent events, oldest first.
     private(set) var events: [WatchEvent] = []
 
     private let prefix: String
     private var samples = 0
-    /// When grants and losses were seen.
+    /// The times of the grants and of the losses within the rate window.
     private var grants: [Duration] = []
     private var losses: [Duration] = []
 
-    /// The period for the rates, the number of round trips to show, and that of events to keep.
-    private static let window = Duration.seconds(10)
+    /// The period over which grants and losses per second are averaged.
+    private static let rateWindow = Duration.seconds(10)
+    /// The number of round trips to keep for each node.
     private static let historyLength = 24
-    private static let mostEvents = 200
+    private static let eventLimit = 200
 
+    /// The tracked state of one lock. Times are measured from the first sample.
     struct Lock: Sendable {
         let resource: String
         var verdict = LockVerdict.free
         var fencing: UInt64?
         var waiting = 0
         var sharing = 0
-        /// The last certain holder, until it is known what happened to the lock.
+        /// The value of the last confirmed holder. It is kept while the lock's state is uncertain.
         var holder: [UInt8]?
-        /// When that holder was first seen, and when the lock expires if nobody extends it.
+        /// When the holder was first seen.
         var heldSince: Duration?
+        /// When the lock expires unless it is extended.
         var endsAt: Duration?
         /// The longest ttl that was seen with this holder.
         var longestTTL: Duration?
         var grants = 0
-        /// Whether it was told that no quorum has it.
+        /// Whether the lock's current lack of a quorum has been reported as an event.
         var isReported = false
     }
 
@@ -53,102 +56,139 @@ struct WatchModel: Sendable {
     var summary: WatchSummary {
         let verdicts = locks.values.reduce(into: [:]) { $0[$1.verdict.name, default: 0] += 1 }
         func rate(_ times: [Duration]) -> Double {
-            let span = min(max(sample.elapsed, .seconds(1)), Self.window) / .seconds(1)
+            let span = min(max(sample.elapsed, .seconds(1)), Self.rateWindow) / .seconds(1)
             return (Double(times.count) / span * 100).rounded() / 100
         }
         return WatchSummary(
             at: sample.date, nodes: nodes.count, voting: nodes.count { $0.state == "votes" || $0.state == "unseen" },
             quorum: Quorum(nodes: nodes.count).needed, held: verdicts["held"] ?? 0, contended: verdicts["split"] ?? 0,
-            unknown: (verdicts["unknown"] ?? 0) + (verdicts["quarantined"] ?? 0), grantsPerS: rate(grants), lossesPerS: rate(losses),
+            unknown: (verdicts["unknown"] ?? 0) + (verdicts["quarantined"] ?? 0), grantsPerS: rate(grants),
+            lossesPerS: rate(losses),
             complete: sample.isComplete && !sample.isTruncated)
     }
 
-    /// Takes a sample, and returns what happened since the last one.
+    /// Applies a sample, and returns the events since the previous one.
     @discardableResult
     mutating func take(_ sample: WatchSample) -> [WatchEvent] {
-        var news = zip(nodes, sample.nodes).compactMap { change(from: $0.state, to: $1, at: sample.date) }
+        var newEvents = zip(nodes, sample.nodes).compactMap { change(from: $0.state, to: $1, at: sample.date) }
         self.sample = sample
         for node in nodes {
             let trip = node.roundTripUs.map { Duration.microseconds($0) }
             roundTrips[node.node] = (roundTrips[node.node, default: []] + [trip]).suffix(Self.historyLength)
         }
-        for (key, readings) in sample.locks.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
-            if let event = takeLock(key, readings) { news.append(event) }
+        for (key, snapshots) in sample.locks.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            if let event = update(key, with: snapshots) { newEvents.append(event) }
         }
-        // What is not looked at any more has been free for a while.
+        // Forget the locks that the sampler has stopped tracking, because they have been free for a while.
         locks = locks.filter { sample.locks[$0.key] != nil }
         samples += 1
-        grants.removeAll { $0 <= sample.elapsed - Self.window }
-        losses.removeAll { $0 <= sample.elapsed - Self.window }
-        events = (events + news).suffix(Self.mostEvents)
-        return news
+        grants.removeAll { $0 <= sample.elapsed - Self.rateWindow }
+        losses.removeAll { $0 <= sample.elapsed - Self.rateWindow }
+        events = (events + newEvents).suffix(Self.eventLimit)
+        return newEvents
     }
 
     private func change(from before: String?, to node: NodeRow, at date: Date) -> WatchEvent? {
-        // At the beginning a node that votes is no news.
+        // In the first sample, a node that votes is not worth an event.
         guard let state = node.state, before != state, before != nil || state != "votes" else { return nil }
         return WatchEvent(event: state, at: date, node: node.node, detail: node.vote)
     }
 
-    private mutating func takeLock(_ key: [UInt8], _ readings: [LockReading]) -> WatchEvent? {
-        let (old, elapsed) = (locks[key], sample.elapsed)
+    /// Updates the tracked state of one lock, and returns the event that its change amounts to, if any.
+    private mutating func update(_ key: [UInt8], with snapshots: [LockSnapshot]) -> WatchEvent? {
+        let old = locks[key]
         var lock = old ?? Lock(resource: Escaping.text(key.dropFirst(prefix.utf8.count)))
-        (lock.verdict, lock.fencing, lock.isReported) = (LockVerdict(readings), readings.compactMap(\.fencing).max(), false)
-        (lock.waiting, lock.sharing) = (readings.map(\.waitingCount).max() ?? 0, readings.map(\.sharingCount).max() ?? 0)
+        lock.verdict = LockVerdict(snapshots)
+        lock.fencing = snapshots.compactMap(\.fencing).max()
+        lock.isReported = false
+        lock.waiting = snapshots.map(\.waitingCount).max() ?? 0
+        lock.sharing = snapshots.map(\.sharingCount).max() ?? 0
         defer { locks[key] = lock }
-        func event(_ kind: String, _ text: String) -> WatchEvent {
-            let holder: [UInt8]? = if case .held(let token, _, _) = lock.verdict { token } else { nil }
-            return WatchEvent(
-                event: kind, at: sample.date, resource: lock.resource, holder: holder.map(Escaping.token),
-                holderName: holder.flatMap { LockValue($0).name }, fencingToken: lock.fencing, detail: text)
-        }
-        func granted(_ text: String) -> WatchEvent {
-            lock.grants += 1
-            grants.append(elapsed)
-            return event("granted", text)
-        }
-        let isPastItsEnd = old?.holder != nil && old?.endsAt.map { $0 <= elapsed } ?? false
-        // Clients extend a lock after a third of its ttl. If less than half was left, the holder had stopped extending it. Otherwise, the
-        // holder may have extended it again, and then released it.
-        let isExpired =
-            if isPastItsEnd, case .held(_, _, let left?) = old?.verdict, let longest = old?.longestTTL { left < longest / 2 } else { false }
 
         switch lock.verdict {
         case .held(let token, let count, let atLeast):
-            let isSame = token == old?.holder
-            (lock.holder, lock.heldSince) = (token, isSame ? old?.heldSince : elapsed)
-            lock.endsAt = atLeast.map { elapsed + $0 }
-            lock.longestTTL = atLeast.map { isSame ? max($0, old?.longestTTL ?? $0) : $0 }
-            guard !isSame else { return nil }
-            if isExpired { losses.append(elapsed) }
-            // A lock that was not looked at before may have been granted long ago.
-            let isOld = old == nil && (samples == 0 || !sample.followsAll)
-            let nodes = "on \(count) of \(readings.count) nodes"
-            return isOld
-                ? event("held", "held \(nodes)") : granted("granted \(nodes)" + (isExpired ? ", the one before expired" : ""))
-        case .free:
-            (lock.holder, lock.heldSince, lock.endsAt) = (nil, nil, nil)
-            if isExpired {
-                losses.append(elapsed)
-                return event("expired", "expired: its holder did not release it")
-            }
-            if isPastItsEnd { return event("ended", "released or expired between two looks") }
-            if old?.holder != nil { return event("released", "released") }
-            guard let before = old?.fencing, let after = lock.fencing, after > before else { return nil }
-            return granted("granted and released between two looks")
-        case .split(let how, _):
-            // The nodes are not read at the same instant, so a lock that changes its holder briefly looks like this.
-            let isConfirmed = if case .split = old?.verdict { true } else { samples == 0 }
-            guard isConfirmed else { return nil }
-            lock.isReported = true
-            if let holder = old?.holder, readings.contains(where: { $0.token == holder }) {
-                (lock.holder, lock.heldSince) = (nil, nil)
-                losses.append(elapsed)
-                return event("lost", "lost its quorum: \(how)")
-            }
-            return old?.isReported == true ? nil : event("contended", how)
-        // The nodes' own events say why.
+            return noteHeld(
+                &lock, was: old, by: token, atLeast: atLeast, nodes: "on \(count) of \(snapshots.count) nodes")
+        case .free: return noteFree(&lock, was: old)
+        case .split(let how, _): return noteSplit(&lock, was: old, snapshots, how: how)
+        // The events of the nodes already explain these verdicts.
         case .unknown, .quarantined: return nil
         }
+    }
+
+    private mutating func noteHeld(
+        _ lock: inout Lock, was old: Lock?, by token: [UInt8], atLeast: Duration?, nodes: String
+    ) -> WatchEvent? {
+        let elapsed = sample.elapsed
+        let isSameHolder = token == old?.holder
+        lock.holder = token
+        lock.heldSince = isSameHolder ? old?.heldSince : elapsed
+        lock.endsAt = atLeast.map { elapsed + $0 }
+        lock.longestTTL = atLeast.map { isSameHolder ? max($0, old?.longestTTL ?? $0) : $0 }
+        guard !isSameHolder else { return nil }
+        let isExpired = hasExpired(old)
+        if isExpired { losses.append(elapsed) }
+        // A lock that the scan has only just discovered may have been granted long ago.
+        if old == nil && (samples == 0 || !sample.knewAllLocks) { return event("held", "held \(nodes)", of: lock) }
+        return noteGrant(&lock, "granted \(nodes)" + (isExpired ? ", the one before expired" : ""))
+    }
+
+    private mutating func noteFree(_ lock: inout Lock, was old: Lock?) -> WatchEvent? {
+        lock.holder = nil
+        lock.heldSince = nil
+        lock.endsAt = nil
+        if hasExpired(old) {
+            losses.append(sample.elapsed)
+            return event("expired", "expired: its holder did not release it", of: lock)
+        }
+        if isPastExpiry(old) { return event("ended", "released or expired between two looks", of: lock) }
+        if old?.holder != nil { return event("released", "released", of: lock) }
+        guard let before = old?.fencing, let after = lock.fencing, after > before else { return nil }
+        return noteGrant(&lock, "granted and released between two looks")
+    }
+
+    private mutating func noteSplit(_ lock: inout Lock, was old: Lock?, _ snapshots: [LockSnapshot], how: String)
+        -> WatchEvent?
+    {
+        // The nodes are not read at the same instant, so a lock that changes hands can seem split in one sample.
+        let isConfirmed = if case .split = old?.verdict { true } else { samples == 0 }
+        guard isConfirmed else { return nil }
+        lock.isReported = true
+        if let holder = old?.holder, snapshots.contains(where: { $0.token == holder }) {
+            lock.holder = nil
+            lock.heldSince = nil
+            losses.append(sample.elapsed)
+            return event("lost", "lost its quorum: \(how)", of: lock)
+        }
+        return old?.isReported == true ? nil : event("contended", how, of: lock)
+    }
+
+    private mutating func noteGrant(_ lock: inout Lock, _ detail: String) -> WatchEvent {
+        lock.grants += 1
+        grants.append(sample.elapsed)
+        return event("granted", detail, of: lock)
+    }
+
+    /// Whether the ttl that was last seen for the lock's holder has run out by the current sample.
+    private func isPastExpiry(_ lock: Lock?) -> Bool {
+        guard let lock, lock.holder != nil, let endsAt = lock.endsAt else { return false }
+        return endsAt <= sample.elapsed
+    }
+
+    /// Whether the previous holder evidently let the lock expire.
+    ///
+    /// Clients extend a lock after a third of its ttl. If less than half was left in the previous sample, the holder
+    /// had stopped extending it. Otherwise it may have extended the lock again and then released it.
+    private func hasExpired(_ lock: Lock?) -> Bool {
+        guard let lock, isPastExpiry(lock), case .held(_, _, let left?) = lock.verdict, let longest = lock.longestTTL
+        else { return false }
+        return left < longest / 2
+    }
+
+    private func event(_ kind: String, _ detail: String, of lock: Lock) -> WatchEvent {
+        let holder: [UInt8]? = if case .held(let token, _, _) = lock.verdict { token } else { nil }
+        return WatchEvent(
+            event: kind, at: sample.date, resource: lock.resource, holder: holder.map(Escaping.token),
+            holderName: holder.flatMap { LockValue($0).name }, fencingToken: lock.fencing, detail: detail)
     }
 }

@@ -1,32 +1,38 @@
 import CommandOutput
 import Foundation
 
-/// Draws a model as lines of text. Pure: the same model, view and size give the same lines.
+/// Renders the full-screen view of `redlock watch` as lines of text. Pure: the same model, view state and size give the
+/// same lines.
 struct WatchScreen {
     typealias Line = (text: String, style: Terminal.Style?)
 
     let model: WatchModel
-    let view: WatchView
+    let view: WatchViewState
     let pattern: String
     let width: Int
     let height: Int
     var zone = TimeZone.current
 
-    /// Of states and events. The others have no colour.
+    /// The colours of states and event kinds. Those not listed use the default colour.
     private static let styles: [String: Terminal.Style] = [
-        "expired": .red, "lost": .red, "unfit": .red, "unknown": .red, "unreachable": .red, "contended": .yellow, "quarantined": .yellow,
+        "expired": .red, "lost": .red, "unfit": .red, "unknown": .red, "unreachable": .red, "contended": .yellow,
+        "quarantined": .yellow,
         "split": .yellow, "unseen": .yellow, "free": .faint,
     ]
 
-    /// Exactly as many lines as the terminal has, and none wider.
+    /// The rendered screen: exactly `height` lines, none wider than `width`.
     var lines: [Line] {
-        let summary = wrapped(model.headline, width: width).prefix(2).map { Line($0, model.summary.hasQuorum ? nil : .red) }
-        // On a small screen, locks come before nodes, and nodes before events.
+        let summary = wrapped(model.headline, width: width).prefix(2).map {
+            Line($0, model.summary.hasQuorum ? nil : .red)
+        }
+        // On a small screen, locks take priority over nodes, and nodes over events.
         var left = height - 2 - summary.count
         let nodes = left >= 4 + model.nodes.count ? [Line("", nil)] + nodeLines : []
         left -= nodes.count
         let eventCount = left >= 9 ? min(10, left / 3) : 0
-        var lines = [title] + summary + nodes + [Line("", nil)] + lockLines(rows: left - 2 - (eventCount > 0 ? eventCount + 2 : 0))
+        var lines =
+            [title] + summary + nodes + [Line("", nil)]
+            + lockLines(rows: left - 2 - (eventCount > 0 ? eventCount + 2 : 0))
         if eventCount > 0 {
             // Events stay at the bottom of the screen.
             lines += blank(height - lines.count - eventCount - 2) + [Line("EVENTS", .bold)]
@@ -41,17 +47,24 @@ struct WatchScreen {
     private func blank(_ count: Int) -> [Line] { Array(repeating: Line("", nil), count: max(0, count)) }
 
     private var title: Line {
-        let left = "redlock watch" + (pattern == "*" ? "" : " \(Escaping.name(pattern))") + (view.isPaused ? " (paused)" : "")
+        let left =
+            "redlock watch" + (pattern == "*" ? "" : " \(Escaping.name(pattern))") + (view.isPaused ? " (paused)" : "")
         let time = clockTime(model.sample.date, zone)
-        return Line(left.columns + time.columns < width ? left + time.padded(left: width - left.columns) : left, .reversed)
+        return Line(
+            left.columns + time.columns < width ? left + time.padded(left: width - left.columns) : left, .reversed)
     }
 
     private var nodeLines: [Line] {
         let table = Table("NODE", "STATE", "RTT", "ROUND TRIPS", nodes: model.nodes) { node in
-            [node.vote, Duration.microseconds(node.roundTripUs ?? 0).latency, Sparkline.text(model.roundTrips[node.node] ?? [])]
+            [
+                node.vote, Duration.microseconds(node.roundTripUs ?? 0).latency,
+                Sparkline.text(model.roundTrips[node.node] ?? []),
+            ]
         }
-        // A node that hides its locks votes all the same.
-        let styles = model.nodes.map { node in node.state == "unseen" ? nil : node.state.map { Self.styles[$0] } ?? .faint }
+        // A node whose locks cannot be read still votes, so it gets no warning colour.
+        let styles = model.nodes.map { node in
+            node.state == "unseen" ? nil : node.state.map { Self.styles[$0] } ?? .faint
+        }
         return zip(table.lines(), [.bold] + styles).map { Line($0, $1) }
     }
 
@@ -61,45 +74,52 @@ struct WatchScreen {
         var table = Table("LOCK", "STATE", "HOLDER", "TTL", "NODES", "HELD", "WAIT", "FENCING")
         var styles = [Terminal.Style.bold as Terminal.Style?]
         for lock in shown {
-            // For an uncertain lock, the last known holder.
-            var (holder, nodes, ttl) = (lock.holder.map(Escaping.holder) ?? "-", "-", "-")
+            // A lock in an uncertain state shows its last known holder.
+            var holder = lock.holder.map(Escaping.holder) ?? "-"
+            var nodes = "-"
+            var ttl = "-"
             if case .held(_, let count, let atLeast) = lock.verdict {
-                (nodes, ttl) = ("\(count)/\(model.nodes.count)", atLeast?.text ?? "never")
+                nodes = "\(count)/\(model.nodes.count)"
+                ttl = atLeast?.text ?? "never"
                 if lock.sharing > 0 { holder = "shared by \(lock.sharing)" }
             }
             styles.append(Self.styles[lock.verdict.name])
-            // The other columns need about 65.
+            // The rest of the row needs about 65 terminal columns.
             let name = Escaping.name(lock.resource).shortened(to: max(width - 65, 12))
             table.add(
                 name, lock.verdict.name, holder.shortened(to: min(max(width - 70, 10), 40)), ttl, nodes,
-                lock.heldSince.map { (model.sample.elapsed - $0).text } ?? "-", "\(lock.waiting)", lock.fencing.map { "\($0)" } ?? "-")
+                lock.heldSince.map { (model.sample.elapsed - $0).text } ?? "-", "\(lock.waiting)",
+                lock.fencing.map { "\($0)" } ?? "-")
         }
         var lines = zip(table.lines(), styles).map { Line($0, $1) }
         if locks.isEmpty {
-            lines.append(Line(absence, .faint))
+            lines.append(Line(emptyMessage, .faint))
         } else if locks.count > view.scroll + shown.count, lines.count > 1 {
             lines[lines.count - 1] = Line("… \(locks.count - view.scroll - shown.count + 1) more", .faint)
         }
         return Array(lines.prefix(max(0, rows + 1)))
     }
 
-    /// Why no lock is shown. Nothing is said about locks that were not read.
-    private var absence: String {
+    /// The message for an empty table of locks. It makes no claim about locks that were not read.
+    private var emptyMessage: String {
         let name = view.filter.isEmpty ? "" : " with \(Escaping.name(view.filter)) in their names"
-        if model.sample.isTruncated { return "unknown: there may be locks\(name), but not among the \(model.locks.count) that are read" }
-        // The headline says whether it is still looking.
+        if model.sample.isTruncated {
+            return "unknown: there may be locks\(name), but not among the \(model.locks.count) that are read"
+        }
+        // The headline already says whether the scan is incomplete.
         return "no locks\(name)" + (model.sample.isComplete || name.isEmpty ? "" : " so far")
     }
 
     private var footer: String {
         if view.isEditingFilter { return "filter: \(Escaping.visible(view.filter))_   enter keeps it, esc clears it" }
         let filter = view.filter.isEmpty ? "/ filter" : "/ filter: \(Escaping.visible(view.filter)) (esc clears)"
-        return "q quit  s sort: \(view.sort.rawValue)  r \(view.isReversed ? "reversed" : "reverse")  \(filter)  ↑↓ scroll  space pause"
+        return
+            "q quit  s sort: \(view.sort.rawValue)  r \(view.isReversed ? "reversed" : "reverse")  \(filter)  ↑↓ scroll  space pause"
     }
 }
 
 extension WatchModel {
-    /// The state of everything in a line.
+    /// A one-line summary: voting nodes, lock counts, and rates.
     var headline: String {
         let now = summary
         var parts = now.hasQuorum ? [] : ["NO LOCK CAN BE TAKEN"]
@@ -112,11 +132,11 @@ extension WatchModel {
     }
 }
 
-/// Round trips as a row of small bars.
+/// Renders round-trip times as a row of block characters.
 enum Sparkline {
     private static let bars = Array("▁▂▃▄▅▆▇█")
 
-    /// One bar for each, on a logarithmic scale from 0.1 ms to 1 s; × if there was no answer.
+    /// One bar for each round trip, on a logarithmic scale from 0.1 ms to 1 s. A missing answer is shown as ×.
     static func text(_ roundTrips: [Duration?]) -> String {
         String(
             roundTrips.map { time in

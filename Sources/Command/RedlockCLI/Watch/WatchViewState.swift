@@ -1,20 +1,21 @@
 import CommandOutput
 
-/// What the user of `redlock watch` has chosen with the keys. Pure.
-struct WatchView: Sendable, Hashable {
-    /// How to sort locks: trouble first, by name, what ends next first, what is held longest first, or what was granted most often first.
+/// The interactive state of `redlock watch`: sort order, filter, scroll position and pause. Pure.
+struct WatchViewState: Sendable, Hashable {
+    /// The sort order of the locks: problems first, by name, soonest expiry first, longest held first, or most grants
+    /// first.
     enum Sort: String, Sendable, CaseIterable { case state, name, ttl, held, grants }
 
     private(set) var sort = Sort.state
     private(set) var isReversed = false
-    /// Only locks whose names contain this are shown.
+    /// The text that a lock's name must contain for the lock to be shown.
     private(set) var filter = ""
     private(set) var isEditingFilter = false
-    /// How many locks are above the first that is shown.
+    /// The number of locks that are scrolled off the top.
     private(set) var scroll = 0
     private(set) var isPaused = false
 
-    /// Takes a key. Returns false when it was the one to quit.
+    /// Applies a key press. Returns false if the key quits the program.
     mutating func press(_ key: TerminalKey) -> Bool {
         if isEditingFilter {
             edit(key)
@@ -31,7 +32,9 @@ struct WatchView: Sendable, Hashable {
         case .character("j"), .down: scroll += 1
         case .character("k"), .up: scroll = max(0, scroll - 1)
         case .character("g"): scroll = 0
-        case .escape: (filter, scroll) = ("", 0)
+        case .escape:
+            filter = ""
+            scroll = 0
         case .character, .enter, .backspace: break
         }
         return true
@@ -42,7 +45,9 @@ struct WatchView: Sendable, Hashable {
         case .character(let character): filter.append(character)
         case .backspace: if !filter.isEmpty { filter.removeLast() }
         case .enter: isEditingFilter = false
-        case .escape: (filter, isEditingFilter) = ("", false)
+        case .escape:
+            filter = ""
+            isEditingFilter = false
         case .up, .down: break
         }
         scroll = 0
@@ -50,16 +55,19 @@ struct WatchView: Sendable, Hashable {
 
     mutating func limitScroll(to most: Int) { scroll = min(scroll, max(0, most)) }
 
+    /// The model's locks, filtered and sorted for display.
     func locks(of model: WatchModel) -> [WatchModel.Lock] {
         let shown = model.locks.values.filter { filter.isEmpty || Escaping.name($0.resource).contains(filter) }
         let sorted = shown.sorted { a, b in
-            let (first, second) = (rank(a), rank(b))
-            // Two keys may be shown by the same name, so the bytes decide the order.
+            let first = rank(a)
+            let second = rank(b)
+            // Locks of equal rank are ordered by name.
             return first != second ? first < second : a.resource < b.resource
         }
         return isReversed ? sorted.reversed() : sorted
     }
 
+    /// The sort key of a lock in the current order. Lower ranks come first.
     private func rank(_ lock: WatchModel.Lock) -> Int64 {
         switch sort {
         case .name: return 0

@@ -1,12 +1,12 @@
 import Foundation
 import Synchronization
 
-/// The thread with which the process began. `redlock run` does everything on it: signals, timers, and tasks.
+/// An event loop on the main thread, on which `redlock run` handles all signals, timers and tasks.
 ///
-/// The system may refuse any further thread, and so Swift's own tasks and timers may never run. Then nobody could end the command, although
-/// the client goes on to extend the lock.
-final class MainThread: TaskExecutor {
-    static let shared = MainThread()
+/// The system may refuse further threads, in which case Swift's own executor and timers never run. Nothing could then
+/// stop the command, although the client would keep extending the lock.
+final class MainThreadExecutor: TaskExecutor {
+    static let shared = MainThreadExecutor()
 
     private struct State {
         var jobs: [UnownedJob] = []
@@ -20,15 +20,17 @@ final class MainThread: TaskExecutor {
         SignalRelay.wake()
     }
 
-    /// Calls `step` on this thread, after all that is due before.
+    /// Schedules `step` on the main thread. Timers fire in the order of their deadlines.
     func after(_ delay: Duration, _ step: @escaping @Sendable () -> Void) {
         state.withLock { $0.timers.append((.now + delay, step)) }
         SignalRelay.wake()
     }
 
-    /// Waits until there is something to do, and does it. Only the thread itself may call this.
-    func turn(_ receive: (Int32) -> Void = { _ in }) {
-        SignalRelay.wait(for: state.withLock { $0.timers.map(\.due).min() }.map { $0 - .now }).forEach(receive)
+    /// Runs one iteration of the loop: waits for work, passes signals to `receive`, and runs the pending jobs and due
+    /// timers. Call it only on the main thread.
+    func runOnce(_ receive: (Int32) -> Void = { _ in }) {
+        let nextDeadline = state.withLock { $0.timers.map(\.due).min() }
+        SignalRelay.wait(for: nextDeadline.map { $0 - .now }).forEach(receive)
         let (jobs, steps) = state.withLock { state in
             let now = ContinuousClock.now
             let due = state.timers.filter { $0.due <= now }.sorted { $0.due < $1.due }

@@ -1,0 +1,160 @@
+import RedlockCore
+import RedlockNode
+
+/// An ACL permission that a node's user needs: a command, a key pattern or a channel pattern.
+struct ACLPermission: Sendable, Hashable {
+    /// The rule for ACL SETUSER that grants the permission: `+get`, `~locks:*`, `&redlock.inbox:*`.
+    let grant: String
+    var purposes: Set<Purpose>
+    /// Whether the server does not know the command at all, because it was renamed. No ACL rule can then grant it.
+    var isUnknown = false
+
+    /// The feature that needs a permission. The raw value tells the operator what fails without it.
+    enum Purpose: String, Sendable, CaseIterable {
+        case locks = "A node cannot vote if the user may not run the commands of a lock."
+        case waiting = "Clients cannot wait in line there, so some may wait much longer than others."
+        case sharing = "Locks cannot be shared there."
+        case tools = "Some `redlock` commands, such as doctor, list and admit, do less there or fail."
+    }
+}
+
+/// Finds missing ACL permissions by sending each command that the library or this program uses, on temporary keys.
+///
+/// If you add a command to the handshake, the batches or the scripts, add it here too.
+struct ACLProbe: Sendable {
+    /// One command to send, with the ACL rules that would allow it.
+    struct Attempt: Sendable {
+        let arguments: [[UInt8]]
+        let purpose: ACLPermission.Purpose
+        let grant: String
+        /// The ACL pattern that allows the command's key or channel, if it has one. NOPERM can refer to either rule.
+        let pattern: String?
+
+        fileprivate init(_ purpose: ACLPermission.Purpose, _ command: [String], _ pattern: String?) {
+            // Each subcommand of these commands has its own permission.
+            let hasSubcommands = ["CLIENT", "SCRIPT", "PUBSUB"].contains(command[0])
+            grant = "+" + command.prefix(hasSubcommands ? 2 : 1).joined(separator: "|").lowercased()
+            arguments = command.asBytes
+            self.purpose = purpose
+            self.pattern = pattern
+        }
+    }
+
+    /// The commands to send, in order. The last ones delete the keys that the first ones wrote.
+    private(set) var attempts: [Attempt] = []
+
+    /// The ACL rule that allows the handover channels.
+    static let channels = "&\(LockKey.inboxPrefix)*"
+
+    /// A probe for SUBSCRIBE, which waiting clients use for handovers. It needs a dedicated connection, which is
+    /// useless for other commands afterwards.
+    static let listening = ACLProbe(attempts: [
+        Attempt(.waiting, ["SUBSCRIBE", "\(LockKey.inboxPrefix)doctor.listens"], channels)
+    ])
+
+    private let database: Int
+
+    private init(attempts: [Attempt]) {
+        self.attempts = attempts
+        database = 0
+    }
+
+    init(prefix: String, database: Int, usesScripts: Bool = true) {
+        self.database = database
+        let key = LockKey("\(prefix)redlock.doctor:\(String(UInt64.random(in: .min ... .max), radix: 16))")
+        let probeLock = ProbeLock(prefix: prefix, usesScripts: usesScripts)
+        let name = key.name
+        let fence = key.fenceName
+        let queue = key.lineName
+        let requests = key.turnName
+        let readers = key.readersName
+        let value = "redlock-doctor"
+        let ttl = "1000"
+        let channel = "\(LockKey.inboxPrefix)doctor"
+        let broken = key.brokenName(of: value)
+        let admitted = "\(LockKey.admittedName)"
+
+        // A space would end the ACL rule, so the pattern matches it with a wildcard.
+        func keys(_ beginning: StaticString = "") -> String {
+            "~\("\(beginning)\(prefix)".asPattern.replacing(" ", with: "?"))*"
+        }
+        let patterns = [
+            name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.linePrefix),
+            requests: keys(LockKey.turnPrefix), readers: keys(LockKey.readersPrefix),
+            broken: keys(LockKey.brokenPrefix),
+            admitted: "~\(admitted)*", channel: Self.channels,
+        ]
+        func attempt(_ purpose: ACLPermission.Purpose, _ commands: [String]...) {
+            attempts += commands.map { command in
+                Attempt(purpose, command, command.lazy.compactMap { patterns[$0] }.first)
+            }
+        }
+
+        // SELECT comes first, because the other commands must run in that database.
+        if database != 0 { attempt(.locks, ["SELECT", "\(database)"]) }
+        if usesScripts {
+            // The commands that the scripts call, and the acquire without a script.
+            attempt(
+                .locks, ["SET", name, value, "NX", "PX", ttl], ["SET", fence, "1", "PX", ttl], ["GET", name],
+                ["GET", fence],
+                ["PTTL", name], ["PEXPIRE", name, ttl])
+            for script in LockScripts.all { attempt(.locks, ["SCRIPT", "LOAD", script.source]) }
+        }
+        for command in probeLock.commands { attempt(.locks, command) }
+        attempt(.locks, ["TIME"], ["INFO", "server"])
+        attempt(.tools, ["CLIENT", "SETNAME", value])
+        if usesScripts {
+            // GET tests the key patterns. Redis does not check the keys of a command that is itself denied.
+            attempt(.waiting, ["GET", queue], ["GET", requests])
+            attempt(.sharing, ["GET", queue], ["GET", readers])
+            attempt(.tools, ["GET", broken], ["GET", admitted])
+            // Whatever these commands add to the wait queue is removed again at once.
+            attempt(
+                .waiting, ["EXISTS", queue], ["HSET", requests, value, "1"], ["HGET", requests, value],
+                ["HDEL", requests, value],
+                ["ZADD", queue, "XX", "0", value], ["ZREM", queue, value], ["ZPOPMIN", queue],
+                ["PUBLISH", channel, "1"],
+                ["PUBSUB", "NUMSUB", channel])
+            attempt(
+                .sharing, ["EXISTS", queue], ["ZADD", readers, "XX", "0", value], ["ZREM", readers, value],
+                ["ZREMRANGEBYSCORE", readers, "-inf", "0"], ["ZREVRANGE", readers, "0", "0"],
+                ["ZSCORE", readers, value],
+                ["PEXPIREAT", readers, "1"])
+            attempt(
+                .tools, ["EVAL", "return 1", "0"], ["TYPE", name], ["GETRANGE", name, "0", "0"], ["ZCARD", queue],
+                ["ZRANGE", queue, "0", "0"], ["HGETALL", requests])
+        }
+        attempt(.tools, ["SCAN", "0", "COUNT", "1"], ["CLIENT", "LIST", "ID", "0"])
+        if usesScripts { attempt(.locks, ["DEL", name], ["DEL", fence]) }
+    }
+
+    /// Interprets the replies to ``attempts``: the missing permissions, and any other reason why a write was refused.
+    func read(_ replies: [RESPValue]) -> (missing: [ACLPermission], writeFault: NodeFault?) {
+        var missing: [ACLPermission] = []
+        var writeFault: NodeFault?
+        for (attempt, reply) in zip(attempts, replies) {
+            guard case .error(let text) = reply else { continue }
+            // If any other command is unknown, the client's handshake fails, and that error is more informative.
+            let isUnknown = attempt.purpose == .tools && text.hasPrefix("ERR unknown command")
+            if text.hasPrefix("NOPERM") || isUnknown {
+                // "… to run the 'get' command", or "… to access one of the keys", "… a channel", "… database".
+                let pattern = text.hasSuffix("database") ? "db=\(database)" : attempt.pattern
+                let grant = text.contains("to access") ? pattern ?? attempt.grant : attempt.grant
+                if let index = missing.firstIndex(where: { $0.grant == grant }) {
+                    missing[index].purposes.insert(attempt.purpose)
+                } else {
+                    missing.append(ACLPermission(grant: grant, purposes: [attempt.purpose], isUnknown: isUnknown))
+                }
+            } else if ["+set", "+evalsha"].contains(attempt.grant), writeFault == nil,
+                !text.hasPrefix("ERR syntax error"),
+                !text.hasPrefix("NOSCRIPT")
+            {
+                // A server without IFEQ (a syntax error) fails the client's handshake, and missing permissions are
+                // reported above. Both are more informative than a write fault.
+                let fault = NodeFault(errorReply: text)
+                if fault.kind != .denied { writeFault = fault }
+            }
+        }
+        return (missing, writeFault)
+    }
+}

@@ -1,0 +1,230 @@
+import CommandOutput
+import RedlockCore
+import RedlockNode
+
+/// Everything that the doctor found out about one node. ``Diagnosis`` evaluates it.
+struct NodeFacts: Sendable {
+    var name: String
+    /// Why the node could not be examined completely.
+    var fault: NodeFault?
+    /// Why a library client could not use the node: its handshake failed, or the node is too slow.
+    var libraryFault: NodeFault?
+    var server: ServerIdentity?
+    /// The run ids seen on the doctor's connections to the node. More than one means a proxy in front of several
+    /// servers.
+    var runIDs: Set<String> = []
+    /// The server's `used_memory` and `maxmemory` in bytes. A limit of 0 means no limit.
+    var memory: (used: Int64, limit: Int64)?
+    /// The measured round-trip times, shortest first.
+    var roundTrips: [Nanoseconds] = []
+    /// The offset of the server's wall clock from our monotonic clock, estimated at the midpoint of a round trip.
+    var clock: Nanoseconds?
+    /// The size of a step of the server's clock, if one was detected during the measurement.
+    var clockStep: Nanoseconds?
+    /// The server's `appendfsync` setting (always, everysec or no), or nil if it cannot be read.
+    var appendfsync: String?
+    var user: String?
+    /// The ACL permissions that the user lacks.
+    var missing: [ACLPermission] = []
+    /// Why the server refused the test write, for reasons other than ACL permissions.
+    var writeFault: NodeFault?
+    /// When the server's TLS certificate expires, in seconds since 1970.
+    var certificateEnd: Int64?
+    var clients: Set<ConnectedClient>?
+    var leftovers: Leftovers?
+    /// The name of a key that outlives any lock, which shows that the server also stores other data.
+    var foreignKey: String?
+
+    /// The result of scanning the prefix for keys without a ttl: `count` such keys among `seen` scanned keys.
+    struct Leftovers: Sendable {
+        var seen = 0
+        var isComplete = false
+        var count = 0
+        var example: String?
+    }
+
+    /// Why the library's preflight check rejects this server. Duplicate servers are detected elsewhere.
+    var refusal: NodeFault? { server.flatMap(Preflight.refusal(of:)) }
+
+    /// Whether the user has all ACL permissions that locking itself needs.
+    var mayLock: Bool { missing.allSatisfy { !$0.purposes.contains(.locks) } }
+
+    /// Why the node cannot vote, regardless of any restart quarantine.
+    var voteFault: NodeFault? {
+        let rights = mayLock ? nil : NodeFault(.denied, "does not allow this user what locks need")
+        return fault ?? refusal ?? rights ?? libraryFault ?? writeFault
+    }
+
+    /// The number of measured round trips, with their median and 99th percentile.
+    var latency: (count: Int, p50: Nanoseconds, p99: Nanoseconds)? {
+        let count = roundTrips.count
+        return count == 0
+            ? nil : (count, roundTrips[(count * 50 + 99) / 100 - 1], roundTrips[(count * 99 + 99) / 100 - 1])
+    }
+}
+
+/// Collects the ``NodeFacts`` of all nodes for the doctor, with commands that leave no keys behind.
+///
+/// Each fact is stored as soon as it is known, so a node that stops answering still yields partial facts.
+struct NodeFactCollector: Sendable {
+    let deployment: Deployment
+
+    private static let roundTrips = 20
+    private static let scanLimit = 10_000
+
+    /// Opens three connections to each node, concurrently.
+    ///
+    /// One performs the library's full handshake, to see what a client would see. One tests SUBSCRIBE, after which it
+    /// can do nothing else. The third skips the handshake's checks, so that it can also examine a server that the
+    /// library rejects.
+    func facts() async -> [NodeFacts] {
+        async let handshakes = NodeConnections(deployment).queryUnchecked { node throws(NodeFault) in
+            try await NodeVotingStatus.read(from: node.client).identity
+        }
+        async let subscriptions = NodeConnections(deployment, handshakeKind: .bare).queryUnchecked {
+            node throws(NodeFault) in
+            try await Self.probeSubscription(on: node)
+        }
+        let examinations = await NodeConnections(deployment, handshakeKind: .bare).queryUnchecked {
+            node throws(NodeFault) in await examine(node)
+        }
+        let handshakeResults = await handshakes
+        let subscriptionResults = await subscriptions
+        return deployment.nodes.enumerated().map { index, name in
+            merge(
+                examinations[index], handshake: handshakeResults[index],
+                subscription: try? subscriptionResults[index].get(), name: name)
+        }
+    }
+
+    /// The result of testing SUBSCRIBE: which server answered, and which ACL permissions are missing.
+    private struct SubscriptionFacts: Sendable {
+        let runID: String?
+        let missing: [ACLPermission]
+    }
+
+    private static func probeSubscription(on node: ConnectedNode) async throws(NodeFault) -> SubscriptionFacts {
+        let probe = ACLProbe.listening
+        let replies = try await node.replies(to: [["INFO", "server"].asBytes] + probe.attempts.map(\.arguments))
+        return SubscriptionFacts(
+            runID: ServerInfo(replies[0].text ?? "")["run_id"], missing: probe.read(Array(replies.dropFirst())).missing)
+    }
+
+    /// Combines the results of the three connections to one node.
+    private func merge(
+        _ examination: Result<NodeFacts, NodeFault>, handshake: Result<ServerIdentity, NodeFault>,
+        subscription: SubscriptionFacts?, name: String
+    ) -> NodeFacts {
+        var facts = (try? examination.get()) ?? NodeFacts(name: name)
+        if case .failure(let fault) = examination { facts.fault = fault }
+        facts.runIDs = Set(
+            [facts.server?.runID, (try? handshake.get())?.runID, subscription?.runID].compactMap(\.self))
+        if deployment.usesScripts {
+            facts.missing += (subscription?.missing ?? []).filter { !facts.missing.contains($0) }
+        }
+        switch handshake {
+        case .success(let identity):
+            // Only the full handshake reads the slots of a Cluster node and the admission marker of a new server.
+            facts.server?.servedSlots = identity.servedSlots
+            facts.server?.mark = identity.mark
+        case .failure(let fault): facts.libraryFault = fault
+        }
+        facts.libraryFault = facts.libraryFault ?? facts.roundTrips.first.flatMap(deployment.latencyFault)
+        return facts
+    }
+
+    private func examine(_ node: ConnectedNode) async -> NodeFacts {
+        let endpoint = node.client.endpoint
+        let end = BootClock.now() + node.timeout
+        var facts = NodeFacts(name: endpoint.description)
+        facts.user = endpoint.credentials.map { $0.user ?? "default" }
+        facts.certificateEnd = await node.client.certificateEnd()
+        do throws(NodeFault) {
+            try await readServer(node, &facts)
+            let probe = ACLProbe(
+                prefix: deployment.prefix, database: endpoint.database, usesScripts: deployment.usesScripts)
+            (facts.missing, facts.writeFault) = probe.read(try await node.replies(to: probe.attempts.map(\.arguments)))
+            try await readRoundTrips(node, &facts, until: end)
+            try await readLeftovers(node, &facts, until: end)
+            // CLIENT LIST comes last: it can be slow with thousands of clients, and the other facts matter more.
+            facts.clients = await node.connectedClients()
+        } catch { facts.fault = error }
+        return facts
+    }
+
+    private func readServer(_ node: ConnectedNode, _ facts: inout NodeFacts) async throws(NodeFault) {
+        let replies = try await node.replies(
+            to: [["INFO"], ["CONFIG", "GET", "appendfsync"], ["ACL", "WHOAMI"]].map(\.asBytes))
+        if let text = replies[0].text {
+            let info = ServerInfo(text)
+            facts.server = try ServerIdentity(info, readAt: BootClock.now())
+            if let used = info["used_memory"].flatMap({ Int64($0) }) {
+                facts.memory = (used, info["maxmemory"].flatMap { Int64($0) } ?? 0)
+            }
+        }
+        facts.appendfsync = replies[1].items?.last?.text
+        facts.user = replies[2].text ?? facts.user
+    }
+
+    /// Measures round trips with TIME, which the library's ACL allows and which also samples the server's clock.
+    private func readRoundTrips(_ node: ConnectedNode, _ facts: inout NodeFacts, until end: Instant)
+        async throws(NodeFault)
+    {
+        var stepDetector = ClockStepDetector(drift: DriftBound())
+        let began = BootClock.now()
+        while facts.roundTrips.count < Self.roundTrips {
+            // Leave half of the remaining time for the later steps.
+            if !facts.roundTrips.isEmpty, BootClock.now() + (end - began) / 2 > end { break }
+            let sent = BootClock.now()
+            let reply = try await node.replies(to: [["TIME"].asBytes])[0].items?.compactMap(\.number) ?? []
+            let now = BootClock.now()
+            facts.roundTrips.append(now - sent)
+            guard reply.count == 2 else { continue }
+            let time = Nanoseconds.seconds(reply[0]) + Nanoseconds(1000) * reply[1]
+            facts.clock = time - (sent + (now - sent) / 2 - Instant(nanoseconds: 0))
+            facts.clockStep = stepDetector.observe(time, askedAt: sent, answeredAt: now) ?? facts.clockStep
+        }
+        facts.roundTrips.sort()
+    }
+
+    /// Scans the prefix for keys without a ttl, up to `scanLimit` keys and within the deadline.
+    private func readLeftovers(_ node: ConnectedNode, _ facts: inout NodeFacts, until end: Instant)
+        async throws(NodeFault)
+    {
+        // A Sentinel has no keys, and missing ACL permissions are reported by their own check.
+        guard facts.server?.mode != "sentinel",
+            !facts.missing.contains(where: { ["+scan", "+pttl"].contains($0.grant) })
+        else { return }
+        facts.foreignKey = try await foreignKey(on: node)
+        var leftovers = NodeFacts.Leftovers()
+        defer { facts.leftovers = leftovers }
+        var scan = KeyScan(pattern: deployment.prefix.asPattern + "*")
+        // Stop early on a slow server, instead of running into the timeout.
+        while leftovers.seen < Self.scanLimit, BootClock.now() + node.timeout / 5 < end {
+            guard let keys = try await scan.next(from: node) else {
+                leftovers.isComplete = true
+                return
+            }
+            let ttls = try await node.replies(to: keys.map { [Array("PTTL".utf8), $0] })
+            for (key, ttl) in zip(keys, ttls) where ttl == .integer(-1) {
+                leftovers.count += 1
+                leftovers.example = leftovers.example ?? Escaping.name(Escaping.text(key))
+            }
+            leftovers.seen += keys.count
+        }
+    }
+
+    /// Searches the first SCAN page of the whole database for a key that cannot be a lock.
+    ///
+    /// Such a key has a ttl above maxTTL, or has no ttl and is outside our prefix. Under the prefix, it counts as a
+    /// leftover instead.
+    private func foreignKey(on node: ConnectedNode) async throws(NodeFault) -> String? {
+        var scan = KeyScan(pattern: "*")
+        guard let keys = try await scan.next(from: node) else { return nil }
+        let ttls = try await node.replies(to: keys.map { [Array("PTTL".utf8), $0] })
+        return zip(keys, ttls).first { key, ttl in
+            if ttl == .integer(-1) { return !key.starts(with: deployment.prefix.utf8) }
+            return ttl.number ?? 0 > deployment.maxTTL.wholeMilliseconds
+        }.map { Escaping.name(Escaping.text($0.0)) }
+    }
+}

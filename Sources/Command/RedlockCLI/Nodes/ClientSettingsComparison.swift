@@ -1,0 +1,55 @@
+import RedlockNode
+
+/// Compares the settings that connected clients publish in CLIENT LIST, and finds the clients that deviate from the
+/// majority. Pure.
+struct ClientSettingsComparison: Sendable {
+    /// A group of clients whose settings deviate from the majority in the same way.
+    struct Outliers: Encodable, Sendable, Hashable, CustomStringConvertible {
+        /// The clients as `name@host`, sorted.
+        let clients: [String]
+        let differences: [String]
+        /// Whether the difference certainly lets two clients hold the same lock. Other host names for the nodes might
+        /// not.
+        let isCertain: Bool
+
+        enum CodingKeys: CodingKey { case clients, differences }
+
+        var description: String {
+            let named =
+                clients.prefix(3).joined(separator: ", ") + (clients.count > 3 ? " and \(clients.count - 3) more" : "")
+            return "\(named): \(differences.joined(separator: ", "))"
+        }
+    }
+
+    /// The number of machines with connected clients.
+    let hosts: Int
+    let outliers: [Outliers]
+    /// The client names that occur with several key prefixes. Such clients do not exclude each other.
+    let namesWithSeveralPrefixes: [String]
+    /// The most common settings, by the hash of the key prefix.
+    let majority: [String: SharedSettings]
+
+    /// - Parameter clients: the connected clients of all nodes together.
+    init(_ clients: Set<ConnectedClient>) {
+        hosts = Set(clients.map(\.host)).count
+        let groups = Dictionary(grouping: clients, by: \.terms.prefix)
+        majority = groups.mapValues { group in
+            let terms = Dictionary(grouping: group, by: \.terms).mapValues(\.count)
+            // Ties are broken by name, to keep the result deterministic.
+            let most = terms.max { ($0.value, $0.key.name(behind: "")) < ($1.value, $1.key.name(behind: "")) }
+            return most?.key ?? group[0].terms
+        }
+        let byDifferences = Dictionary(grouping: clients) { [majority] in
+            $0.terms.differences(from: majority[$0.terms.prefix] ?? $0.terms)
+        }
+        outliers = byDifferences.filter { !$0.key.isEmpty }.map { differences, clients in
+            Outliers(
+                clients: clients.map(\.description).sorted(), differences: differences.map(\.description),
+                isCertain: differences.contains(where: \.isCertain))
+        }.sorted { $0.clients[0] < $1.clients[0] }
+        // Unrelated invocations of this command share a client name, so they may use different prefixes.
+        let services = clients.filter { !["redlock-run", "redlock-bench"].contains($0.name) }
+        let byName = Dictionary(grouping: services, by: \.name)
+        namesWithSeveralPrefixes = byName.filter { Set($0.value.map(\.terms.prefix)).count > 1 }.keys.sorted()
+    }
+}

@@ -1,0 +1,120 @@
+import CommandOutput
+import NIOCore
+import NIOPosix
+import RedlockCore
+import RedlockNode
+import Synchronization
+
+/// Connections to all nodes of a deployment, on which subcommands run queries concurrently. They close on deinit.
+final class NodeConnections: Sendable {
+    let deployment: Deployment
+    private let clients: [Result<NodeClient, NodeFault>]
+    /// Whether no query has run yet. Only the first query waits for connections. Later ones fail at once for a
+    /// disconnected node, so that it delays nothing.
+    private let isFirst = Atomic(true)
+
+    /// The time after which a progress line names the nodes that the first query is waiting for.
+    private static let progressDelay = Duration.milliseconds(700)
+
+    init(_ deployment: Deployment, handshakeKind: NodeClientOptions.HandshakeKind? = nil) {
+        self.deployment = deployment
+        var options = NodeClientOptions()
+        options.connectTimeout = deployment.queryTimeout
+        // After one timeout, the node counts as down until it accepts a new connection.
+        options.stallTimeout = deployment.queryTimeout
+        options.clientName = "redlock-cli"
+        options.quarantine = deployment.quarantine
+        options.drift = deployment.drift
+        options.longestLock = deployment.longestLock
+        options.handshakeKind = handshakeKind ?? deployment.handshakeKind
+        clients = deployment.endpoints.enumerated().map { index, endpoint in
+            Result { () throws(NodeFault) in
+                try NodeClient(
+                    endpoint, id: NodeID(index), options: options, on: MultiThreadedEventLoopGroup.singleton.next())
+            }
+        }
+    }
+
+    deinit { for case .success(let client) in clients { client.close() } }
+
+    /// Runs `body` on all nodes concurrently, and checks whether each node may vote. The responses are in node order.
+    ///
+    /// - Parameter includingUnfit: whether `body` also runs on servers that cannot vote. It must then write nothing to
+    ///   them.
+    func query<Value: Sendable>(
+        includingUnfit: Bool = false,
+        _ body: @escaping @Sendable (ConnectedNode, NodeVotingStatus) async throws(NodeFault) -> Value
+    ) async -> [NodeResponse<Value>] {
+        let answers = await queryUnchecked { node throws(NodeFault) in
+            let votingStatus = try await NodeVotingStatus.read(from: node.client)
+            if !includingUnfit, let refusal = Preflight.refusal(of: votingStatus.identity) {
+                return (votingStatus, Result<Value, _>.failure(refusal))
+            }
+            do throws(NodeFault) {
+                return (votingStatus, .success(try await body(node, votingStatus)))
+            } catch {
+                return (votingStatus, .failure(error))
+            }
+        }
+        let refusals = NodeVotingStatus.refusals(answers.map { try? $0.get().0 }, named: deployment.nodes)
+        return zip(answers, refusals).map { answer, refusal in
+            NodeResponse(votingStatus: try? answer.get().0, refusal: refusal, answer: answer.flatMap(\.1))
+        }
+    }
+
+    /// Runs `body` on all nodes concurrently, without checking what kind of server each is. The results are in node
+    /// order.
+    func queryUnchecked<Value: Sendable>(
+        _ body: @escaping @Sendable (ConnectedNode) async throws(NodeFault) -> Value
+    ) async -> [Result<Value, NodeFault>] {
+        let isFirst = isFirst.exchange(false, ordering: .relaxed)
+        let progress = ProgressLine()
+        defer { progress.end() }
+        return await withTaskGroup(of: (Int, Result<Value, NodeFault>)?.self) { group in
+            for (index, client) in clients.enumerated() {
+                group.addTask {
+                    do throws(NodeFault) {
+                        let client = try client.get()
+                        if isFirst { try await self.connect(client) }
+                        let node = ConnectedNode(client: client, timeout: self.deployment.queryTimeout)
+                        return (index, .success(try await body(node)))
+                    } catch { return (index, .failure(error)) }
+                }
+            }
+            // A child task that returns nil is the timer for the progress line.
+            if isFirst {
+                group.addTask {
+                    try? await Task.sleep(for: Self.progressDelay)
+                    return nil
+                }
+            }
+            var results = [Result<Value, NodeFault>?](repeating: nil, count: clients.count)
+            while results.contains(where: { $0 == nil }), let next = await group.next() {
+                if let (index, result) = next {
+                    results[index] = result
+                } else {
+                    let missing = zip(deployment.nodes, results).filter { $1 == nil }.map(\.0)
+                    progress.show("waiting for \(missing.joined(separator: ", "))")
+                }
+            }
+            group.cancelAll()
+            return results.map { $0 ?? .failure(NodeFault(.notConnected, "was not asked")) }
+        }
+    }
+
+    /// Waits until the client is connected. A slow DNS lookup is retried, and a timeout is reported with its remedy.
+    private func connect(_ client: NodeClient) async throws(NodeFault) {
+        let began = BootClock.now()
+        while true {
+            do throws(NodeFault) { return try await client.waitUntilUp() } catch {
+                let spent = BootClock.now() - began
+                // `redlock run` would also wait for a slow DNS lookup.
+                if error == .slowLookup, spent < Nanoseconds(deployment.timeout ?? .seconds(10)) { continue }
+                let isTimeout = spent >= deployment.queryTimeout && error != .slowLookup
+                throw isTimeout
+                    ? NodeFault(error.kind, "\(error.detail)\(ConnectedNode.remedy(after: deployment.queryTimeout))")
+                    : error
+            }
+        }
+    }
+}

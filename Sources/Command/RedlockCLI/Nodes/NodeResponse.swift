@@ -1,0 +1,100 @@
+import CommandOutput
+import RedlockCore
+import RedlockNode
+
+/// The result of a query on one node, together with the node's voting status.
+struct NodeResponse<Value: Sendable>: Sendable {
+    /// The server's identity and quarantine, or nil if the handshake failed.
+    var votingStatus: NodeVotingStatus?
+    /// Why the node is unfit to vote, by the same preflight rules as in the library.
+    var refusal: NodeFault?
+    /// The result of the query, whether or not the node may vote.
+    var answer: Result<Value, NodeFault>
+
+    /// The result of the query, or the refusal if the node is unfit to vote.
+    var vote: Result<Value, NodeFault> { refusal.map { .failure($0) } ?? answer }
+    var fault: NodeFault? { if case .failure(let fault) = vote { fault } else { nil } }
+
+    /// The response without its value.
+    var outcome: NodeResponse<Void> {
+        NodeResponse<Void>(votingStatus: votingStatus, refusal: refusal, answer: answer.map { _ in })
+    }
+}
+
+/// One node during a query, with methods to send it commands.
+struct ConnectedNode: Sendable {
+    let client: NodeClient
+    /// The timeout for each request.
+    let timeout: Nanoseconds
+
+    /// Sends the commands in one pipeline. Error replies are returned, not thrown.
+    func replies(to commands: [[[UInt8]]]) async throws(NodeFault) -> [RESPValue] {
+        do { return try await client.commands(commands, timeout: timeout) } catch  where error.kind == .timedOut {
+            throw NodeFault(.timedOut, "did not answer within \(timeout.duration.text)\(Self.remedy(after: timeout))")
+        }
+    }
+
+    /// The advice to append to a timeout error. Only a longer timeout can distinguish a slow node from one that is
+    /// down.
+    static func remedy(after timeout: Nanoseconds) -> String {
+        "; if it is only slow, add --timeout \((timeout * 4).duration.argument)"
+    }
+
+    /// Sends one command, and throws if the reply is an error.
+    @discardableResult
+    func send(_ command: [String]) async throws(NodeFault) -> RESPValue {
+        let reply = try await replies(to: [command.asBytes])[0]
+        guard case .error(let text) = reply else { return reply }
+        // A renamed command is treated like a missing ACL permission, because locking works without it.
+        if text.hasPrefix("ERR unknown command") {
+            throw NodeFault(
+                .denied, "does not know \(command[0]); remove its rename-command from redis.conf, and restart it")
+        }
+        throw NodeFault(errorReply: text)
+    }
+
+    /// Measures one round trip. It sends TIME instead of PING, because the library's ACL must allow TIME anyway.
+    func roundTrip() async throws(NodeFault) -> Nanoseconds {
+        let sent = BootClock.now()
+        try await send(["TIME"])
+        return BootClock.now() - sent
+    }
+
+    /// The clients of this library that are connected to the node. Nil if CLIENT LIST fails, for example because the
+    /// ACL denies it.
+    func connectedClients() async -> Set<ConnectedClient>? {
+        let list = try? await send(["CLIENT", "LIST"])
+        return list?.text.map { ConnectedClient.all(in: $0) }
+    }
+}
+
+extension Deployment {
+    /// The fault of a node whose round trip exceeds the attempt timeout, so that clients would never count its votes.
+    /// Otherwise nil.
+    func latencyFault(_ roundTrip: Nanoseconds) -> NodeFault? {
+        guard roundTrip > attemptTimeout else { return nil }
+        // Suggest four times the round trip, because a new connection needs several.
+        let enough = Nanoseconds.seconds(roundTrip.count * 4 / 1_000_000_000 + 1)
+        return NodeFault(
+            .unfit,
+            "is too slow or too far away: it answers after \(roundTrip.duration.latency), and clients wait \(attemptTimeout.duration.text) "
+                + "for a vote; use --timeout \(enough.duration.argument), and for services the settings timeout and attempt-timeout"
+        )
+    }
+}
+
+extension [String] {
+    /// The arguments of a command as UTF-8 bytes.
+    var asBytes: [[UInt8]] { map { [UInt8]($0.utf8) } }
+}
+
+extension NodeFault {
+    /// Whether the fault means that the node answers but cannot vote. After any other fault, the node's contents are
+    /// unknown.
+    var isRefusal: Bool {
+        switch kind {
+        case .unfit, .denied, .cannotListen, .protocolViolation, .notServing: true
+        case .notConnected, .tls, .stalled, .overloaded, .timedOut, .tooBusy, .closed, .quarantined: false
+        }
+    }
+}

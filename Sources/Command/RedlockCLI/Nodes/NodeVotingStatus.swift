@@ -1,0 +1,57 @@
+import NIOCore
+import RedlockCore
+import RedlockNode
+
+/// The identity of a node's server and its remaining restart quarantine, which decide whether its vote counts.
+struct NodeVotingStatus: Sendable, Hashable {
+    let identity: ServerIdentity
+    /// The remaining restart quarantine, or nil if the node's votes count.
+    let quarantine: Duration?
+
+    /// The explanation for the quarantine of a former replica, which only a restart or an operator can end. Otherwise
+    /// nil.
+    var endlessQuarantineReason: String? {
+        guard identity.wasReplica, quarantine != nil else { return nil }
+        return "was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)"
+    }
+
+    /// Takes the status from what the connection's handshake found, without sending a request.
+    static func read(from node: NodeClient) async throws(NodeFault) -> NodeVotingStatus {
+        let now = BootClock.now()
+        let lost = NodeFault(.notConnected, "closed the connection before it answered")
+        let seen = try? await node.eventLoop.submit { () -> Result<NodeVotingStatus, NodeFault> in
+            guard node.isUp, let identity = node.identity else { return .failure(node.fault ?? lost) }
+            return .success(
+                NodeVotingStatus(
+                    identity: identity, quarantine: node.quarantineEnd(at: now).map { ($0 - now).duration }))
+        }.get()
+        return try (seen ?? .failure(lost)).get()
+    }
+
+    /// Reads the status with a fresh INFO, because a server's role can change while the connection stays open.
+    static func read(again node: ConnectedNode, _ deployment: Deployment) async throws(NodeFault) -> NodeVotingStatus {
+        let info = try await node.send(["INFO"])
+        let known = try await read(from: node.client)
+        var identity = try ServerIdentity(ServerInfo(info.text ?? ""), readAt: BootClock.now())
+        // Only the handshake reads the slots and the admission marker. The marker is void once the data set was
+        // replaced.
+        identity.servedSlots = known.identity.servedSlots
+        if identity.replicationID == known.identity.replicationID { identity.mark = known.identity.mark }
+        let quarantines = [known.quarantine, deployment.quarantineLeft(of: identity)]
+        return NodeVotingStatus(identity: identity, quarantine: quarantines.compactMap(\.self).max())
+    }
+
+    /// For each node, why it is unfit to vote, including being the same server as an earlier node. Nil if it is fit or
+    /// its status is unknown.
+    static func refusals(_ votingStatuses: [NodeVotingStatus?], named names: [String]) -> [NodeFault?] {
+        votingStatuses.indices.map { index in
+            guard let own = votingStatuses[index]?.identity else { return nil }
+            if let refusal = Preflight.refusal(of: own) { return refusal }
+            return (0..<index).lazy.compactMap { earlier in
+                votingStatuses[earlier].flatMap {
+                    Preflight.refusal(of: own, beside: $0.identity, named: names[earlier])
+                }
+            }.first
+        }
+    }
+}
