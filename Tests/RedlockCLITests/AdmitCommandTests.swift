@@ -10,10 +10,10 @@ import Testing
 extension EndToEnd {
     @Suite("redlock admit", .timeLimit(.minutes(2)))
     struct AdmitCommandTests {
-        private func mark(of server: RedisServer) async throws -> String { try await server.cli("GET", "redlock.admitted") }
+        private func marker(of server: RedisServer) async throws -> String { try await server.cli("GET", "redlock.admitted") }
 
-        @Test("admits nobody unasked where there are signs of locks; only the nodes that are named, which then vote at once")
-        func doubts() async throws {
+        @Test("asks for confirmation if there are signs of earlier locks, and admits only the named nodes, which then vote at once")
+        func riskSigns() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(nodes: fleet.urls)
                 _ = try await fleet[0].cli("SET", "app:orders/42", "token", "PX", "60000")
@@ -29,14 +29,16 @@ extension EndToEnd {
                 let one = try await program("admit", "--prefix", "other:", "127.0.0.1:\(fleet[1].port)")
                 #expect(one.status == 69, "one of three is no quorum")
                 #expect(
-                    try await [mark(of: fleet[0]).isEmpty, mark(of: fleet[1]).isEmpty, mark(of: fleet[2]).isEmpty] == [true, false, true])
+                    try await [marker(of: fleet[0]).isEmpty, marker(of: fleet[1]).isEmpty, marker(of: fleet[2]).isEmpty] == [
+                        true, false, true,
+                    ])
                 _ = try await fleet[0].cli("DEL", "app:orders/42")
                 let mixed = try await program("admit")
                 #expect(mixed.status == 75 && mixed.errors.contains("\(fleet.urls[1]) votes already"), "\(mixed)")
 
                 #expect(try await program("admit", "--yes").status == 0)
 
-                // Without signs, nobody is asked.
+                // Without signs of earlier locks, no confirmation is needed.
                 for server in fleet.servers { _ = try await server.cli("DEL", "redlock.admitted") }
                 let admitted = try await program("admit")
                 #expect(admitted.status == 0 && admitted.output.contains("locks can be taken") && admitted.errors.isEmpty, "\(admitted)")
@@ -53,7 +55,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("admits nobody unasked while somebody works, also if all servers forgot the lock")
+        @Test("needs confirmation while a holder is running, even if all servers forgot its lock")
         func holder() async throws {
             try await withVotingFleet { fleet, nodes in
                 let program = Program(nodes: nodes)
@@ -76,9 +78,9 @@ extension EndToEnd {
             }
         }
 
-        @Test("cluster.sh up leaves the same mark, and start does not")
+        @Test("cluster.sh up writes the same admission marker, and cluster.sh start does not")
         func clusterScript() async throws {
-            // Ports that servers of ours have just left, so that they are free.
+            // These ports are free, because our own servers have just released them.
             let ports = try await withRedisFleet(3) { $0.servers.map(\.port) }
             let script = Repository.root.appending(path: "cluster.sh").path
             let directory = FileManager.default.temporaryDirectory.appending(path: "redlock-\(UUID().uuidString)").path
@@ -90,10 +92,10 @@ extension EndToEnd {
                 for port in ports { try await cluster(port, "up", "--nodes", "1", "--port", "\(port)") }
                 #expect(try await program("run", "x", "--try", "--", "true").status == 0)
                 let lifetime = try await program.shell("redis-cli -p \(ports[0]) TTL redlock.admitted").output
-                let mark = try await program.shell("redis-cli -p \(ports[0]) GET redlock.admitted").output
+                let marker = try await program.shell("redis-cli -p \(ports[0]) GET redlock.admitted").output
                 let info = ServerInfo(try await program.shell("redis-cli -p \(ports[0]) INFO").output)
                 let server = try ServerIdentity(info, readAt: Instant(nanoseconds: 0))
-                #expect(mark == AdmissionMark.command(admitting: server)[2] + "\n")
+                #expect(marker == AdmissionMark.command(admitting: server)[2] + "\n")
                 #expect(try (AdmissionMark.seconds - 100...AdmissionMark.seconds).contains(#require(Int(lifetime.dropLast()))))
                 try await cluster(ports[0], "kill", "1")
                 try await cluster(ports[0], "start", "1")

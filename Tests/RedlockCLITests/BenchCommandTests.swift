@@ -11,16 +11,15 @@ extension EndToEnd {
             return left
         }
 
-        @Test("measures, counts every cycle once, and leaves nothing behind, also when it is ended early")
+        @Test("counts every cycle once and deletes its keys, even when it is interrupted")
         func measures() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
                 let result = try await program("bench", "--duration", "400ms", "--workers", "4", "--json")
                 #expect(result.status == 0 && result["trials.workers"] == [1, 4], "\(result)")
                 for trial in ["trials.0", "trials.1"] {
-                    let (cycles, counts): (Int, [Int]) = try (
-                        #require(result["\(trial).cycles"]), #require(result["\(trial).acquire_histogram.count"])
-                    )
+                    let cycles: Int = try #require(result["\(trial).cycles"])
+                    let counts: [Int] = try #require(result["\(trial).acquire_histogram.count"])
                     #expect(cycles > 0 && counts.reduce(0, +) == cycles, "\(result)")
                     let times: [Int] = ["p50", "p99", "max"].compactMap { result["\(trial).acquire_us.\($0)"] }
                     #expect(times.count == 3 && times == times.sorted(), "\(result)")
@@ -36,7 +35,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("without a quorum says why, and is no measurement")
+        @Test("fails without a quorum, and reports the reason")
         func unreachable() async throws {
             let program = Program(nodes: [LoopbackServer.refusing])
             let result = try await program("bench", "--duration", "200ms", "--timeout", "500ms")
@@ -53,7 +52,7 @@ extension EndToEnd {
                 let result = try await Program()("completions", shell)
                 #expect(result.status == 0 && result.output.contains("release") && result.output.contains("watch"))
             }
-            // As bash does it when the tab key is pressed.
+            // Calls the completion function as bash does for the tab key.
             let script = """
                 source <("$0" completions bash)
                 complete_last() {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockCLI
 
-/// What a file means, and the messages about a wrong file. No node is asked.
+/// Parsing of configuration files and variables, and their error messages. No server is needed.
 @Suite("The configuration file")
 struct ConfigurationFileTests {
     private static let directory = FileManager.default.temporaryDirectory
@@ -23,7 +23,7 @@ struct ConfigurationFileTests {
         return settings
     }
 
-    @Test("YAML and JSON say the same, and secrets come from elsewhere")
+    @Test("YAML and JSON give the same settings, with passwords from the environment")
     func bothForms() throws {
         let yaml = """
             # the lock nodes
@@ -63,7 +63,7 @@ struct ConfigurationFileTests {
         #expect(same.logins == file.logins && same.values == file.values)
     }
 
-    @Test("TLS files are found beside the file, and the URL's own win")
+    @Test("TLS paths are relative to the file, and options in a URL take precedence")
     func tls() async throws {
         try await withTemporaryFolder { directory in
             for name in ["ca.pem", "own.pem"] { try Data("x".utf8).write(to: directory.appendingPathComponent(name)) }
@@ -82,7 +82,7 @@ struct ConfigurationFileTests {
     }
 
     @Test(
-        "names file, line, key and remedy",
+        "an error names the file, the line, the key and the remedy",
         arguments: [
             ("", "write at least"),
             ("- a", "yaml:1: the file is not a list of keys"),
@@ -123,13 +123,13 @@ struct ConfigurationFileTests {
             + ["tls", "nodes"],
         ["null", "~", "", "7", "007", "2.5", "no", "2024-01-01", "[]", "[null]", "{}", "{a: b}", "{url: null}"])
     func wrongType(key: String, value: String) throws {
-        // These are the right type there.
+        // These two values have the right type for their keys.
         guard (key, value) != ("quarantine", "no"), (key, value) != ("tls", "{}") else { return }
         #expect(throws: ValidationError.self) { try read("\(key): \(value)", ["7": "s3cret", "no": "s3cret"]) }
     }
 
     @Test(
-        "a wrong URL is explained to the end, without its secret",
+        "the error for an invalid URL gives a remedy and omits the password",
         arguments: [
             ("redis://user:s3cr3t@host:port", "cannot be used"), ("redis://:s3/cr3t@h", "write / as %2F"),
             ("redis://s3cr3t@h", "has no colon"),
@@ -144,7 +144,7 @@ struct ConfigurationFileTests {
         }
     }
 
-    @Test("the environment says the same by its own names, and what is wrong there")
+    @Test("environment variables give the same settings as a file, and errors name the variable")
     func environment() throws {
         let settings = try read(environment: [
             "REDLOCK_NODES": "redis://a, redis://b\nredis://c", "REDLOCK_MAX_TTL": "30s", "REDLOCK_PREFIX": "locks:",
@@ -174,8 +174,8 @@ struct ConfigurationFileTests {
         #expect(deployment.endpoints[0].credentials?.password == "s3cret")
     }
 
-    /// Files as Windows saves them, and variables as `docker --env-file` leaves them.
-    @Test("a file of any encoding that says which, and a variable with quotes or a line end, name the same locks")
+    /// Covers files as Windows saves them, and variables as `docker --env-file` passes them.
+    @Test("byte order marks, UTF-16, quotes and line endings do not change the key prefix")
     func environment() async throws {
         let yaml = "nodes: [redis://127.0.0.1:1]\nprefix: 'locks:'\n"
         try await withTemporaryFolder { directory in
@@ -194,7 +194,7 @@ struct ConfigurationFileTests {
         #expect(try read(environment: ["REDLOCK_PREFIX": "\"\""]).configuration.keyPrefix == "")
     }
 
-    @Test("a misspelt variable is named, with the one that was meant, but not what Kubernetes sets for a service named redlock")
+    @Test("a misspelt variable gets a warning and a suggestion, but the service variables of Kubernetes do not")
     func unknownVariables() async throws {
         let kubernetes = [
             "REDLOCK_SERVICE_HOST", "REDLOCK_SERVICE_PORT", "REDLOCK_SERVICE_PORT_REDIS", "REDLOCK_PORT", "REDLOCK_PORT_6379_TCP",
@@ -214,7 +214,7 @@ struct ConfigurationFileTests {
         #expect(result.errors.hasPrefix("redlock: REDLOCK_PREFX is ignored"), "\(result)")
     }
 
-    @Test("a name from a file of Windows is refused by run, because it is another lock")
+    @Test("run rejects a name that ends with a carriage return, because it would be a different lock")
     func nameWithLineEnd() async throws {
         let result = try await Program(nodes: [LoopbackServer.refusing])("run", "job\r", "--", "true")
         #expect(result.status == 64 && result.errors.contains("ends with a line end"), "\(result)")
@@ -226,7 +226,7 @@ struct ConfigurationFileTests {
         defer { try? FileManager.default.removeItem(at: file) }
         let node = LoopbackServer.refusing
         try Data("nodes: [\(node)]\nprefix: 'file:'\n".utf8).write(to: file)
-        /// The node that is asked, and the key. Only `run` refuses such a name.
+        /// The node and the key that `inspect` uses. Only `run` rejects a name that ends with a carriage return.
         func used(_ options: [String], _ variables: [String: String]) async throws -> [String?] {
             let program = Program(nodes: ["\(node)/8"], variables: variables)
             let result = try await program.start(["inspect", "--json", "job\r"] + options).end
@@ -238,7 +238,7 @@ struct ConfigurationFileTests {
         #expect(try await used(config + ["--node", "\(node)/9", "--prefix", "option:"], [:]) == ["\(node)/9", "option:job\r"])
     }
 
-    @Test("a file that is not there, and one that never ends", arguments: [("/none.yaml", "No such file"), ("/dev/zero", "than 1 MiB")])
+    @Test("a missing file and an endless file are rejected", arguments: [("/none.yaml", "No such file"), ("/dev/zero", "than 1 MiB")])
     func unreadable(path: String, hint: String) {
         var settings = Settings()
         let error = #expect(throws: ValidationError.self) { try ConfigurationReader(path: path, environment: [:]).read(into: &settings) }

@@ -5,7 +5,7 @@ import Testing
 import Yams
 
 extension EndToEnd {
-    /// The files that the article on deploying nodes tells people to copy.
+    /// Tests the configuration files and commands that DeployingNodes.md offers for copying.
     @Suite struct DeployingNodesTests {
         private let article = try? MarkdownArticle("DeployingNodes.md")
 
@@ -49,11 +49,11 @@ extension EndToEnd {
         }
 
         @Test(arguments: ["Sources/Redlock/Redlock.docc/DeployingNodes.md", "Fixtures/deploy/kubernetes.yaml"])
-        func `a container starts Redis only when the clock of its machine is set`(file: String) async throws {
+        func `a container starts Redis only when the clock of its machine is synchronised`(file: String) async throws {
             let text = try Repository.text(file)
             let loop = try #require(text.firstMatch(of: /until adjtimex.*done/)).output
             try await withTemporaryFolder { folder in
-                // Cannot say it at first, then the clock is not set, and at last it is.
+                // The fake adjtimex first fails, then reports an unsynchronised clock, and finally a synchronised one.
                 let commands = [
                     "sleep": "exit 0",
                     "adjtimex":
@@ -70,7 +70,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `Kubernetes keeps an odd number of nodes apart, and takes one away only when the others vote`() throws {
+        @Test func `Kubernetes runs an odd number of nodes, and evicts one only while the others vote`() throws {
             struct Manifest: Decodable {
                 struct Spec: Decodable {
                     struct Template: Decodable {
@@ -95,10 +95,13 @@ extension EndToEnd {
             let text = try Repository.text("Fixtures/deploy/kubernetes.yaml")
             let manifests = try text.split(separator: "---\n").map { try YAMLDecoder().decode(Manifest.self, from: String($0)) }
             #expect(manifests.map(\.kind) == ["Service", "StatefulSet", "PodDisruptionBudget"])
-            let (service, nodes, budget) = (manifests[0].spec, manifests[1].spec, manifests[2].spec)
+            let service = manifests[0].spec
+            let nodes = manifests[1].spec
+            let budget = manifests[2].spec
             #expect(nodes.replicas.map { $0 >= 3 && $0 % 2 == 1 } == true)
             #expect(budget.maxUnavailable == 1)
-            // "Ready" must mean that the node votes: after maxTTL (60 s) and 1 % of it, a twelfth for clocks that are corrected, and rounding.
+            // A ready pod must be out of quarantine: maxTTL (60 s), plus 1 % for drift, a twelfth for slewing, and
+            // rounding.
             let container = try #require(nodes.template?.spec.containers.first)
             #expect(container.readinessProbe.initialDelaySeconds >= 68)
             // Clients must find the node before that, for example to release their locks.

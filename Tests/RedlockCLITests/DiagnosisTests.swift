@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockCLI
 
-/// Facts → findings, without a server.
+/// Tests how ``Diagnosis`` turns facts into findings, without a server.
 @Suite("The doctor's diagnosis")
 struct DiagnosisTests {
     private static func healthy(_ number: Int) -> NodeFacts {
@@ -25,7 +25,7 @@ struct DiagnosisTests {
     }
 
     private func diagnosis(
-        nodes: Int = 5, _ change: (inout [NodeFacts]) -> Void = { _ in }, terms changeTerms: (inout Diagnosis) -> Void = { _ in }
+        nodes: Int = 5, _ change: (inout [NodeFacts]) -> Void = { _ in }, settings changeSettings: (inout Diagnosis) -> Void = { _ in }
     ) -> Diagnosis {
         var facts = (1...nodes).map(Self.healthy)
         change(&facts)
@@ -33,24 +33,24 @@ struct DiagnosisTests {
         configuration.keyPrefix = "locks:"
         let deployment = Deployment(endpoints: [], configuration: configuration, passwordVariables: [])
         var diagnosis = Diagnosis(facts: facts, deployment: deployment, ttl: .seconds(30), now: 1_700_000_000)
-        changeTerms(&diagnosis)
+        changeSettings(&diagnosis)
         return diagnosis
     }
 
-    /// What is not ok.
-    private func troubles(
-        nodes: Int = 5, _ change: (inout [NodeFacts]) -> Void = { _ in }, terms: (inout Diagnosis) -> Void = { _ in }
+    /// The warnings and errors for a healthy deployment after the given changes.
+    private func problems(
+        nodes: Int = 5, _ change: (inout [NodeFacts]) -> Void = { _ in }, settings: (inout Diagnosis) -> Void = { _ in }
     ) -> [Finding] {
-        diagnosis(nodes: nodes, change, terms: terms).findings.filter { $0.level > .ok }
+        diagnosis(nodes: nodes, change, settings: settings).findings.filter { $0.level > .ok }
     }
 
     private static func names(_ nodes: some Sequence<Int>) -> [String] { nodes.map { "redis://10.0.0.\($0 + 1):6379" } }
 
-    /// The only trouble there is.
-    private func only(_ troubles: [Finding], _ check: Finding.Check, _ level: Finding.Level, _ nodes: [Int]) -> Finding? {
+    /// Expects exactly one problem, with this check, level and nodes, and returns it.
+    private func only(_ problems: [Finding], _ check: Finding.Check, _ level: Finding.Level, _ nodes: [Int]) -> Finding? {
         #expect(
-            troubles.map(\.check) == [check] && troubles.first?.level == level && troubles.first?.nodes == Self.names(nodes), "\(troubles)")
-        return troubles.first
+            problems.map(\.check) == [check] && problems.first?.level == level && problems.first?.nodes == Self.names(nodes), "\(problems)")
+        return problems.first
     }
 
     @Test("a healthy deployment has a finding for each check, and none is bad", arguments: [1, 3, 5, 7])
@@ -60,7 +60,7 @@ struct DiagnosisTests {
         #expect(findings.filter { $0.level > .ok }.map(\.check) == (nodes == 1 ? [.nodes] : []))
     }
 
-    @Test("of nodes that do not answer nothing is known", arguments: [5, 3, 1])
+    @Test("checks report not known unless a quorum of the nodes answers", arguments: [5, 3, 1])
     func silent(count: Int) {
         let findings = diagnosis { all in
             for index in 0..<count {
@@ -70,7 +70,7 @@ struct DiagnosisTests {
         }.findings
         #expect(findings.first { $0.check == .reachable }?.nodes == Self.names(0..<count))
         let judged = findings.filter { $0.level == .ok && ![.nodes, .persistence].contains($0.check) }
-        // Two of five are too few to speak of all.
+        // If only two of five nodes answer, a passed check proves nothing.
         #expect(judged.allSatisfy { $0.detail.hasPrefix("not known") } == (count > 2), "\(judged)")
         #expect(Set(findings.map(\.check)) == Set(Finding.Check.allCases))
     }
@@ -80,11 +80,11 @@ struct DiagnosisTests {
         let check: Finding.Check
         let level: Finding.Level
         let nodes: [Int]
-        /// What is said of it.
+        /// Text that the finding's detail or remedy must contain.
         let says: String
         var count = 5
         var change: @Sendable (inout [NodeFacts]) -> Void = { _ in }
-        var terms: @Sendable (inout Diagnosis) -> Void = { _ in }
+        var settings: @Sendable (inout Diagnosis) -> Void = { _ in }
 
         var testDescription: String { "\(check) \(level): \(says)" }
     }
@@ -121,7 +121,10 @@ struct DiagnosisTests {
             Mistake(check: .role, level: .error, nodes: [2], says: "active-replica", change: server(2) { $0.role = "active-replica" }),
             Mistake(
                 check: .role, level: .error, nodes: [2], says: "is Garnet",
-                change: server(2) { ($0.flavour, $0.wasReplica) = ("garnet", true) }),
+                change: server(2) {
+                    $0.flavour = "garnet"
+                    $0.wasReplica = true
+                }),
             Mistake(check: .role, level: .warning, nodes: [2], says: "1 replica,", change: server(2) { $0.replicas = 1 }),
             Mistake(check: .role, level: .error, nodes: [2], says: "stop the former primary", change: server(2) { $0.wasReplica = true }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "Cluster", change: server(0) { $0.mode = "cluster" }),
@@ -132,9 +135,9 @@ struct DiagnosisTests {
             Mistake(check: .memory, level: .warning, nodes: [0], says: "once maxmemory is set", change: memory("volatile-ttl", 1, 0)),
             Mistake(check: .memory, level: .warning, nodes: [0], says: "94%", change: memory("noeviction", 95, 100)),
             Mistake(check: .memory, level: .error, nodes: [0], says: "all of", change: memory("noeviction", 101, 100)),
-            Mistake(check: .persistence, level: .error, nodes: everywhere, says: "forgets its locks", terms: off),
-            Mistake(check: .persistence, level: .error, nodes: everywhere, says: "everysec", change: saving("everysec"), terms: off),
-            Mistake(check: .persistence, level: .warning, nodes: everywhere, says: "does not say", change: saving(nil), terms: off),
+            Mistake(check: .persistence, level: .error, nodes: everywhere, says: "forgets its locks", settings: off),
+            Mistake(check: .persistence, level: .error, nodes: everywhere, says: "everysec", change: saving("everysec"), settings: off),
+            Mistake(check: .persistence, level: .warning, nodes: everywhere, says: "does not say", change: saving(nil), settings: off),
             Mistake(check: .uptime, level: .warning, nodes: [3], says: "votes in", change: server(3) { $0.uptimeSeconds = 10 }),
             Mistake(check: .clock, level: .warning, nodes: [4], says: "10s ahead of the others") { $0[4].clock = .seconds(1_700_000_010) },
             Mistake(check: .clock, level: .warning, nodes: [4], says: "fencing tokens can fall") { $0[4].clock = .seconds(1_700_000_090) },
@@ -143,76 +146,77 @@ struct DiagnosisTests {
             Mistake(check: .roundTrip, level: .warning, nodes: [2], says: "p99 300 ms") {
                 $0[2].roundTrips = [Nanoseconds](repeating: .milliseconds(300), count: 20)
             },
-            Mistake(check: .budget, level: .warning, nodes: [], says: "--ttl 40ms", terms: { $0.ttl = .milliseconds(10) }),
-            Mistake(check: .budget, level: .error, nodes: [], says: "longer ttl", terms: { $0.ttl = .milliseconds(2) }),
+            Mistake(check: .budget, level: .warning, nodes: [], says: "--ttl 40ms", settings: { $0.ttl = .milliseconds(10) }),
+            Mistake(check: .budget, level: .error, nodes: [], says: "longer ttl", settings: { $0.ttl = .milliseconds(2) }),
             Mistake(check: .writes, level: .error, nodes: [0], says: "disk") { $0[0].writeFault = NodeFault(errorReply: "MISCONF x") },
             Mistake(check: .tls, level: .warning, nodes: [0], says: "5d") { $0[0].certificateEnd = 1_700_000_000 + 5 * 86_400 },
             Mistake(check: .tls, level: .error, nodes: [0], says: "1h") { $0[0].certificateEnd = 1_700_000_000 + 3600 },
             Mistake(check: .rights, level: .warning, nodes: [0], says: "does not know SCAN") {
-                $0[0].missing = [LockRight(grant: "+scan", purposes: [.tools], isUnknown: true)]
+                $0[0].missing = [ACLPermission(grant: "+scan", purposes: [.tools], isUnknown: true)]
             },
-            Mistake(check: .leftovers, level: .warning, nodes: [2], says: "FLUSHALL") { $0[2].stranger = "cache:1" },
+            Mistake(check: .leftovers, level: .warning, nodes: [2], says: "FLUSHALL") { $0[2].foreignKey = "cache:1" },
             Mistake(check: .leftovers, level: .warning, nodes: [1], says: "locks:old") {
                 $0[1].leftovers = .init(seen: 10_000, isComplete: false, count: 3, example: "locks:old")
             },
         ])
     func mistakes(mistake: Mistake) {
-        let found = troubles(nodes: mistake.count, mistake.change, terms: mistake.terms)
+        let found = problems(nodes: mistake.count, mistake.change, settings: mistake.settings)
         let finding = only(found, mistake.check, mistake.level, mistake.nodes)
         #expect("\(finding?.detail ?? "") \(finding?.remedy ?? "")".contains(mistake.says), "\(found)")
     }
 
-    @Test("what is as it should be is no finding")
+    @Test("acceptable versions, memory use and certificates cause no warning")
     func right() {
         let changes = [
             Self.server(1) { $0.version = "6.2.0" }, Self.server(1) { $0.version = "255.255.255" }, Self.memory("noeviction", 80, 100),
             { $0[0].certificateEnd = 1_700_000_000 + 300 * 86_400 },
         ]
-        for change in changes { #expect(troubles(change).isEmpty) }
-        #expect(troubles(Self.saving("always"), terms: Self.off).isEmpty)
+        for change in changes { #expect(problems(change).isEmpty) }
+        #expect(problems(Self.saving("always"), settings: Self.off).isEmpty)
     }
 
     @Test("the same mistake of several nodes is one finding, and counts for the quorum")
     func several() {
-        let three = troubles(nodes: 3) { all in for index in 1...2 { all[index].server?.runID = "run1" } }
+        let three = problems(nodes: 3) { all in for index in 1...2 { all[index].server?.runID = "run1" } }
         #expect(three.map(\.check) == [.quorum, .distinct] && three[1].nodes == Self.names([1, 2]))
-        let most = troubles { all in for index in 0...2 { all[index].server?.uptimeSeconds = 10 } }
+        let most = problems { all in for index in 0...2 { all[index].server?.uptimeSeconds = 10 } }
         #expect(most.map(\.check) == [.quorum, .uptime] && most[0].remedy?.contains("wait") == true)
-        let bare = troubles { all in for index in 0...1 { all[index].server?.uptimeSeconds = 10 } }
+        let bare = problems { all in for index in 0...1 { all[index].server?.uptimeSeconds = 10 } }
         #expect(bare.map(\.check) == [.quorum, .uptime] && bare[0].level == .warning)
-        let slow = troubles { all in
+        let slow = problems { all in
             for index in all.indices { all[index].roundTrips = [Nanoseconds](repeating: .milliseconds(600), count: 20) }
         }
         #expect(slow.map(\.check) == [.roundTrip, .budget] && slow.allSatisfy { $0.level == .error })
     }
 
-    private static func lacks(_ purpose: LockRight.Purpose, _ grants: String...) -> [LockRight] {
-        grants.map { LockRight(grant: $0, purposes: [purpose]) }
+    private static func lacks(_ purpose: ACLPermission.Purpose, _ grants: String...) -> [ACLPermission] {
+        grants.map { ACLPermission(grant: $0, purposes: [purpose]) }
     }
 
-    @Test("rights, with the line to paste")
+    @Test("missing ACL permissions are reported with the ACL SETUSER command that grants them")
     func rights() {
-        let found = troubles { all in
+        let found = problems { all in
             for index in all.indices { all[index].missing = Self.lacks(.locks, "+evalsha", "+script|load", "~redlock.fence:locks:*") }
         }
         let line = "`ACL SETUSER locks +evalsha +script|load ~redlock.fence:locks:*`"
         #expect(found.map(\.check) == [.quorum, .rights] && found[1].level == .error && found[1].nodes == Self.names(0..<5))
         #expect(found[1].remedy?.contains(line) == true)
-        let limited = troubles { $0[2].missing = Self.lacks(.locks, "db=2") }
+        let limited = problems { $0[2].missing = Self.lacks(.locks, "db=2") }
         #expect(only(limited, .rights, .error, [2])?.remedy?.contains("`ACL SETUSER locks db=2` (db= replaces the user's list") == true)
-        // Nobody's lock depends on these.
-        let onlookers = troubles { $0[2].missing = Self.lacks(.waiting, "+zadd", "~redlock.line:locks:*") + Self.lacks(.tools, "+scan") }
+        // Locking works without these permissions.
+        let onlookers = problems { $0[2].missing = Self.lacks(.waiting, "+zadd", "~redlock.line:locks:*") + Self.lacks(.tools, "+scan") }
         let finding = only(onlookers, .rights, .warning, [2])
         #expect(finding?.remedy?.contains("`ACL SETUSER locks +zadd ~redlock.line:locks:* +scan`") == true)
         #expect(finding?.why.hasPrefix("The node still votes. Clients cannot wait in line there") == true)
         #expect(finding?.why.contains("doctor") == true && finding?.why.contains("shared") == false)
     }
 
-    @Test("clients whose settings differ, and this command's own")
+    @Test("reports clients whose settings differ from the majority, including this command")
     func clients() throws {
         func deployment(_ nodes: Int = 5, _ name: String = "n", maxTTL: Int64 = 60, prefix: String = "") throws -> Deployment {
             var configuration = RedlockConfiguration(nodes: [])
-            (configuration.maxTTL, configuration.keyPrefix) = (.seconds(maxTTL), prefix)
+            configuration.maxTTL = .seconds(maxTTL)
+            configuration.keyPrefix = prefix
             let endpoints = try (0..<nodes).map { try NodeEndpoint("redis://\(name)\($0)") }
             return Deployment(endpoints: endpoints, configuration: configuration, passwordVariables: [])
         }
@@ -225,13 +229,13 @@ struct DiagnosisTests {
         }
         let same = try deployment()
         func found(_ clients: [(String, SharedSettings)], own: Deployment? = nil, unused: Int? = nil) -> [Finding] {
-            // Each node has some of them.
-            troubles(
+            // The nodes see different subsets of the clients.
+            problems(
                 { all in
                     all[0].clients = list(clients)
                     all[1].clients = list(clients).filter { $0.host == "10.0.0.0" }
                     if let unused { all[unused].clients = [] }
-                }, terms: { $0.deployment = own ?? same })
+                }, settings: { $0.deployment = own ?? same })
         }
         #expect(
             try only(found([("a", terms())], own: deployment(prefix: "b:")), .clients, .warning, [])?.detail.contains("its prefix \"b:\"")
@@ -254,9 +258,9 @@ struct DiagnosisTests {
         )
     }
 
-    @Test("what replies say about rights")
+    @Test("the ACL probe derives missing permissions from the replies")
     func probe() {
-        let probe = RightsProbe(prefix: "a*b:", database: 3)
+        let probe = ACLProbe(prefix: "a*b:", database: 3)
         let ok = [RESPValue](repeating: .status("OK"), count: probe.attempts.count)
         #expect(probe.read(ok).missing.isEmpty && probe.read(ok).writeFault == nil)
         let noKeys = probe.attempts.map { attempt in
@@ -276,29 +280,29 @@ struct DiagnosisTests {
         #expect(full.missing.isEmpty && full.writeFault?.detail.contains("out of memory") == true)
     }
 
-    @Test("without scripts, hardly any rights are needed")
+    @Test("without scripts, few ACL permissions are needed")
     func probeWithoutScripts() {
-        let probe = RightsProbe(prefix: "locks:", database: 0, usesScripts: false)
+        let probe = ACLProbe(prefix: "locks:", database: 0, usesScripts: false)
         let nothing = probe.attempts.map { _ in RESPValue.error("NOPERM this user has no permissions to run the 'x' command") }
         #expect(probe.read(nothing).missing.map(\.grant) == ["+set", "+time", "+info", "+client|setname", "+scan", "+client|list"])
         let old = probe.attempts.map { _ in RESPValue.error("ERR syntax error") }
-        #expect(probe.read(old).writeFault == nil, "the client's own greeting says more")
+        #expect(probe.read(old).writeFault == nil, "the error of the client's handshake is more informative")
     }
 
-    @Test("refusals of commands, keys and channels are told apart, whatever version answers")
+    @Test("denied commands, keys and channels are distinguished for every server version")
     func refusals() {
-        let probe = RightsProbe(prefix: "", database: 2)
-        func lost(_ command: String, _ text: String) -> [LockRight] {
+        let probe = ACLProbe(prefix: "", database: 2)
+        func lost(_ command: String, _ text: String) -> [ACLPermission] {
             probe.read(probe.attempts.map { $0.grant == command ? RESPValue.error(text) : .status("OK") }).missing
         }
         func missing(_ command: String, _ text: String) -> [String] { lost(command, "NOPERM \(text)").map(\.grant) }
         // Valkey 9.1
         #expect(missing("+select", "No permissions to access database") == ["db=2"])
-        #expect(lost("+scan", "ERR unknown command 'SCAN'") == [LockRight(grant: "+scan", purposes: [.tools], isUnknown: true)])
+        #expect(lost("+scan", "ERR unknown command 'SCAN'") == [ACLPermission(grant: "+scan", purposes: [.tools], isUnknown: true)])
         for text in [
             "this user has no permissions to access one of the channels used as arguments", "No permissions to access a channel",
-        ] { #expect(RightsProbe.listening.read([.error("NOPERM \(text)")]).missing.map(\.grant) == ["&redlock.inbox:*"]) }
-        let silent = RightsProbe.listening.read([.error("NOPERM this user has no permissions to run the 'subscribe' command")])
+        ] { #expect(ACLProbe.listening.read([.error("NOPERM \(text)")]).missing.map(\.grant) == ["&redlock.inbox:*"]) }
+        let silent = ACLProbe.listening.read([.error("NOPERM this user has no permissions to run the 'subscribe' command")])
         #expect(silent.missing.map(\.grant) == ["+subscribe"])
         for text in [
             "this user has no permissions to run the 'zcard' command or its subcommand",
@@ -308,7 +312,7 @@ struct DiagnosisTests {
         #expect(missing("+client|list", "User locks has no permissions to run the 'client|list' command") == ["+client|list"])
     }
 
-    @Test("is printed as the fixtures say")
+    @Test("the output matches the golden files")
     func printed() throws {
         let report = DoctorReport(
             diagnosis({ all in

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// Each mistake in a setup, made on a real server.
+    /// Runs the doctor against real servers with each kind of misconfiguration.
     @Suite("redlock doctor", .timeLimit(.minutes(3)))
     struct DoctorCommandTests {
         private struct Report: Decodable {
@@ -18,8 +18,9 @@ extension EndToEnd {
             let remedy: String?
         }
 
-        /// The status, and the findings that are not ok. A generous timeout, because neighbours may keep the machine busy.
-        private func troubles(_ nodes: [String], _ options: [String] = [], timeout: String = "10s") async throws
+        /// Runs the doctor, and returns its exit status and the findings that are not ok. The timeout is generous,
+        /// because other processes may keep the machine busy.
+        private func problems(_ nodes: [String], _ options: [String] = [], timeout: String = "10s") async throws
             -> (status: Int32, [Finding])
         {
             let result = try await Program(nodes: nodes).start(["doctor", "--json", "--timeout", timeout] + options).end
@@ -31,15 +32,16 @@ extension EndToEnd {
             return (result.status, found)
         }
 
-        // MARK: What it advises
+        // MARK: Remedies
 
-        /// What the doctor advises about a check, and the pieces of it that can be copied: commands, and lines of redis.conf.
+        /// The remedy for a check, followed by the commands and the lines of redis.conf that it quotes.
         private func advice(_ check: String, in found: [Finding]) throws -> (String, [String], [String]) {
             let remedy = found.first { $0.check == check }?.remedy
             let pieces = try #require(remedy, "nothing is wrong with \(check)").split(separator: "`", omittingEmptySubsequences: false)
             let copied = pieces.enumerated().filter { $0.offset % 2 == 1 }.map { String($0.element) }
-            let (commands, lines) = (copied.filter { $0.first?.isUppercase == true }, copied.filter { $0.first?.isLowercase == true })
-            // What a restart would undo is also a line.
+            let commands = copied.filter { $0.first?.isUppercase == true }
+            let lines = copied.filter { $0.first?.isLowercase == true }
+            // Each CONFIG SET must also be given as a line for redis.conf, because a restart would undo it.
             for command in commands where command.hasPrefix("CONFIG SET ") { #expect(lines.contains(String(command.dropFirst(11)))) }
             return (pieces.joined(separator: "`"), commands, lines)
         }
@@ -48,10 +50,10 @@ extension EndToEnd {
             #expect(try await server.command(command.split(separator: " ").map(String.init)) == "OK", "\(command)")
         }
 
-        @Test("its commands help, typed at the server as they are printed")
+        @Test("the suggested commands fix the problems when they are run as printed")
         func commands() async throws {
             let primary = "REPLICAOF 127.0.0.1 \(LoopbackServer.refusing.split(separator: ":").last ?? "")"
-            // What is wrong at the same time, and the checks that say so.
+            // Each entry has simultaneous misconfigurations, and the checks that report them.
             let mistakes = [
                 (
                     ["maxmemory 100mb maxmemory-policy allkeys-lru", "min-replicas-to-write 1", "appendonly no"],
@@ -63,7 +65,7 @@ extension EndToEnd {
                 for (faults, checks) in mistakes {
                     for fault in faults { try await type("CONFIG SET \(fault)", at: fleet[0]) }
                     if checks == ["role"] { try await type(primary, at: fleet[0]) }
-                    let (status, found) = try await troubles(nodes, ["--no-quarantine"])
+                    let (status, found) = try await problems(nodes, ["--no-quarantine"])
                     #expect(status == 2)
                     for check in checks {
                         let (remedy, commands, _) = try advice(check, in: found)
@@ -71,7 +73,7 @@ extension EndToEnd {
                         for command in commands { try await type(command, at: fleet[0]) }
                         if remedy.contains("restart it") { try await fleet[0].restart() }
                     }
-                    let rest = try await troubles(nodes, ["--no-quarantine"]).1
+                    let rest = try await problems(nodes, ["--no-quarantine"]).1
                     #expect(rest.allSatisfy { !checks.contains($0.check) }, "\(found) \(rest)")
                 }
             }
@@ -84,20 +86,20 @@ extension EndToEnd {
             try await withRedisServer(.init(extra: ["protected-mode yes"])) { server in
                 let machine = try LoopbackServer.foreign(to: server.port)
                 defer { machine.stop() }
-                let (remedy, commands, _) = try advice("reachable", in: try await troubles(["redis://127.0.0.1:\(machine.port)"]).1)
+                let (remedy, commands, _) = try advice("reachable", in: try await problems(["redis://127.0.0.1:\(machine.port)"]).1)
                 #expect(commands.count == 1 && remedy.contains("or to REDLOCK_NODES"), "\(remedy)")
                 try await type(commands[0], at: server)
-                let mended = try await troubles(["redis://:PASSWORD@127.0.0.1:\(machine.port)"]).1
-                #expect(mended.allSatisfy { $0.check != "reachable" }, "\(mended)")
+                let repaired = try await problems(["redis://:PASSWORD@127.0.0.1:\(machine.port)"]).1
+                #expect(repaired.allSatisfy { $0.check != "reachable" }, "\(repaired)")
             }
         }
 
-        @Test("a server with too many clients gets room, with TLS or without; then both are frozen, and one is dead")
+        @Test("gives remedies for servers at their client limit, with and without TLS, and for paused and dead servers")
         func overload() async throws {
             let certificate = try await CertificateAuthority().certificate()
             try await withRedisFleet([.init(), .init(tls: certificate)]) { fleet in
                 func unreachable(_ nodes: [String], timeout: String = "10s") async throws -> [Finding] {
-                    try await troubles(nodes, timeout: timeout).1.filter { $0.check == "reachable" }
+                    try await problems(nodes, timeout: timeout).1.filter { $0.check == "reachable" }
                 }
                 var crowds: [Program.Running] = []
                 for server in fleet.servers {
@@ -126,50 +128,53 @@ extension EndToEnd {
             }
         }
 
-        @Test("rights, and the line that mends them")
+        @Test("the suggested ACL rules grant all missing permissions")
         func rights() async throws {
             try await withVotingFleet(1) { fleet, _ in
                 _ = try await fleet[0].cli("ACL", "SETUSER", "locks", "on", ">s3cret", "~locks:*", "+get", "+set", "+info", "+ping")
-                let (url, prefix) = ("redis://locks:s3cret@127.0.0.1:\(fleet[0].port)", ["--prefix", "locks:"])
-                let (status, found) = try await troubles([url], prefix)
+                let url = "redis://locks:s3cret@127.0.0.1:\(fleet[0].port)"
+                let prefix = ["--prefix", "locks:"]
+                let (status, found) = try await problems([url], prefix)
                 #expect(status == 2 && !"\(found)".contains("s3cret"))
                 let lines = try advice("rights", in: found).1.filter { $0.hasPrefix("ACL SETUSER") }
                 #expect(lines.count == 2 && lines[1].hasSuffix("&redlock.inbox:*"), "\(lines)")
                 for right in ["~redlock.fence:locks:*", "+script|load", "~redlock.line:locks:*", "+zadd"] {
                     #expect(lines[0].contains(right))
                 }
-                // The printed commands work: after them, no right is missing.
+                // After the printed commands, no permission is missing.
                 for line in lines { try await type(line, at: fleet[0]) }
-                let (mended, rest) = try await troubles([url], prefix)
-                #expect(mended == 0 && rest.map(\.check) == ["nodes"], "\(rest)")
+                let (repaired, rest) = try await problems([url], prefix)
+                #expect(repaired == 0 && rest.map(\.check) == ["nodes"], "\(rest)")
                 let lock = try await Program(trusting: [url])("run", "x", "--prefix", "locks:", "--", "true")
                 #expect(lock.status == 0, "\(lock)")
             }
         }
 
-        @Test("rights that are all missing, for another database, and a user who may subscribe but not unsubscribe")
+        @Test("repairs a user without any permission in another database, and does not need UNSUBSCRIBE")
         func fewRights() async throws {
             try await withVotingFleet(1) { fleet, _ in
                 let url = "redis://locks:s3cret@127.0.0.1:\(fleet[0].port)/1"
                 _ = try await Program(nodes: ["\(fleet.urls[0])/1"])("admit", "--yes")
                 _ = try await fleet[0].cli("ACL", "SETUSER", "locks", "on", ">s3cret", "~*", "resetchannels", "-@all")
-                let commands = try advice("rights", in: try await troubles([url]).1).1
+                let commands = try advice("rights", in: try await problems([url]).1).1
                 #expect(commands.first?.contains("+select") == true && commands.first?.contains("+evalsha") == true, "\(commands)")
                 for command in commands { try await type(command, at: fleet[0]) }
                 #expect(try await fleet[0].cli("ACL", "DRYRUN", "locks", "UNSUBSCRIBE", "x") != "OK")
-                let (status, rest) = try await troubles([url])
+                let (status, rest) = try await problems([url])
                 #expect(status == 0 && rest.map(\.check) == ["nodes"], "\(rest)")
             }
         }
 
-        // MARK: What it finds
+        // MARK: Findings
 
         @Test("locks can be taken if and only if status says so")
         func sameAnswer() async throws {
             try await withVotingFleet(1) { fleet, nodes in
-                let (server, program) = (fleet[0], Program(nodes: nodes))
+                let server = fleet[0]
+                let program = Program(nodes: nodes)
                 func check(_ isAvailable: Bool, _ reason: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
-                    let (status, run) = (try await program("status"), try await program("run", "x", "--try", "--", "true"))
+                    let status = try await program("status")
+                    let run = try await program("run", "x", "--try", "--", "true")
                     #expect(
                         (status.status == 0) == isAvailable && (run.status == 0) == isAvailable, "\(status)\(run)",
                         sourceLocation: sourceLocation)
@@ -186,49 +191,49 @@ extension EndToEnd {
                     _ = try await server.command(heals.split(separator: " ").map(String.init))
                 }
                 try await check(true, "locks can be taken")
-                // Nothing of its own is left.
+                // The probe lock leaves no keys behind.
                 #expect(try await server.cli("KEYS", "*redlock.trial*").isEmpty)
             }
         }
 
-        @Test("nothing is wrong with a healthy deployment, nor left behind; a key that never expires is a warning")
+        @Test("a healthy deployment has no findings and keeps no test keys; a key that never expires is a warning")
         func fleet() async throws {
             try await withVotingFleet { fleet, urls in
-                let (healthy, none) = try await troubles(urls, ["--strict"])
+                let (healthy, none) = try await problems(urls, ["--strict"])
                 #expect(healthy == 0 && none.isEmpty, "\(none)")
                 #expect(try await fleet[0].cli("KEYS", "*") == "redlock.admitted")
 
                 for key in ["locks:old", "other"] { _ = try await fleet[0].cli("SET", key, "x") }
-                let (strict, leftover) = try await troubles(urls, ["--prefix", "locks:", "--strict"])
+                let (strict, leftover) = try await problems(urls, ["--prefix", "locks:", "--strict"])
                 #expect(strict == 1 && leftover.map(\.check) == ["leftovers", "leftovers"], "\(leftover)")
                 #expect(leftover[0].detail.contains("1 of 1 keys under the prefix"), "\(leftover)")
                 #expect(leftover[1].detail.contains("for example other"), "\(leftover)")
             }
         }
 
-        @Test("a server that does not know SCAN votes, but hides its locks")
+        @Test("a server with a renamed SCAN votes, but its locks cannot be listed")
         func renamed() async throws {
             try await withVotingFleet(1, .init(extra: ["rename-command SCAN \"\""])) { _, nodes in
-                let (status, found) = try await troubles(nodes)
+                let (status, found) = try await problems(nodes)
                 #expect(status == 0 && found.map(\.check) == ["nodes", "rights"], "\(found)")
                 let list = try await Program(nodes: nodes)("list")
                 #expect(list.status == 69 && list.errors.isEmpty && list.output.contains("rename-command"), "\(list)")
             }
         }
 
-        @Test("a server that has just started, also under a second name, and one that speaks HTTP")
+        @Test("reports a quarantined server, a server that is listed twice, and an HTTP server")
         func double() async throws {
             let web = try LoopbackServer.web()
             defer { web.stop() }
             try await withRedisServer { server in
                 let nodes = [server.url, "redis://localhost:\(server.port)", "redis://127.0.0.1:\(web.port)"]
-                let (status, found) = try await troubles(nodes)
+                let (status, found) = try await problems(nodes)
                 #expect(status == 2 && Set(found.map(\.check)).isSuperset(of: ["distinct", "uptime"]), "\(found)")
                 #expect(found.first { $0.check == "reachable" }?.remedy?.contains("another program") == true, "\(found)")
             }
         }
 
-        @Test("clients whose settings differ, and so does status")
+        @Test("doctor and status report clients whose settings differ")
         func clients() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -240,58 +245,60 @@ extension EndToEnd {
                     ])
                 }
                 for name in ["a", "b"] { try await log.wait(for: name) }
-                let found = try await troubles(fleet.urls, ["--no-quarantine"]).1.first { $0.check == "clients" }
+                let found = try await problems(fleet.urls, ["--no-quarantine"]).1.first { $0.check == "clients" }
                 #expect(found?.level == "error" && found?.detail.contains("redlock-run@127.0.0.1: maxTTL is") == true, "\(found as Any)")
                 let status = try await program("status", "--json")
                 #expect(status.output.contains("odd_clients") && status.status == 0, "\(status)")
                 holders[1].signal(SIGTERM)
                 _ = await holders[1].end
-                // The other one has the settings of this command.
-                #expect(try await troubles(fleet.urls, ["--no-quarantine"]).1.allSatisfy { $0.check != "clients" })
+                // The remaining client has the same settings as the doctor.
+                #expect(try await problems(fleet.urls, ["--no-quarantine"]).1.allSatisfy { $0.check != "clients" })
                 holders[0].signal(SIGTERM)
                 _ = await holders[0].end
             }
         }
 
-        @Test("Cluster, missing commands and Sentinel, with the changes of redis.conf that help")
+        @Test("reports Cluster, renamed commands and Sentinel, with the changes to redis.conf that fix them")
         func kinds() async throws {
             let options = ["cluster-enabled yes", "rename-command SCRIPT \"\""].map { RedisServer.Options(extra: [$0]) }
             try await withRedisFleet(options) { fleet in
-                let (status, found) = try await troubles(fleet.urls)
+                let (status, found) = try await problems(fleet.urls)
                 #expect(status == 2 && found.contains { $0.check == "quorum" && $0.level == "error" }, "\(found)")
                 #expect(found.contains { $0.check == "mode" && $0.level == "error" && $0.detail.contains("0 of 16384") }, "\(found)")
                 #expect(try advice("mode", in: found).2 == ["cluster-enabled no"])
                 #expect(try advice("reachable", in: found).0.contains("remove these lines"))
-                // A lock and its fencing counter are in different slots, so this is no node either.
+                // Even a Cluster node with all slots cannot vote, because a lock and its fencing counter hash to
+                // different slots.
                 let cluster = fleet[0]
                 _ = try await cluster.cli("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
                 try await eventually("a Cluster") { try await cluster.cli("CLUSTER", "INFO").contains("cluster_state:ok") }
-                #expect(try await troubles([cluster.url]).1.contains { $0.check == "mode" && $0.level == "error" })
+                #expect(try await problems([cluster.url]).1.contains { $0.check == "mode" && $0.level == "error" })
                 let refused = try await Program(trusting: [cluster.url])("status")
                 #expect(refused.status == 69 && refused.output.contains("CROSSSLOT"), "\(refused)")
             }
             let config = FileManager.default.temporaryDirectory.appendingPathComponent("redlock-\(UUID().uuidString).conf")
             defer { try? FileManager.default.removeItem(at: config) }
-            // A port that a server of ours has just left, so that it is free.
+            // This port is free, because our own server has just released it.
             let port = try await withRedisServer { $0.port }
             try Data("port \(port)\nbind 127.0.0.1\n".utf8).write(to: config)
             let sentinel = try GuardedProcess("/usr/bin/env", ["redis-server", config.path, "--sentinel"], log: "/dev/null")
             var found: [Finding] = []
             for _ in 0..<50 where !found.contains(where: { $0.check == "mode" }) {
                 try await Task.sleep(for: .milliseconds(100))
-                found = try await troubles(["redis://127.0.0.1:\(port)"]).1
+                found = try await problems(["redis://127.0.0.1:\(port)"]).1
             }
             #expect(found.contains { $0.check == "mode" && $0.level == "error" && $0.detail.contains("Sentinel") }, "\(found)")
             #expect(!found.contains { $0.check == "reachable" || $0.check == "writes" }, "\(found)")
             await sentinel.kill()
         }
 
-        @Test("a certificate that ends soon, and one that has ended")
+        @Test("reports a certificate that expires soon, and one that has expired")
         func tls() async throws {
             let authority = try await CertificateAuthority()
-            let (soon, ended) = (try await authority.certificate(days: 3), try await authority.certificate(days: 0))
+            let soon = try await authority.certificate(days: 3)
+            let ended = try await authority.certificate(days: 0)
             try await withRedisFleet([.init(tls: soon), .init(tls: ended)]) { fleet in
-                let found = try await troubles(fleet.urls).1
+                let found = try await problems(fleet.urls).1
                 #expect(found.contains { $0.check == "tls" && $0.level == "warning" && $0.detail.contains("ends in ") }, "\(found)")
                 #expect(found.contains { $0.check == "reachable" && $0.detail.contains("expired") }, "\(found)")
             }

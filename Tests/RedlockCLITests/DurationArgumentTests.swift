@@ -16,7 +16,7 @@ struct DurationArgumentTests {
     }
 
     @Test(
-        "of any other form are refused, and the form is told",
+        "are rejected in any other form, with an example of the right one",
         arguments: [
             "", "10", "s", "ms", ".5s", "5.s", "-1s", "+1s", "1 s", " 1s", "1s ", "1d", "1e3s", "1.2.3s", "١s", "1m30s", "0x1s",
             "1.0000000001s", "1S",

@@ -4,12 +4,13 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// Watches the system calls of a whole client, so that file I/O on an event loop is noticed whichever library does it.
+    /// Watches the system calls of a whole client, so that file I/O on an event loop is noticed whichever library does
+    /// it.
     @Suite("File access on event loops", .timeLimit(.minutes(3)), .enabled(if: Machine.canTrace, "needs strace"))
     struct EventLoopFileAccessTests {
         /// Runs `redlock` under strace.
         ///
-        /// - Returns: how it ended, and the calls with a path that its event loop threads made.
+        /// - Returns: its result, and the system calls with a file path that its event loop threads made.
         private func trace(_ program: Program, _ arguments: [String]) async throws -> (result: Program.Result, calls: [String]) {
             let log = EventLog()
             defer { log.remove() }
@@ -19,12 +20,12 @@ extension EndToEnd {
             func thread(of line: String) -> Substring { line.prefix { $0.isNumber } }
             let eventLoops = Set(lines.filter { $0.contains(" epoll_") }.map(thread))
             try #require(!eventLoops.isEmpty, "\(result)")
-            // The allocator reads the kernel's settings, which are on no disk.
+            // The allocator reads /proc and /sys, which involves no disk.
             let calls = lines.filter { eventLoops.contains(thread(of: $0)) && $0.contains("\"") && !$0.contains(/"\/(proc|sys)\//) }
             return (result, calls)
         }
 
-        @Test func `none while a client resolves names, reconnects and reloads its certificates`() async throws {
+        @Test func `no file is accessed while a client resolves names, reconnects and reloads its certificates`() async throws {
             let authority = try await CertificateAuthority()
             let identity = try await authority.clientCertificate()
             try await withRedisServer(.init(tls: try await authority.certificate())) { server in
@@ -40,7 +41,7 @@ extension EndToEnd {
         }
 
         @Test(.enabled(if: FileManager.default.fileExists(atPath: "/etc/ssl/certs/ca-certificates.crt"), "needs the system's trust roots"))
-        func `none while a handshake looks for an issuer among the system's trust roots`() async throws {
+        func `no file is accessed while a handshake searches the system's trust roots for an issuer`() async throws {
             let authority = try await CertificateAuthority()
             try await withRedisServer(.init(tls: try await authority.certificate())) { server in
                 let program = Program(trusting: ["rediss://localhost:\(server.port)"])

@@ -4,12 +4,13 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// After a failover, a node's address leads to the promoted replica, while the former primary still serves a connected holder.
+    /// After a failover, a node's address leads to the promoted replica, while the former primary still serves a
+    /// connected holder.
     @Suite("The advice for a former replica", .timeLimit(.minutes(3)))
     struct FormerReplicaAdviceTests {
         private static let maxTTL = 3
 
-        /// What an operator is told to do.
+        /// A step of the advice, with the phrase that identifies it.
         private enum Step: String, CaseIterable {
             case stopPrimary = "stop the former primary"
             case wait = "wait for maxttl"
@@ -24,7 +25,7 @@ extension EndToEnd {
         }
 
         @Test(arguments: [true, false])
-        func `following it gives the lock to no second holder`(quarantine: Bool) async throws {
+        func `following the advice never gives the lock to a second holder`(quarantine: Bool) async throws {
             try await withTemporaryFolder { folder in
                 try await withRedisFleet(2) { fleet in
                     let primary = fleet[0]
@@ -64,7 +65,7 @@ extension EndToEnd {
             }
         }
 
-        /// What `doctor` says about the role.
+        /// Extracts the remedy of the role check from the output of `doctor`.
         private func remedy(in output: String) throws -> Substring {
             try #require(output.firstMatch(of: /(?s)error +role .*?\n +do +(.*?)\n\S/), "\(output)").1
         }

@@ -10,7 +10,7 @@ extension EndToEnd {
             try await program.start(["inspect", "--json", "--timeout", "1s"] + resources).end
         }
 
-        /// What a command sees that runs under a lock.
+        /// Runs `redlock inspect` under `redlock run`, so that the inspected lock is held.
         private func inspect(_ name: String, within program: Program, _ options: String...) async throws -> Program.Result {
             try await program.start(
                 ["run", name, "--pass-nodes", "--ttl", "20s"] + options + ["--", Program.path, "inspect", "--json", name]
@@ -34,7 +34,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("shows no name if the holder wants none, and lets no value write to the terminal")
+        @Test("shows no name with --no-name, and escapes control characters in stored values")
         func names() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -53,7 +53,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("shows who waits, and forgets who is ended or killed")
+        @Test("shows the wait queue, without clients that were terminated or killed")
         func waiters() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -67,7 +67,7 @@ extension EndToEnd {
                     }
                 }
                 var waiters = [try start("a"), try start("a")]
-                // Whoever asks first is first, so the last one must begin after the others.
+                // The queue is first come, first served, so start the last client after the others are queued.
                 try await wait(for: 2)
                 waiters.append(try start("b"))
                 try await wait(for: 3)
@@ -76,7 +76,7 @@ extension EndToEnd {
 
                 waiters[0].signal(SIGTERM)
                 #expect(await waiters[0].end.status == 143)
-                // One that is killed cannot take it back.
+                // A killed client cannot remove its queue entry.
                 waiters[1].signal(SIGKILL)
                 #expect(await waiters[1].end.status == 137)
                 while try await inspect(program, "x")["locks.0.waiting_names"] != ["b"] { try await Task.sleep(for: .milliseconds(600)) }
@@ -108,7 +108,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("does not call a lock free that nodes may have forgotten, nor count a replica")
+        @Test("does not report a lock as free if quarantined nodes may have forgotten it, and does not count a replica")
         func noVotes() async throws {
             try await withRedisFleet { fleet in
                 let young = try await inspect(Program(nodes: fleet.urls), "x")
@@ -122,7 +122,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a reader that goes away ends it silently")
+        @Test("dies silently by SIGPIPE if its reader exits, and reports a closed output")
         func closedOutput() async throws {
             try await withRedisFleet(1) { fleet in
                 let shell = Program(trusting: fleet.urls)

@@ -6,38 +6,38 @@ import Testing
 
 @testable import RedlockCLI
 
-/// Adding up and printing, without a server.
+/// Tests the aggregation and formatting of `redlock list`, without a server.
 @Suite("The list of locks")
 struct ListTests {
     private static let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
 
-    private static func held(_ value: String, _ ttl: Int64?) -> LockReading.State {
+    private static func held(_ value: String, _ ttl: Int64?) -> LockSnapshot.State {
         .held(token: Array(value.utf8), ttl: ttl.map { .milliseconds($0) })
     }
 
     private static let names = ["a", "b", "c"]
 
-    private static func list(_ visits: [Visit<Void>], locks: Int = 0, otherKeys: Int = 0) -> LockList {
-        LockList(names, visits, LockList.Counts(locks: locks, otherKeys: otherKeys))
+    private static func list(_ responses: [NodeResponse<Void>], locks: Int = 0, otherKeys: Int = 0) -> LockList {
+        LockList(names, responses, LockList.Counts(locks: locks, otherKeys: otherKeys))
     }
 
-    /// What is written for a list that is read in these pages. A lock has what the nodes a, b and c store.
+    /// The output for the given pages. Each lock is a name and its states on the nodes a, b and c.
     private static func written(
-        _ pages: [[(String, [LockReading.State])]], width: Int?, prefix: String = "", otherKeys: Int = 0
+        _ pages: [[(String, [LockSnapshot.State])]], width: Int?, prefix: String = "", otherKeys: Int = 0
     ) -> String {
         var writer = LockListWriter(width: width, nodes: names.count)
-        let locks = pages.map { page in page.compactMap { LockList.Lock(Array($0.0.utf8), prefix, $0.1.map { LockReading(state: $0) }) } }
+        let locks = pages.map { page in page.compactMap { LockList.Lock(Array($0.0.utf8), prefix, $0.1.map { LockSnapshot(state: $0) }) } }
         let text = locks.map { writer.text(of: $0) }.joined()
-        let visits = names.map { _ in Visit<Void>(answer: .success(())) }
-        return text + writer.end(of: list(visits, locks: locks.joined().count, otherKeys: otherKeys))
+        let responses = names.map { _ in NodeResponse<Void>(answer: .success(())) }
+        return text + writer.end(of: list(responses, locks: locks.joined().count, otherKeys: otherKeys))
     }
 
-    @Test("is printed as the fixtures say")
+    @Test("the output matches the golden files")
     func printed() throws {
         let page = [
             // One client has a minority, and the holder has the others.
             ("locks:a b", [Self.held("07d2c6aa10934f5b", 100), Self.held("b61f00aa10934f5b", 5000), Self.held("b61f00aa10934f5b", 5000)]),
-            // Released since.
+            // Released between the scan and the read.
             ("locks:gone", [.free, .free, .free]), ("locks:hash", [.wrongType("hash"), .free, .wrongType("hash")]),
             ("locks:hostile", (0..<3).map { _ in Self.held("\(Self.token) \u{1B}[31m\(String(repeating: "x", count: 60))", 9) }),
             ("locks:leftover", [.free, .free, Self.held("x", nil)]),
@@ -50,16 +50,17 @@ struct ListTests {
         }
     }
 
-    private static func page(_ numbers: Range<Int>) -> [(String, [LockReading.State])] {
-        numbers.map { ("k\($0)", [LockReading.State](repeating: held("x", 5), count: 3)) }
+    private static func page(_ numbers: Range<Int>) -> [(String, [LockSnapshot.State])] {
+        numbers.map { ("k\($0)", [LockSnapshot.State](repeating: held("x", 5), count: 3)) }
     }
 
-    @Test("any number of pages is one object, as deep as a single page", arguments: [[], [1], [3, 0, 2], [0, 4]])
+    @Test("the JSON is the same object however the locks are split into pages", arguments: [[], [1], [3, 0, 2], [0, 4]])
     func pages(sizes: [Int]) throws {
-        var pages: [[(String, [LockReading.State])]] = []
+        var pages: [[(String, [LockSnapshot.State])]] = []
         for size in sizes { pages.append(Self.page(pages.joined().count..<pages.joined().count + size)) }
         let text = Self.written(pages, width: nil)
-        let (output, names) = (try JSONOutput(text), pages.joined().map(\.0))
+        let output = try JSONOutput(text)
+        let names = pages.joined().map(\.0)
         #expect(output["locks.key"] == names && output["counts.locks"] == names.count && output["verdict"] == "known")
         let whole = Self.written([pages.joined().map { $0 }], width: nil)
         #expect(text.split(separator: "\n").sorted() == whole.split(separator: "\n").sorted())
@@ -71,26 +72,24 @@ struct ListTests {
         #expect(lines.map { $0.prefix { $0 != " " } } == ["RESOURCE", "k0", "k1", "k2", "3"], "\(lines)")
         var writer = LockListWriter(width: .max, nodes: 3)
         for _ in 1...3 {
-            #expect(!writer.text(of: [LockList.Lock([0x6B], "", [LockReading(state: Self.held("x", 5))])].compactMap(\.self)).isEmpty)
+            #expect(!writer.text(of: [LockList.Lock([0x6B], "", [LockSnapshot(state: Self.held("x", 5))])].compactMap(\.self)).isEmpty)
         }
     }
 
-    @Test("nodes that were not seen, or that restarted, are named")
+    @Test("unfit and quarantined nodes are reported")
     func refused() throws {
         let refusal = NodeFault(.unfit, "is the same server as a under another name")
         let server = try ServerIdentity(ServerInfo("run_id:c\nuptime_in_seconds:1"), readAt: Instant(nanoseconds: 0))
-        let silent = Visit<Void>(answer: .failure(NodeFault(.timedOut, "did not answer")))
-        let (seen, young) = (
-            Visit<Void>(answer: .success(())),
-            Visit<Void>(standing: NodeStanding(identity: server, quarantine: .seconds(9)), answer: .success(()))
-        )
-        let list = Self.list([seen, Visit(refusal: refusal, answer: .success(())), young], locks: 1)
-        let readings = [
-            LockReading(state: Self.held("xx", 60_000)), LockReading(state: .silent(refusal)),
-            LockReading(state: .free, quarantine: .seconds(9)),
+        let silent = NodeResponse<Void>(answer: .failure(NodeFault(.timedOut, "did not answer")))
+        let seen = NodeResponse<Void>(answer: .success(()))
+        let young = NodeResponse<Void>(votingStatus: NodeVotingStatus(identity: server, quarantine: .seconds(9)), answer: .success(()))
+        let list = Self.list([seen, NodeResponse(refusal: refusal, answer: .success(())), young], locks: 1)
+        let snapshots = [
+            LockSnapshot(state: Self.held("xx", 60_000)), LockSnapshot(state: .unavailable(refusal)),
+            LockSnapshot(state: .free, quarantine: .seconds(9)),
         ]
         var writer = LockListWriter(width: 80, nodes: 3)
-        let text = writer.text(of: [try #require(LockList.Lock(Array("x".utf8), "", readings))]) + writer.end(of: list)
+        let text = writer.text(of: [try #require(LockList.Lock(Array("x".utf8), "", snapshots))]) + writer.end(of: list)
         #expect(try Golden.text("list-refused.txt", is: [String(text.dropLast())]) == nil)
         #expect(list.verdict == "known")
         #expect(Self.list([seen, silent, silent]).verdict == "unknown")
@@ -100,7 +99,7 @@ struct ListTests {
 extension EndToEnd {
     @Suite("redlock list", .timeLimit(.minutes(2)))
     struct ListCommandTests {
-        @Test("finds what is there by pattern, more than a step of it, and goes on without a paused and a dead node")
+        @Test("finds locks by pattern across several SCAN pages, and tolerates a paused and a dead node")
         func list() async throws {
             try await withRedisFleet(5) { fleet in
                 let script =
@@ -122,7 +121,7 @@ extension EndToEnd {
                 #expect(try await list("l:\\[x\\]")["locks.resource"] == ["l:[x]"])
                 #expect(try await list("*l:n/1")["locks.resource"] == ["l:n/1"])
 
-                // With what the restarted node may have forgotten, this could be a quorum.
+                // Quarantined nodes may have forgotten the key, so the orphan could have had a quorum.
                 let young = try await Program(nodes: fleet.urls)("list", "l:orphan")
                 #expect(young.output.contains("quarantined 1/5") && young.output.contains("\(fleet.urls[0]): quarantined"), "\(young)")
 

@@ -9,21 +9,23 @@ struct LockVerdictTests {
     private static let a = Array("aaaaaaaaaaaaaaaa".utf8)
     private static let b = Array("bbbbbbbbbbbbbbbb".utf8)
 
-    private static func reading(_ letter: Character, ttl: Int64 = 1000) -> LockReading {
+    /// A snapshot from a letter: `a` and `b` are holders, `h` a hash, `?` unreachable, `!` unfit, `q` free and
+    /// quarantined, `Q` held by b and quarantined, and `-` free.
+    private static func snapshot(_ letter: Character, ttl: Int64 = 1000) -> LockSnapshot {
         switch letter {
-        case "a": LockReading(state: .held(token: a, ttl: .milliseconds(ttl)))
-        case "b": LockReading(state: .held(token: b, ttl: .milliseconds(ttl)))
-        case "h": LockReading(state: .wrongType("hash"))
-        case "?": LockReading(state: .silent(NodeFault(.notConnected, "is down")))
-        case "!": LockReading(state: .silent(NodeFault(.unfit, "is a replica")))
-        case "q": LockReading(state: .free, fencing: nil, quarantine: .milliseconds(ttl))
-        case "Q": LockReading(state: .held(token: b, ttl: .milliseconds(ttl)), quarantine: .milliseconds(ttl))
-        default: LockReading(state: .free)
+        case "a": LockSnapshot(state: .held(token: a, ttl: .milliseconds(ttl)))
+        case "b": LockSnapshot(state: .held(token: b, ttl: .milliseconds(ttl)))
+        case "h": LockSnapshot(state: .wrongType("hash"))
+        case "?": LockSnapshot(state: .unavailable(NodeFault(.notConnected, "is down")))
+        case "!": LockSnapshot(state: .unavailable(NodeFault(.unfit, "is a replica")))
+        case "q": LockSnapshot(state: .free, fencing: nil, quarantine: .milliseconds(ttl))
+        case "Q": LockSnapshot(state: .held(token: b, ttl: .milliseconds(ttl)), quarantine: .milliseconds(ttl))
+        default: LockSnapshot(state: .free)
         }
     }
 
     @Test(
-        "is one of five",
+        "is held, free, split, quarantined or unknown",
         arguments: [
             ("-----", "free"), ("aaaaa", "held"), ("aaa--", "held"), ("aaabb", "held"), ("aaa??", "held"), ("aab--", "split"),
             ("aabb-", "split"),
@@ -37,27 +39,27 @@ struct LockVerdictTests {
             ("aa", "held"), ("a-", "split"), ("aa--", "split"), ("aaa-", "held"), ("??--", "free"),
         ] as [(String, String)])
     func examples(nodes: String, expected: String) {
-        #expect(LockVerdict(nodes.map { Self.reading($0) }).name == expected)
+        #expect(LockVerdict(nodes.map { Self.snapshot($0) }).name == expected)
     }
 
-    @Test("lasts until so many are trusted again that the rest could not complete a quorum")
+    @Test("is quarantined until the remaining quarantined nodes cannot complete a quorum")
     func quarantine() {
-        func readings(_ ttls: [Int64]) -> [LockReading] { ttls.map { Self.reading("q", ttl: $0) } }
-        #expect(LockVerdict(readings([10, 20, 30, 40, 50])) == .quarantined(nodes: 5, left: .milliseconds(30)))
+        func snapshots(_ ttls: [Int64]) -> [LockSnapshot] { ttls.map { Self.snapshot("q", ttl: $0) } }
+        #expect(LockVerdict(snapshots([10, 20, 30, 40, 50])) == .quarantined(nodes: 5, left: .milliseconds(30)))
         #expect(
-            LockVerdict(readings([30, 10, 20]) + [Self.reading("-"), Self.reading("-")])
+            LockVerdict(snapshots([30, 10, 20]) + [Self.snapshot("-"), Self.snapshot("-")])
                 == .quarantined(nodes: 3, left: .milliseconds(10)))
         #expect(
-            LockVerdict(readings([30, 10]) + [Self.reading("a"), Self.reading("a"), Self.reading("-")])
+            LockVerdict(snapshots([30, 10]) + [Self.snapshot("a"), Self.snapshot("a"), Self.snapshot("-")])
                 == .quarantined(nodes: 2, left: .milliseconds(30)))
     }
 
-    /// The verdict must be certain, whatever the silent nodes store.
-    @Test("never claims more than the silent nodes leave open", arguments: 1...5)
+    /// Compares the verdict with every possible content of the unavailable nodes.
+    @Test("is certain whatever the unavailable nodes store", arguments: 1...5)
     func exhaustive(count: Int) {
         let quorum = count / 2 + 1
         for nodes in Self.words("-abh?", count) {
-            let name = LockVerdict(nodes.map { Self.reading($0) }).name
+            let name = LockVerdict(nodes.map { Self.snapshot($0) }).name
             let silent = nodes.count { $0 == "?" }
             let completions = Self.words("-abc", silent).map { filling in nodes.filter { $0 != "?" } + filling }
             let canBeHeld = completions.contains { full in "abc".contains { token in full.count { $0 == token } >= quorum } }
@@ -74,28 +76,29 @@ struct LockVerdictTests {
 
     @Test("holds for as long as the quorum-th largest ttl")
     func ttl() {
-        let readings = [100, 500, 300, 400, 200].map { Self.reading("a", ttl: $0) }
-        #expect(LockVerdict(readings) == .held(token: Self.a, nodes: 5, atLeast: .milliseconds(300)))
-        let forever = LockReading(state: .held(token: Self.a, ttl: nil))
-        #expect(LockVerdict([forever, forever] + readings.prefix(3)) == .held(token: Self.a, nodes: 5, atLeast: .milliseconds(500)))
+        let snapshots = [100, 500, 300, 400, 200].map { Self.snapshot("a", ttl: $0) }
+        #expect(LockVerdict(snapshots) == .held(token: Self.a, nodes: 5, atLeast: .milliseconds(300)))
+        let forever = LockSnapshot(state: .held(token: Self.a, ttl: nil))
+        #expect(LockVerdict([forever, forever] + snapshots.prefix(3)) == .held(token: Self.a, nodes: 5, atLeast: .milliseconds(500)))
         #expect(
-            LockVerdict([forever, forever, forever, Self.reading("a"), Self.reading("-")]) == .held(token: Self.a, nodes: 4, atLeast: nil))
+            LockVerdict([forever, forever, forever, Self.snapshot("a"), Self.snapshot("-")]) == .held(token: Self.a, nodes: 4, atLeast: nil)
+        )
     }
 
-    @Test("replies of a node say what it has")
+    @Test("a node's replies are parsed into a snapshot")
     func replies() throws {
-        func reading(_ value: RESPValue, ttl: Int64, type: String = "string", fence: RESPValue = .null) throws(NodeFault) -> LockReading {
-            try LockReading([value, .integer(ttl), fence, .status(type), .null, .null, .null], .clients, now: 0)
+        func snapshot(_ value: RESPValue, ttl: Int64, type: String = "string", fence: RESPValue = .null) throws(NodeFault) -> LockSnapshot {
+            try LockSnapshot([value, .integer(ttl), fence, .status(type), .null, .null, .null], .clients, now: 0)
         }
-        #expect(try reading(.null, ttl: -2, type: "none") == LockReading(state: .free))
+        #expect(try snapshot(.null, ttl: -2, type: "none") == LockSnapshot(state: .free))
         #expect(
-            try reading(.bulk(Self.a), ttl: 7, fence: .bulk(Array("12".utf8)))
-                == LockReading(state: .held(token: Self.a, ttl: .milliseconds(7)), fencing: 12))
-        // It expired between the two.
-        #expect(try reading(.bulk(Self.a), ttl: -2, type: "none") == LockReading(state: .free))
-        #expect(try reading(.bulk([]), ttl: -1).state == .held(token: [], ttl: nil))
-        #expect(try reading(.error("WRONGTYPE Operation…"), ttl: 9, type: "hash").state == .wrongType("hash"))
-        let denied = #expect(throws: NodeFault.self) { try reading(.error("NOPERM no"), ttl: 9) }
+            try snapshot(.bulk(Self.a), ttl: 7, fence: .bulk(Array("12".utf8)))
+                == LockSnapshot(state: .held(token: Self.a, ttl: .milliseconds(7)), fencing: 12))
+        // The key expired between GET and PTTL.
+        #expect(try snapshot(.bulk(Self.a), ttl: -2, type: "none") == LockSnapshot(state: .free))
+        #expect(try snapshot(.bulk([]), ttl: -1).state == .held(token: [], ttl: nil))
+        #expect(try snapshot(.error("WRONGTYPE Operation…"), ttl: 9, type: "hash").state == .wrongType("hash"))
+        let denied = #expect(throws: NodeFault.self) { try snapshot(.error("NOPERM no"), ttl: 9) }
         #expect(denied?.isRefusal == true && denied?.detail.contains("redlock doctor") == true)
     }
 }

@@ -5,7 +5,7 @@ import Testing
 import Yams
 
 extension EndToEnd {
-    /// The nodes for development in the article on deploying nodes.
+    /// Tests the Compose file for development, which DeployingNodes.md describes.
     @Suite(.timeLimit(.minutes(2))) struct NewServersTests {
         private struct Compose: Decodable {
             struct Services: Decodable {
@@ -13,12 +13,12 @@ extension EndToEnd {
                 let admit: Container
             }
             struct Node: Decodable { let ports: [String] }
-            /// The script is the last word of the command.
+            /// A container whose script is the last argument of its command.
             struct Container: Decodable { let command: [String] }
             let services: Services
         }
 
-        /// Runs a script where `redis-cli -h HOST` reaches the servers of the fleet by the names in the article.
+        /// Runs a script with a `redis-cli` wrapper that maps the host names of the Compose file to the test servers.
         private func run(_ script: String, _ fleet: RedisFleet, in directory: URL) async throws -> Program.Result {
             let ports = zip(["lock1", "lock2", "lock3"], fleet.servers).map { "\($0)) port=\($1.port);;" }.joined(separator: " ")
             let client = directory.appending(path: "redis-cli")
@@ -30,7 +30,7 @@ extension EndToEnd {
             return try await program.start(["-ec", script], "/bin/sh").end
         }
 
-        @Test func `the service in Compose admits new servers, if need be at its second start, and none that restarted`() async throws {
+        @Test func `the Compose service admits new servers, retries after a failure, and never admits a restarted server`() async throws {
             let text = try Repository.text("Fixtures/deploy/development.yaml")
             let services = try YAMLDecoder().decode(Compose.self, from: text).services
             for node in [services.lock1, services.lock2, services.lock3] {

@@ -6,9 +6,9 @@ import Testing
 
 @testable import RedlockCLI
 
-@Suite("What is printed")
+@Suite("The output of the subcommands")
 struct OutputTests {
-    @Test("tokens are recognisable and no more")
+    @Test("only a prefix of a token is shown")
     func tokens() {
         #expect(Escaping.token(Array("0123456789abcdef".utf8)) == "01234567…")
         #expect(Escaping.token(Array("abcd".utf8)) == "ab…")
@@ -19,7 +19,7 @@ struct OutputTests {
     }
 
     @Test(
-        "of a lock's value the token is shown in part, and the name beside it in full, unless it could deceive",
+        "a holder is shown as a token prefix and a full name, with control characters escaped",
         arguments: [
             (" web-3:4711", "web-3:4711", "3fa94c01… (web-3:4711)"), (" two words", "\"two words\"", "3fa94c01… (\"two words\")"),
             ("", "3fa94c01…", "3fa94c01…"),
@@ -33,7 +33,7 @@ struct OutputTests {
     }
 
     @Test(
-        "what the system refuses is named with a remedy that helps",
+        "a refused system resource is reported with a remedy for its errno value",
         arguments: [
             (EPERM, "--security-opt seccomp=unconfined"), (EMFILE, "raise ulimit -n"), (EAGAIN, "raise ulimit -u"),
         ])
@@ -45,60 +45,63 @@ struct OutputTests {
 
     private static let nodes = (1...5).map { "redis://127.0.0.1:710\($0)" }
 
-    @Test("keys that are no text are told apart, and lose nothing")
+    @Test("keys that are not UTF-8 are shown in hexadecimal")
     func binaryKeys() {
         #expect(Escaping.text(Array("orders/锁".utf8)) == "orders/锁")
         #expect(Escaping.text([0x62, 0x69, 0x6E, 0xFF, 0x00]) == "0x62696eff00")
         #expect(Escaping.text((Array("l:".utf8) + [0xFE]).dropFirst(2)) == "0xfe")
     }
 
-    private func report(_ readings: [LockReading]) -> Inspection {
-        Inspection([Inspection.Lock("orders/42", key: LockKey("orders/42"), nodes: Self.nodes, readings)], quorum: 3)
+    private func report(_ snapshots: [LockSnapshot]) -> InspectReport {
+        InspectReport([InspectReport.Lock("orders/42", key: LockKey("orders/42"), nodes: Self.nodes, snapshots)], quorum: 3)
     }
 
-    private static func held(_ token: String, _ ttl: Int64) -> LockReading {
-        LockReading(state: .held(token: Array(token.utf8), ttl: .milliseconds(ttl)), fencing: 1_763_711_111_000_123)
+    private static func held(_ token: String, _ ttl: Int64) -> LockSnapshot {
+        LockSnapshot(state: .held(token: Array(token.utf8), ttl: .milliseconds(ttl)), fencing: 1_763_711_111_000_123)
     }
 
-    @Test("inspect prints what the fixtures say")
+    @Test("the output of inspect matches the golden files")
     func inspect() throws {
         let one = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
         let other = "07d2c6aa10934f5b8e22b1a09f8e7d6c"
         let held = report([
-            Self.held(one, 8123), Self.held(one, 8120), Self.held(one, 8122), LockReading(state: .free),
-            LockReading(
-                state: .silent(NodeFault(.notConnected, "did not finish connecting within 1 s; it accepts connections and does not answer"))
+            Self.held(one, 8123), Self.held(one, 8120), Self.held(one, 8122), LockSnapshot(state: .free),
+            LockSnapshot(
+                state: .unavailable(
+                    NodeFault(.notConnected, "did not finish connecting within 1 s; it accepts connections and does not answer"))
             ),
         ])
         let split = report([
-            Self.held(one, 812), Self.held(other, 1850), Self.held(one, 813), LockReading(state: .wrongType("hash")),
-            LockReading(state: .held(token: [0xFF, 0, 1, 2, 3, 4, 5, 6, 7, 8], ttl: nil)),
+            Self.held(one, 812), Self.held(other, 1850), Self.held(one, 813), LockSnapshot(state: .wrongType("hash")),
+            LockSnapshot(state: .held(token: [0xFF, 0, 1, 2, 3, 4, 5, 6, 7, 8], ttl: nil)),
         ])
-        var young = LockReading(state: .free)
+        var young = LockSnapshot(state: .free)
         young.quarantine = .milliseconds(58_300)
         let quarantined = report([
             Self.held(one, 8123), young, young,
-            LockReading(state: .silent(NodeFault(.unfit, "is a replica: it would lose or repeat its master's votes"))),
-            LockReading(state: .free, fencing: 17),
+            LockSnapshot(state: .unavailable(NodeFault(.unfit, "is a replica: it would lose or repeat its master's votes"))),
+            LockSnapshot(state: .free, fencing: 17),
         ])
         let named = report([
-            Self.held("\(one) nightly@web-3:4711", 8123), Self.held("\(one) nightly@web-3:4711", 8120), LockReading(state: .free),
+            Self.held("\(one) nightly@web-3:4711", 8123), Self.held("\(one) nightly@web-3:4711", 8120), LockSnapshot(state: .free),
             Self.held("\(one) nightly@web-3:4711", 8122), Self.held("\(other) two \u{1B}[31m words", 30),
         ])
-        func waiting(_ reading: LockReading, _ members: String...) -> LockReading {
-            var reading = reading
-            reading.waiting = members.map { Array($0.utf8) }
-            return reading
+        func waiting(_ snapshot: LockSnapshot, _ members: String...) -> LockSnapshot {
+            var snapshot = snapshot
+            snapshot.waiting = members.map { Array($0.utf8) }
+            return snapshot
         }
         let ids = (0..<3).map { String(repeating: "\($0)", count: 32) }
-        let (first, second, third) = ("\(ids[0]) nightly@web-1:7", "\(ids[1]) nightly@web-1:7", "\(ids[2]) two \u{1B}[31m words")
+        let first = "\(ids[0]) nightly@web-1:7"
+        let second = "\(ids[1]) nightly@web-1:7"
+        let third = "\(ids[2]) two \u{1B}[31m words"
         let waited = report([
             waiting(Self.held("\(one) nightly@web-3:4711", 8123), first, second), waiting(Self.held(one, 8120), second, third),
-            waiting(LockReading(state: .free)), Self.held("\(one) nightly@web-3:4711", 8122), Self.held("\(one) nightly@web-3:4711", 8122),
+            waiting(LockSnapshot(state: .free)), Self.held("\(one) nightly@web-3:4711", 8122), Self.held("\(one) nightly@web-3:4711", 8122),
         ])
         let strangers = report([
-            Self.held("\(one) nightly@web-3:4711", 8123), Self.held("\(one) nightly@web-3:4711", 8120), LockReading(state: .free),
-            LockReading(state: .free), Self.held("\(other) two \u{1B}[31m words", 30),
+            Self.held("\(one) nightly@web-3:4711", 8123), Self.held("\(one) nightly@web-3:4711", 8120), LockSnapshot(state: .free),
+            LockSnapshot(state: .free), Self.held("\(other) two \u{1B}[31m words", 30),
         ])
         let names = [
             ("held", held), ("split", split), ("quarantined", quarantined), ("named", named), ("strangers", strangers), ("waited", waited),
@@ -109,24 +112,24 @@ struct OutputTests {
         }
     }
 
-    @Test("release prints what the fixtures say")
+    @Test("the output of release matches the golden files")
     func release() throws {
         let token = Array("3fa94c01d2e84b7c9a5501f2e3d4c5b6".utf8)
         let named = token + Array(" nightly@web-3:4711".utf8)
-        func removal(_ outcomes: [LockRemoval.Outcome], fence: UInt64?) -> Removal {
+        func removal(_ outcomes: [LockRemoval.Outcome], fence: UInt64?) -> ReleaseReport {
             let verdict = RemovalVerdict(outcomes, anyHolder: fence != nil)
-            return Removal(
+            return ReleaseReport(
                 "orders/42", LockKey("orders/42"), Array(Self.nodes.prefix(outcomes.count)), verdict, outcomes, fence: fence)
         }
         let released = [named, named, token].map {
             LockRemoval.Outcome(state: .held(token: $0, ttl: .milliseconds(8123)), isReleased: true)
         }
         let forced = removal(
-            released + [.init(state: .free), .init(state: .silent(NodeFault(.notConnected, "refused the connection")))], fence: 42)
+            released + [.init(state: .free), .init(state: .unavailable(NodeFault(.notConnected, "refused the connection")))], fence: 42)
         func held(_ token: [UInt8]) -> LockRemoval.Outcome { .init(state: .held(token: token, ttl: .seconds(8))) }
         let other = removal(
             [
-                held(named), held(named), .init(state: .wrongType("hash")), .init(state: .silent(NodeFault(.unfit, "is a Sentinel"))),
+                held(named), held(named), .init(state: .wrongType("hash")), .init(state: .unavailable(NodeFault(.unfit, "is a Sentinel"))),
                 .init(state: .free),
             ],
             fence: nil)
@@ -139,21 +142,22 @@ struct OutputTests {
         }
     }
 
-    @Test("status prints what the fixtures say")
+    @Test("the output of status matches the golden files")
     func status() throws {
-        func visit(_ info: String, _ quarantine: Duration? = nil) throws -> Visit<Status.Health> {
+        func response(_ info: String, _ quarantine: Duration? = nil) throws -> NodeResponse<StatusReport.Health> {
             let server = try ServerIdentity(ServerInfo("run_id:\(info.hashValue)\nrole:master\n\(info)"), readAt: Instant(nanoseconds: 0))
-            let standing = NodeStanding(identity: server, quarantine: quarantine)
-            return Visit(standing: standing, refusal: Preflight.refusal(of: server), answer: .success(.init(roundTripUs: 218)))
+            let votingStatus = NodeVotingStatus(identity: server, quarantine: quarantine)
+            return NodeResponse(
+                votingStatus: votingStatus, refusal: Preflight.refusal(of: server), answer: .success(.init(roundTripUs: 218)))
         }
-        let status = Status(
+        let status = StatusReport(
             Self.nodes,
             [
-                try visit("valkey_version:8.1.3\nuptime_in_seconds:1047600"),
-                try visit("valkey_version:8.1.3\nuptime_in_seconds:3", .milliseconds(58_300)),
-                try visit("redis_version:7.0.15\nrole:slave\nuptime_in_seconds:1047600"),
-                Visit(answer: .failure(NodeFault(.notConnected, "refused the connection"))),
-                Visit(answer: .failure(NodeFault(errorReply: "NOAUTH Authentication required."))),
+                try response("valkey_version:8.1.3\nuptime_in_seconds:1047600"),
+                try response("valkey_version:8.1.3\nuptime_in_seconds:3", .milliseconds(58_300)),
+                try response("redis_version:7.0.15\nrole:slave\nuptime_in_seconds:1047600"),
+                NodeResponse(answer: .failure(NodeFault(.notConnected, "refused the connection"))),
+                NodeResponse(answer: .failure(NodeFault(errorReply: "NOAUTH Authentication required."))),
             ])
         #expect(!status.isAvailable)
         #expect(try Golden.text("status.txt", is: status.lines(width: 80)) == nil)

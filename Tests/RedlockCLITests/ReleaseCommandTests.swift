@@ -15,7 +15,7 @@ extension EndToEnd {
             for server in fleet.servers { #expect(try await server.cli("EXISTS", "x") == "0", sourceLocation: sourceLocation) }
         }
 
-        @Test("deletes by token, from each source of it, and leaves another's alone")
+        @Test("releases with a token from the option, standard input or the environment, but not another holder's lock")
         func token() async throws {
             try await withRedisFleet(3) { fleet in
                 var program = Program(trusting: fleet.urls)
@@ -39,7 +39,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("deletes by token what is held under a name, and names whom it leaves alone or takes from")
+        @Test("releases a named holder's lock by its token, and reports the holder's name")
         func named() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -78,7 +78,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a lock taken by force is not its holder's again when that extends it, fenced or not", arguments: [true, false])
+        @Test("a holder cannot restore a force-released lock by extending it, with or without fencing", arguments: [true, false])
         func forceIsFinal(fencing: Bool) async throws {
             let log = EventLog()
             defer { log.remove() }
@@ -88,11 +88,11 @@ extension EndToEnd {
                     ["run", "x", "--ttl", "2s"] + (fencing ? [] : ["--no-fencing"])
                         + ["--", "sh", "-c", "echo started >>\"$0\"; sleep 60", log.path])
                 try await log.wait(for: "started")
-                // It restarted without its key. The holder that the other nodes store counts for it too.
+                // This node restarts without the key. Its marker must name the holder that the other nodes store.
                 try await fleet.servers[0].wipe()
                 let broken = try await program("release", "x", "--force", "--yes", "--json")
                 #expect(broken.status == 0, "\(broken.errors)")
-                // Once more, as people do. It must not forget whose lock it was.
+                // A second forced release must not erase the marker of the first.
                 let again = try await program("release", "x", "--force", "--yes")
                 #expect(again.status == 0, "\(again.errors)")
                 #expect(await holder.end.status == 70)
@@ -101,7 +101,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("takes a lock by force from a holder, whose extensions the next holder outlives with a larger fencing token")
+        @Test("a forced release ends the holder, and the next holder gets a larger fencing token")
         func force() async throws {
             let log = EventLog()
             defer { log.remove() }
@@ -112,7 +112,7 @@ extension EndToEnd {
                     "echo \"$REDLOCK_FENCING_TOKEN\" >>\"$0\"; echo started >>\"$0\"; sleep 60", log.path,
                 ])
                 try await log.wait(for: "started")
-                // The next holder works until the first one has found out.
+                // The next holder keeps the lock until the first one has noticed its loss.
                 let next = try program.start(
                     [
                         "-c",
@@ -120,7 +120,7 @@ extension EndToEnd {
                             + "-- sh -c 'echo $REDLOCK_FENCING_TOKEN >&2; until grep -q over \"$0\"; do sleep 0.05; done' \(log.path)",
                     ], "/bin/sh")
                 let end = await holder.end
-                // With the ttl, it would end for want of extensions.
+                // The holder must end because the lock was taken away, not because its ttl ran out.
                 #expect(end.status == 70 && end.errors.contains("took the lock away"), "\(end)")
                 #expect(end.errors.contains("the command is killed"), "\(end)")
                 log.append("over")
@@ -146,7 +146,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("by force with dead, mute and foreign nodes: no promise that cannot be kept")
+        @Test("a forced release reports keys of another type, and dead and paused nodes")
         func trouble() async throws {
             try await withRedisFleet { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -166,7 +166,7 @@ extension EndToEnd {
                 for dead in [2, 4] { await fleet[dead].kill() }
                 let three = try await program("release", "x", "--force", "--yes", "--json")
                 #expect(three.status == 69 && three["verdict"] == "unknown", "\(three)")
-                #expect(try await fleet[0].cli("EXISTS", "x") == "0", "what could be deleted is")
+                #expect(try await fleet[0].cli("EXISTS", "x") == "0", "the reachable nodes were still cleared")
             }
         }
     }

@@ -6,13 +6,14 @@ import Testing
 
 @Suite("The verdict on a release")
 struct RemovalVerdictTests {
+    /// An outcome from a letter: `r` released, `b` another holder, `h` a hash, `?` unreachable, `!` unfit, `-` free.
     private static func outcome(_ letter: Character) -> LockRemoval.Outcome {
-        let state: LockReading.State =
+        let state: LockSnapshot.State =
             switch letter {
             case "r", "b": .held(token: [UInt8](repeating: letter.asciiValue ?? 0, count: 16), ttl: .seconds(1))
             case "h": .wrongType("hash")
-            case "?": .silent(NodeFault(.notConnected, "is down"))
-            case "!": .silent(NodeFault(.unfit, "is a replica"))
+            case "?": .unavailable(NodeFault(.notConnected, "is down"))
+            case "!": .unavailable(NodeFault(.unfit, "is a replica"))
             default: .free
             }
         return LockRemoval.Outcome(state: state, isReleased: letter == "r")
@@ -24,7 +25,7 @@ struct RemovalVerdictTests {
             ("rrrrr", "released", "released"), ("rr---", "released", "released"), ("rrr??", "released", "released"),
             ("rr???", "unknown", "unknown"), ("r?!?-", "unknown", "unknown"), ("-----", "free", "free"), ("---??", "free", "free"),
             ("--???", "unknown", "unknown"), ("bbbbb", "not_released", "not_released"), ("b----", "not_released", "not_released"),
-            // By token only one's own counts; by force nobody may be left.
+            // A release by token considers only its own value. A forced release must leave no holder.
             ("rbbbb", "released", "not_released"), ("rh---", "released", "not_released"), ("h----", "not_released", "not_released"),
             ("b???-", "not_released", "not_released"), ("r", "released", "released"), ("?", "unknown", "unknown"),
             ("rr??", "released", "released"), ("r???", "unknown", "unknown"),
@@ -38,15 +39,15 @@ struct RemovalVerdictTests {
     }
 
     @Test("does not say free while so many nodes may have forgotten the lock that they could hold it")
-    func forgetful() {
-        func verdict(_ nodes: String, _ forgetful: Int) -> String {
-            RemovalVerdict(nodes.map(Self.outcome), anyHolder: true, forgetful: forgetful).name
+    func quarantined() {
+        func verdict(_ nodes: String, _ quarantined: Int) -> String {
+            RemovalVerdict(nodes.map(Self.outcome), anyHolder: true, quarantined: quarantined).name
         }
         #expect(["-", "---", "?--"].map { verdict($0, 1) } == ["unknown", "free", "unknown"])
         #expect(verdict("---", 2) == "unknown" && verdict("r--", 2) == "released")
     }
 
-    @Test("has a status for each")
+    @Test("determines the exit status")
     func statuses() {
         #expect(
             ["rrr", "---", "bbb", "h--", "???"].map { RemovalVerdict($0.map(Self.outcome), anyHolder: true).status } == [0, 0, 75, 75, 69])

@@ -7,7 +7,7 @@ import Testing
 extension EndToEnd {
     @Suite("redlock run", .timeLimit(.minutes(3)))
     struct RunCommandTests {
-        @Test("exits as its command did, hands on its output, and gives the lock back")
+        @Test("passes on the exit status and output of its command, and releases the lock")
         func statusAndOutput() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -28,7 +28,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("tells its command the resource and the fencing token, which rises")
+        @Test("passes the resource and an increasing fencing token to its command")
         func environment() async throws {
             try await withRedisFleet(3) { fleet in
                 var program = Program(trusting: fleet.urls)
@@ -46,7 +46,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("keeps the nodes and the passwords to itself, unless it is asked to pass them on")
+        @Test("hides the nodes and passwords from its command, unless --pass-nodes is given")
         func secrets() async throws {
             let file = EventLog()
             defer { file.remove() }
@@ -67,7 +67,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("hands on arguments byte for byte, signals as they were, and none of its connections")
+        @Test("passes on arguments byte for byte and signal dispositions unchanged, but none of its connections")
         func inheritance() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -77,12 +77,12 @@ extension EndToEnd {
                     "run", "y", "--pass-nodes", "--", "sh", "-c", "{ \(script); } | od -An -tx1", Program.path)
                 #expect(bytes.output.filter { $0 != " " } == "61ff62\n", "\(bytes)")
                 guard Machine.hasProc else { return }
-                // A command may have such a name, too.
+                // The name of the command need not be UTF-8 either.
                 let file = "d=$(mktemp -d); f=$d/$(printf 'a\\377'); echo 'echo ran' >\"$f\"; chmod +x \"$f\""
                 let odd = try await program.shell("\(file); \(Program.path) run x -- \"$f\"; rm -r \"$d\"")
                 #expect(odd.output == "ran\n", "\(odd)")
-                // The command gets the same as from a shell: the same descriptors, normal signal handling, and systemd's sockets.
-                // The C library has signals of its own from 32 on.
+                // The command gets the same as from a shell: the same descriptors, normal signal handling, and
+                // systemd's sockets. The C library has signals of its own from 32 on.
                 let state = "ls /proc/self/fd; grep Sig[IB] /proc/self/status | grep -o .......$; test $LISTEN_PID = $$; echo $?"
                 let both = try await program.shell("export LISTEN_PID=$$; \(state); exec \(Program.path) run x -- sh -c '\(state)'")
                 let lines = both.output.split(separator: "\n")
@@ -91,10 +91,10 @@ extension EndToEnd {
         }
 
         @Test("shares a lock, hands out permits by number, and holds several locks")
-        func family() async throws {
+        func lockTypes() async throws {
             try await withRedisFleet(3) { fleet async throws in
                 let program = Program(trusting: fleet.urls)
-                /// What a shell prints that runs under a lock. Others run inside, at the same time.
+                /// The output of a script that runs under the outer lock, and may start further `redlock run` commands.
                 func inside(_ outer: String..., script: String) async throws -> String {
                     let run = ["run", "--try", "--pass-nodes"] + outer + ["--", "sh", "-c", script, Program.path]
                     return try await program.start(run).end.output
@@ -107,7 +107,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("keeps a lock taken for as long as it was told, and no longer")
+        @Test("--at-least keeps the lock for that long, and no longer")
         func atLeast() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -121,7 +121,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("says who holds the lock, or nothing if it is to be quiet, and exits as it is told")
+        @Test("reports the holder of a contended lock unless --quiet is given, and exits with the status of --on-held")
         func held() async throws {
             try await withRedisFleet(3) { fleet in
                 func hold(_ command: String...) async throws {
@@ -154,7 +154,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("ends a command that has had the lock for long enough, and fits the ttl into --max-ttl")
+        @Test("--at-most terminates the command, and the default ttl is limited by --max-ttl")
         func limits() async throws {
             try await withRedisFleet(1) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -165,7 +165,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("too few nodes is 75, with the reason of each")
+        @Test("exits with 75 without a quorum, and gives each node's reason")
         func unreachable() async throws {
             try await withRedisFleet(3) { fleet in
                 await fleet[0].kill()
@@ -193,9 +193,9 @@ extension EndToEnd {
             }
         }
 
-        @Test("a command that is not there is 127, one that cannot be run 126, before any lock is taken")
+        @Test("exits with 127 for a missing command and 126 for one that is not executable, before acquiring the lock")
         func notFound() async throws {
-            // Nobody asks this node.
+            // The lookup fails before this node is contacted.
             #expect(try await Program(nodes: [LoopbackServer.refusing])("run", "x", "--", "no-such-command").status == 127)
             let statuses = ["no-such-command", "/no/such/file", "/tmp", #filePath, ""].map { command in
                 do throws(CommandFailure) { _ = try ProgramLookup.find(Array(command.utf8)) } catch { return error.status }
@@ -204,7 +204,7 @@ extension EndToEnd {
             #expect(statuses == [127, 127, 126, 126, 127])
         }
 
-        @Test("a script without an interpreter line is run as a shell does, one with a missing one is 127 and gives the lock back")
+        @Test("runs a script without a shebang line with sh; a missing interpreter gives 127 and releases the lock")
         func scripts() async throws {
             let script = EventLog()
             defer { script.remove() }

@@ -4,17 +4,18 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// The lock is held until nothing of the command is left, whatever ended it.
+    /// The lock must be held until the command's whole process group has exited, however the command ends.
     @Suite("redlock run at the end of its command", .timeLimit(.minutes(3)))
     struct RunEndTests {
-        /// A shell that dies at once by SIGTERM, and its program in the foreground, which gets its own script.
+        /// A shell that dies at once on SIGTERM, with a foreground child that runs `script`.
         private static func foreground(_ script: String) -> String {
             "sh -c '\(script)' \"$0\"; true"
         }
 
-        @Test("a lost lock ends a command that obeys, and what it started, also if nobody reads what redlock says")
+        @Test("a lost lock terminates the command and its children, even if redlock's output is blocked")
         func unreadOutput() async throws {
-            let (log, full) = (EventLog(), FullPipe())
+            let log = EventLog()
+            let full = FullPipe()
             defer { log.remove() }
             try await withRedisFleet(3) { fleet in
                 var program = Program(trusting: fleet.urls)
@@ -36,7 +37,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a shell that dies at once does not give the lock away while its program tidies up", arguments: [SIGTERM, SIGKILL])
+        @Test("the lock is held while the child of a dead shell cleans up", arguments: [SIGTERM, SIGKILL])
         func programInForeground(number: Int32) async throws {
             let tidying = """
                 trap "sleep 0.5; echo tidied >>\\"$0\\"; exit" TERM; echo "pid $PPID" >>"$0"; echo started >>"$0"
@@ -47,7 +48,7 @@ extension EndToEnd {
                 let holder = try await Holder(program, script: Self.foreground(tidying))
                 defer { holder.remove() }
                 let waiter = try holder.next(program)
-                // SIGKILL hits the shell alone, as from the kernel when memory is short.
+                // SIGKILL hits only the shell, as the OOM killer would.
                 if number == SIGKILL { kill(holder.group, number) } else { holder.process.signal(number) }
                 #expect(await holder.process.end.status == 128 + number)
                 #expect(await waiter.end.status == 0)
@@ -55,7 +56,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("what does not end after a signal is killed before the lock is released")
+        @Test("a child that ignores the signal is killed before the lock is released")
         func stubborn() async throws {
             let working = """
                 trap "" TERM; echo "pid $PPID" >>"$0"; echo started >>"$0"; while :; do echo work >>"$0"; sleep 0.01; done
@@ -74,7 +75,7 @@ extension EndToEnd {
         }
 
         @Test(
-            "a redlock that is killed or crashes takes its command with it, and then the lock is free",
+            "if redlock is killed or crashes, its command is terminated before the lock becomes free",
             arguments: [("term", SIGKILL), ("kill", SIGILL)])
         func killedRedlock(onLost: String, number: Int32) async throws {
             try await withRedisFleet(3) { fleet in
@@ -110,7 +111,7 @@ extension EndToEnd {
         func stopped() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
-                // A shell that is stopped while it starts a program does not count as stopped, so this one becomes the program.
+                // A shell that is stopped while it forks is not reported as stopped, so use exec.
                 let holder = try await Holder(program, "--ttl", "2s", script: Holder.started("exec sleep 60"))
                 defer { holder.remove() }
                 kill(-holder.group, SIGSTOP)
@@ -121,13 +122,14 @@ extension EndToEnd {
             }
         }
 
-        /// `script` starts a command as `ssh -t`, `xterm -e` and `tmux new-session` do: on a terminal, and without a shell that
-        /// could continue what Ctrl-Z has stopped.
+        /// `script` starts a command as `ssh -t`, `xterm -e` and `tmux new-session` do: on a terminal, but without a
+        /// job-control shell.
         @Test(
-            "Ctrl-Z where no shell could continue the command does not stop it",
+            "Ctrl-Z does not suspend the command without a job-control shell",
             .enabled(if: Machine.hasTerminals && Machine.hasProc, "needs script(1) of util-linux, and /proc"), arguments: ["", " | cat"])
         func terminalWithoutShell(pipeline: String) async throws {
-            let (log, keyboard) = (EventLog(), EventLog())
+            let log = EventLog()
+            let keyboard = EventLog()
             defer {
                 log.remove()
                 keyboard.remove()

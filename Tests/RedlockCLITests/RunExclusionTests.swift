@@ -5,10 +5,10 @@ import Testing
 extension EndToEnd {
     @Suite("redlock run among processes", .timeLimit(.minutes(3)))
     struct RunExclusionTests {
-        /// Adds one to a number in a file. Counts are lost as soon as two processes do that at once.
+        /// A script that increments a number in a file. Increments are lost if two processes run it at once.
         private static let count = "n=$(cat \"$0\"); sleep 0.02; echo $((n + 1)) >\"$0\""
 
-        @Test("of eight processes one is inside at a time")
+        @Test("eight processes exclude each other")
         func processes() async throws {
             let file = EventLog()
             defer { file.remove() }
@@ -26,7 +26,7 @@ extension EndToEnd {
         }
 
         @Test(
-            "of two that do not wait and start at the same moment, one gets the lock",
+            "of two simultaneous runs with --try, exactly one gets the lock",
             arguments: [["x"], ["x", "--permits", "1"], ["b", "a", "c"]])
         func ties(names: [String]) async throws {
             try await withRedisFleet { fleet in
@@ -39,7 +39,7 @@ extension EndToEnd {
                     let running = try (0..<2).map { _ in try program.start(["run", "--try"] + names + hold) }
                     let ends = await withTaskGroup(of: Int32.self) { group in
                         for process in running { group.addTask { await process.end.status } }
-                        // The other one has the lock until then.
+                        // The winner holds the lock until the loser has exited.
                         let loser = await group.next()
                         log.append("out")
                         return [loser, await group.next()]
@@ -49,14 +49,14 @@ extension EndToEnd {
             }
         }
 
-        @Test("a redlock that was stopped for longer than its lease ends its command as soon as it goes on")
+        @Test("a redlock that was paused for longer than its lease terminates its command as soon as it resumes")
         func suspended() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
                 let holder = try await Holder(program, "--ttl", "1s", script: Holder.started("sleep 60"))
                 defer { holder.remove() }
                 holder.process.signal(SIGSTOP)
-                // Somebody else gets the lock: nobody extends it any more.
+                // The paused process cannot extend the lock, so another client acquires it.
                 #expect(try await program("run", "x", "--wait", "30s", "--", "true").status == 0)
                 holder.process.signal(SIGCONT)
                 #expect(await holder.process.end.status == 70)

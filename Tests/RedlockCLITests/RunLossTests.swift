@@ -31,7 +31,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("with --on-lost kill it is killed unasked, with what it started, and before anybody else can have the lock")
+        @Test("with --on-lost kill, the process group gets only SIGKILL, before another client can acquire the lock")
         func killed() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -51,15 +51,16 @@ extension EndToEnd {
             }
         }
 
-        @Test("with --on-lost ignore it goes on, the loss is said, and its status does not hide that the lock was over")
+        @Test("with --on-lost ignore, the command continues, and the loss shows in a message and in the exit status")
         func ignored() async throws {
-            let (log, errors) = (EventLog(), EventLog())
+            let log = EventLog()
+            let errors = EventLog()
             defer {
                 log.remove()
                 errors.remove()
             }
             try await withRedisFleet(3) { fleet in
-                // Longer than the time from the loss to the lock's end, which is a tenth of the ttl.
+                // The last sleep outlasts the validity, which ends a tenth of the ttl after the loss is reported.
                 let body =
                     "trap 'echo TERM >>\"$0\"' TERM; echo started >>\"$0\"; until grep -q go \"$0\"; do sleep 0.01; done; sleep 0.5; exit 3"
                 var program = Program(trusting: fleet.urls)
@@ -86,7 +87,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("signals reach the command, which decides what they mean")
+        @Test("signals are forwarded to the command, which may handle them")
         func forwards() async throws {
             let log = EventLog()
             defer { log.remove() }
@@ -111,10 +112,10 @@ extension EndToEnd {
             }
         }
 
-        @Test("a signal ends the wait for the lock, and nothing of it is left")
+        @Test("a signal cancels the wait for the lock, and leaves no key behind")
         func signalWhileWaiting() async throws {
             try await withRedisFleet(3) { fleet in
-                // On one node only, because attempts leave their values on the others for a moment.
+                // Another library holds a quorum, so the waiter's attempts can only take the third node.
                 for index in 0..<2 { _ = try await fleet[index].cli("SET", "x", "another-library", "PX", "60000") }
                 let waiter = try Program(trusting: fleet.urls).start(["run", "x", "--wait", "60s", "--", "echo", "never"])
                 try await eventually("a client in line") { try await fleet[0].cli("ZCARD", "redlock.line:x") == "1" }

@@ -4,10 +4,10 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// How a command comes to its lock: by name, by settings, and from a crontab.
-    @Suite("redlock run and what it is told", .timeLimit(.minutes(3)))
+    /// Tests how settings, lock names and the form of the command affect `redlock run`.
+    @Suite("redlock run with settings and arguments", .timeLimit(.minutes(3)))
     struct RunSettingsTests {
-        @Test("obeys the settings of all clients, and an option more")
+        @Test("uses the shared client settings, which options override")
         func settings() async throws {
             try await withRedisFleet(3) { fleet in
                 var program = Program(trusting: fleet.urls)
@@ -32,7 +32,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a command that waits for the lock under which it was started says so after a moment")
+        @Test("a nested run that waits for its parent's lock reports that")
         func nested() async throws {
             let errors = EventLog()
             defer { errors.remove() }
@@ -60,7 +60,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("takes a line for a shell, as flock does")
+        @Test("-c runs a line in a shell, as flock does")
         func line() async throws {
             try await withRedisFleet(1) { fleet in
                 let program = Program(trusting: fleet.urls)

@@ -4,27 +4,32 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// A container near its limits refuses a thread, a process or a descriptor, and has it again a moment later.
+    /// Simulates a container near its limits, in which creating a thread, a process or a descriptor fails temporarily.
     @Suite(
         "redlock run when the system refuses something", .timeLimit(.minutes(3)),
         .enabled(if: Preload.isPossible, "needs Linux and a C compiler"))
     struct RunShortageTests {
-        /// Also those that only SwiftNIO and Swift's runtime make.
+        /// The calls to fail, including those that only SwiftNIO and the Swift runtime make.
         private static let calls = [
             "pthread_create", "fork", "socket", "pipe", "pipe2", "epoll_create", "epoll_create1", "eventfd", "timerfd_create",
         ]
 
-        /// What one `redlock run` did while one of its calls failed.
+        /// The result of one `redlock run` with a failing call.
         private struct Run {
             let status: Int32
             let hasRun: Bool
-            /// How often it made the call.
+            /// How often the process made the call.
             let count: Int
         }
 
-        /// - Parameter number: which call fails; 0 for none, and `3+` for all from the third on.
+        /// Runs `redlock run` with an injected failure, and checks that its command never runs without the lock.
+        ///
+        /// - Parameter number: which invocation of `call` fails: 0 for none, `3` for the third, `3+` for all from the
+        ///   third on.
         private func run(_ call: String, failing number: String, _ fleet: RedisFleet, _ library: String) async throws -> Run {
-            let (log, calls, name) = (EventLog(), EventLog(), "\(call)-\(number)")
+            let log = EventLog()
+            let calls = EventLog()
+            let name = "\(call)-\(number)"
             defer { for log in [log, calls] { log.remove() } }
             var program = Program(trusting: fleet.urls)
             program.variables.merge(
@@ -39,8 +44,8 @@ extension EndToEnd {
             }
             let script = Holder.started("until grep -q go \"$0\"; do sleep 0.05; done")
             let command = try program.start(["run", name, "--ttl", "2s", "--wait", "1m", "--", "sh", "-c", script, log.path])
-            // A command that has to be asked to end may be. One that has to be killed fails the test.
-            let impatience = Task {
+            // A hanging redlock may need SIGTERM. If it needs SIGKILL, the test fails.
+            let watchdog = Task {
                 try await Task.sleep(for: .seconds(30))
                 command.signal(SIGTERM)
                 try await Task.sleep(for: .seconds(30))
@@ -53,17 +58,17 @@ extension EndToEnd {
                 log.append("go")
             }
             let end = await command.end
-            impatience.cancel()
+            watchdog.cancel()
             work.cancel()
             _ = await work.result
             let hasRun = log.lines.contains("started")
             if hasRun { #expect(try !ProcessTable.hasGroup(try log.group), "\(name): the command goes on alone") }
-            // After a crash, its ttl ends it.
+            // After a crash, the lock expires by its ttl.
             while try await holders() >= 2 { try await Task.sleep(for: .milliseconds(100)) }
             return Run(status: end.status, hasRun: hasRun, count: calls.lines.count)
         }
 
-        @Test("one call that fails, whichever it is, leaves no lock that nobody can end")
+        @Test("whichever call fails, redlock can still be terminated and its lock ends")
         func refusedOnce() async throws {
             try await Preload.with("failing-call") { library in
                 try await withRedisFleet(3) { fleet in
@@ -74,7 +79,7 @@ extension EndToEnd {
                         failures += (0..<run.count).map { (call, "\($0 + 1)") }
                     }
                     #expect(Set(failures.map(\.0)).isSuperset(of: ["pthread_create", "fork", "socket", "pipe"]))
-                    // Threads that the system refuses for good.
+                    // Permanent failures to create threads.
                     failures += (1...4).map { ("pthread_create", "\($0)+") }
                     try await withThrowingTaskGroup(of: Void.self) { group in
                         for (index, (call, number)) in failures.enumerated() {

@@ -7,7 +7,7 @@ extension EndToEnd {
     /// Programs that look dead in /proc, or are hard to find there, must not outlive the lock.
     @Suite("redlock run and programs that survive SIGTERM", .timeLimit(.minutes(3)))
     struct RunSurvivorTests {
-        /// Python, to ignore SIGTERM and define `work`, which says that the program runs.
+        /// Python code that ignores SIGTERM and defines `work`, which logs that the program is running.
         private static let prelude = """
             import ctypes, os, signal, sys, threading, time
             signal.signal(signal.SIGTERM, signal.SIG_IGN)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedlockCLI
 
-@Suite("The time of a lease under redlock run")
+@Suite("The timing of a lease under redlock run")
 struct RunTimingTests {
     private func timing(_ ttl: String, _ grace: String? = nil, maxTTL: String = "60s") throws -> RunTiming {
         try RunTiming(ttl: .argument(ttl), grace: grace.map(Duration.argument), maxTTL: .argument(maxTTL))
@@ -20,7 +20,8 @@ struct RunTimingTests {
     }
 
     @Test(
-        "says what would fit, and that fits", arguments: [("5s", "4s"), ("10s", "5s"), ("30s", "20s"), ("1s", "450ms"), ("500ms", "333ms")])
+        "the error for a grace that does not fit suggests values that fit",
+        arguments: [("5s", "4s"), ("10s", "5s"), ("30s", "20s"), ("1s", "450ms"), ("500ms", "333ms")])
     func remedies(ttl: String, grace: String) throws {
         let error = try #require(throws: (any Error).self) { try timing(ttl, grace) }
         let words = "\(error)".split(whereSeparator: " ,\")".contains).map(String.init)
@@ -37,14 +38,15 @@ struct RunTimingTests {
         #expect(DriftBound().validity(of: Nanoseconds(longest.ttl)).duration - longest.safetyMargin > longest.ttl * 0.4)
     }
 
-    @Test("has a grace only where the command is asked to end", arguments: [LossPolicy.kill, .ignore])
+    @Test("has a grace period only with --on-lost term", arguments: [LossPolicy.kill, .ignore])
     func graceless(onLost: LossPolicy) throws {
-        let (ttl, most) = (Duration.seconds(10), Duration.seconds(60))
+        let ttl = Duration.seconds(10)
+        let most = Duration.seconds(60)
         #expect(try RunTiming(ttl: ttl, grace: nil, maxTTL: most, onLost: onLost).safetyMargin == .seconds(1))
         #expect(performing: { try RunTiming(ttl: ttl, grace: ttl, maxTTL: most, onLost: onLost) }, throws: { "\($0)".contains("--grace") })
     }
 
-    @Test("refuses a ttl that leaves no time to stop a command, or is longer than all agreed on")
+    @Test("rejects a ttl that is too short to terminate a command, or longer than --max-ttl")
     func ttlLimits() {
         #expect(throws: (any Error).self) { try timing("499ms") }
         #expect(performing: { try timing("61s") }, throws: { "\($0)".contains("--max-ttl") })

@@ -4,14 +4,15 @@ import Redlock
 import Testing
 
 extension EndToEnd {
-    /// Follows the runbook on servers in the state that each entry is about: its commands as they stand there, and what they print.
+    /// Runs the commands of each entry in Runbook.md on servers in the state that it describes, and compares the output
+    /// with the article.
     @Suite(.timeLimit(.minutes(3)))
     struct RunbookTests {
         private let runbook = try? MarkdownArticle("Runbook.md")
-        /// Lets the fresh servers of a test vote.
+        /// The path of the configuration file, which by default turns off the quarantine of the fresh test servers.
         private let settings = NSTemporaryDirectory() + "redlock-runbook-\(UUID().uuidString).yaml"
 
-        /// Where the commands of the runbook find `redlock` and the nodes.
+        /// A shell environment in which the runbook's commands find `redlock` and the nodes.
         private func terminal(_ nodes: [String], quarantine: Bool = false) throws -> Program {
             try "quarantine: \(quarantine)\nnodes: [\(nodes.joined(separator: ", "))]\n"
                 .write(toFile: settings, atomically: true, encoding: .utf8)
@@ -22,18 +23,20 @@ extension EndToEnd {
 
         private func commands(_ entry: String) throws -> [String] { try #require(runbook).blocks("sh", below: entry) }
 
-        /// Checks that each line of an entry's output is in `output`, whatever its times, versions, names and addresses are.
+        /// Checks that each line of an entry's output is in `output`, whatever its times, versions, names and addresses
+        /// are.
         private func expect(_ output: String, shows number: Int = 0, of entry: String, sourceLocation: SourceLocation = #_sourceLocation)
             throws
         {
             let blocks = try #require(runbook).blocks("", below: entry)
             let shown = try #require(blocks.count > number ? blocks[number] : nil, sourceLocation: sourceLocation)
-            for line in shown.split(separator: "\n") where !general(output).contains(general(String(line))) {
+            for line in shown.split(separator: "\n") where !normalised(output).contains(normalised(String(line))) {
                 Issue.record("Runbook.md, \(entry), shows:\n\(line)\nbut this was printed:\n\(output)", sourceLocation: sourceLocation)
             }
         }
 
-        private func general(_ text: String) -> String {
+        /// Replaces URLs, names, tokens, times and versions by placeholders.
+        private func normalised(_ text: String) -> String {
             text.replacing(/rediss?:\/\/\S+/, with: "URL").replacing(/\(\S+@\S+:\d+\)/, with: "(NAME)").replacing(
                 /[0-9a-f]{8}…/, with: "TOKEN"
             )
@@ -71,7 +74,7 @@ extension EndToEnd {
 
                 let commands = try commands("One lock is stuck")
                 try expect(await terminal.shell(commands[0]).output, of: "One lock is stuck")
-                // Without a terminal there is nobody to ask.
+                // There is no terminal for the confirmation, so add --yes.
                 try expect(
                     await terminal.shell(commands[1].trimmingCharacters(in: .newlines) + " --yes").output, shows: 1, of: "One lock is stuck"
                 )

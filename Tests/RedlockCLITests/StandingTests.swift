@@ -3,10 +3,10 @@ import RedisServers
 import Testing
 
 extension EndToEnd {
-    /// One setup with everything that the library refuses, and every command that counts votes.
+    /// Runs every subcommand that counts votes against a deployment with each kind of unfit node.
     @Suite("A node that the library refuses", .timeLimit(.minutes(2)))
     struct StandingTests {
-        @Test("has no vote, whichever command looks: a second name, part of a Cluster, a web server")
+        @Test("has no vote in any subcommand: a duplicate server, a Cluster node, an HTTP server")
         func refused() async throws {
             let web = try LoopbackServer.web()
             defer { web.stop() }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedlockCLI
 
-/// Every mistake on a command line is reported before any node is asked.
+/// Usage errors must be reported before any node is contacted.
 @Suite("Wrong usage")
 struct UsageTests {
     private static let node = LoopbackServer.refusing
@@ -36,15 +36,15 @@ struct UsageTests {
         #expect(result.errors.split(separator: "\n").allSatisfy { $0.hasPrefix("redlock: ") }, "\(result.errors)")
     }
 
-    @Test("is no subcommand at all, so that a script can notice; the help is printed all the same")
+    @Test("a missing subcommand fails, so that a script notices, and prints the help")
     func nothing() async throws {
         let result = try await Program()()
         #expect(result.status == 64 && result.output.contains("SUBCOMMANDS"), "\(result)")
     }
 
-    /// These are refused before the nodes are read, so no process is needed.
+    /// These options are rejected before the configuration is read, so no process is needed.
     @Test(
-        "is found in the options alone",
+        "invalid options are rejected",
         arguments: [
             (["inspect"], "resource"),
             (["run", "x", "--on-lost", "panic"], "term"),
@@ -59,14 +59,14 @@ struct UsageTests {
         ])
     func options(arguments: [String], hint: String) async throws {
         let error = await #expect(throws: (any Error).self) {
-            // Others have no work of their own here.
+            // For `run`, which is synchronous, parsing alone finds these errors.
             if var command = try RedlockCommand.parseAsRoot(arguments) as? any AsyncParsableCommand { try await command.run() }
         }
         #expect(error.map { RedlockCommand.message(for: $0).contains(hint) } == true, "\(error as Any)")
     }
 
     @Test(
-        "is a name that no lock can have",
+        "invalid lock names are rejected",
         arguments: [
             ("", "no name"), (String(repeating: "x", count: 70_000), "65536"), ("redlock.fence:x", "choose another"),
             ("redlock.line:x", "choose another"), ("redis://b", "write --node before each URL"),
@@ -76,14 +76,14 @@ struct UsageTests {
     }
 
     @Test(
-        "is what can be no token",
+        "invalid tokens are rejected",
         arguments: [("3fa94c01…", "only the beginning"), ("", "is empty"), ("redlock.shared", "get the token of one holder")])
     func tokens(token: String, hint: String) {
         #expect(performing: { try TokenArgument.read(option: token) }, throws: { "\($0)".contains(hint) })
     }
 
     @Test(
-        "is not a request for help, which has examples and what the exit statuses mean",
+        "--help succeeds, and has examples and exit statuses",
         arguments: [
             "redlock", "redlock run", "redlock inspect", "redlock status", "redlock release", "redlock watch", "redlock doctor",
             "redlock list", "redlock admit", "redlock bench", "redlock completions",
@@ -93,10 +93,11 @@ struct UsageTests {
         #expect(result.status == 0 && result.errors.isEmpty, "\(result.errors)")
         #expect(result.output.split(separator: "\n").allSatisfy { $0.count <= 80 }, "\(result.output)")
         let lines = result.output.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-        let (examples, usage) = (try #require(lines.firstIndex(of: "EXAMPLES")), try #require(lines.firstIndex { $0.hasPrefix("USAGE") }))
+        let examples = try #require(lines.firstIndex(of: "EXAMPLES"))
+        let usage = try #require(lines.firstIndex { $0.hasPrefix("USAGE") })
         #expect(lines[examples...].dropFirst().prefix { !$0.isEmpty }.count >= 2, "\(result.output)")
         #expect(lines.contains("EXIT STATUS"))
-        // What is laid out by hand must not be broken anew.
+        // The preformatted sections must not be wrapped again.
         for line in lines[examples..<usage] where !line.isEmpty && !line.hasPrefix("  ") {
             #expect(["EXAMPLES", "JSON", "EXIT STATUS"].contains(line), "\(line)")
         }
@@ -116,7 +117,7 @@ struct UsageTests {
         #expect(command == "release" || (output["quorum"] ?? 0) >= 2 && output["counts"] as [String: Int]? != nil)
     }
 
-    @Test("an argument that is not UTF-8 is not repeated")
+    @Test("an argument that is not UTF-8 is not echoed")
     func hidesPassword() async throws {
         // A shell writes the byte that no Swift string can hold.
         let url = Self.node.replacing("://", with: "://:s3cret\\377@")
@@ -124,7 +125,7 @@ struct UsageTests {
         #expect(bytes.status == 64 && bytes.errors == "redlock: argument 3 is not UTF-8; names of locks and nodes must be\n", "\(bytes)")
     }
 
-    @Test("a token in the wrong place is not repeated")
+    @Test("a token in the wrong place is not echoed")
     func hidesToken() async throws {
         let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
         let mistakes = [

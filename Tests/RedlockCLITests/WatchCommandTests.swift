@@ -18,7 +18,7 @@ extension EndToEnd {
             try output.split(separator: "\n").map { try JSONDecoder().decode(Line.self, from: Data($0.utf8)) }
         }
 
-        @Test("tells as lines which locks there are, and what becomes of them and of the nodes")
+        @Test("prints a JSON line for each change of a lock or a node")
         func events() async throws {
             try await withRedisFleet { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -46,7 +46,7 @@ extension EndToEnd {
                 _ = await watching.end
 
                 let all = try lines(log.lines.joined(separator: "\n"))
-                // As for `list`, a string that never expires is a lock: it would block one for ever.
+                // As in `list`, a string that never expires counts as a lock, because it would block that lock forever.
                 let changes = all.compactMap { line in line.resource.map { "\($0) \(line.event)" } }
                 #expect(changes == ["setting held", "x held", "x released"])
                 #expect(all.filter { $0.event == "unreachable" }.compactMap(\.node) == [fleet.urls[4], fleet.urls[3]])
@@ -56,14 +56,14 @@ extension EndToEnd {
             }
         }
 
-        @Test("tells no grants of locks that it could not read before, and says that there are others")
+        @Test("reports no grants for locks that were beyond --limit, and marks the summary as incomplete")
         func limit() async throws {
             try await withRedisFleet(3) { fleet in
                 for server in fleet.servers {
                     _ = try await server.cli(
                         "EVAL", "for i = 1, 30 do redis.call('SET', 'n/' .. i, 'token' .. i, 'PX', i % 2 == 0 and 600000 or 1000) end", "0")
                 }
-                // The first locks end soon, and others take their places among the ten.
+                // Half of the locks expire soon, and others take their places among the ten that are tracked.
                 let result = try await Program(trusting: fleet.urls)(
                     "watch", "--json", "--limit", "10", "--interval", "200ms", "--count", "12")
                 let all = try lines(result.output)
@@ -73,7 +73,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("counts the votes of nodes whose user may take locks and not look at them, and says so")
+        @Test("counts the vote of a node whose ACL denies reading locks, and reports it as unseen")
         func unseen() async throws {
             try await withRedisFleet(3) { fleet in
                 for server in fleet.servers {
@@ -82,14 +82,14 @@ extension EndToEnd {
                         "ACL", "SETUSER", "clients", "on", ">s3cret", "~*", "+get", "+set", "+del", "+pttl", "+pexpire", "+time", "+info",
                         "+@scripting", "+client|setname")
                 }
-                // Only at one node it may look; to find the keys is not enough.
+                // Only the third node allows reading locks. SCAN alone is not enough.
                 _ = try await fleet[1].cli("ACL", "SETUSER", "clients", "+scan")
                 _ = try await fleet[2].cli("ACL", "SETUSER", "clients", "+scan", "+getrange")
                 let program = Program(trusting: fleet.servers.map { "redis://clients:s3cret@127.0.0.1:\($0.port)" })
                 let result = try await program("watch", "--json", "--count", "2", "--interval", "200ms")
                 let all = try lines(result.output)
                 #expect(all.filter { $0.event == "unseen" }.compactMap(\.node) == [fleet.urls[0], fleet.urls[1]], "\(result)")
-                // Two of three could hold it, and do not say.
+                // The two unseen nodes could hold the lock, so it does not count as held.
                 #expect(all.last?.voting == 3 && all.last?.held == 0 && !result.output.contains("unfit"), "\(result)")
                 #expect(try await program("status").status == 0)
             }
@@ -120,7 +120,8 @@ extension EndToEnd {
                 #expect(result.output.contains("status 0"))
                 #expect(lines.count > 2 && lines.first == lines.last, "\(lines.first ?? "") \(lines.last ?? "")")
                 #expect(!result.output.contains("\u{1B}[31m") && !result.output.contains("\u{1B}[33m"), "NO_COLOR")
-                let (entered, left) = (result.output.range(of: "\u{1B}[?1049h"), result.output.range(of: "\u{1B}[?1049l"))
+                let entered = result.output.range(of: "\u{1B}[?1049h")
+                let left = result.output.range(of: "\u{1B}[?1049l")
                 #expect(entered != nil && left != nil)
             }
         }

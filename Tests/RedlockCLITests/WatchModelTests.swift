@@ -5,7 +5,7 @@ import Testing
 
 @testable import RedlockCLI
 
-@Suite("What redlock watch sees and shows")
+@Suite("The model and the screen of redlock watch")
 struct WatchModelTests {
     private static let names = (1...5).map { "redis://127.0.0.1:710\($0)" }
     private static let tokens = [
@@ -13,19 +13,21 @@ struct WatchModelTests {
         "n": "5ac01d2e84b7c9a5501f2e3d4c5b63fa nightly@web-3:4711",
     ]
 
-    /// A sample in letters: of each lock what the five nodes have, `a`, `b`, `-` nothing, `?` no answer; and of the nodes `+` votes,
-    /// `q` quarantined, `r` replica, `?` no answer.
+    /// Builds a sample from one letter for each of five nodes.
+    ///
+    /// For a lock: `a`, `b` and `n` are holders, `-` is free, `?` is no answer. For `nodes`: `+` votes, `q` is
+    /// quarantined, `r` is a replica, `?` is no answer.
     private static func sample(
         _ second: Int, nodes: String = "+++++", ttl: Int64 = 8000, fencing: UInt64? = nil, _ locks: [String: String]
     ) -> WatchSample {
-        var readings: [[UInt8]: [LockReading]] = [:]
+        var snapshots: [[UInt8]: [LockSnapshot]] = [:]
         for (name, letters) in locks {
-            readings[Array(name.utf8)] = letters.map { letter in
+            snapshots[Array(name.utf8)] = letters.map { letter in
                 if let token = tokens["\(letter)"] {
-                    return LockReading(state: .held(token: Array(token.utf8), ttl: .milliseconds(ttl)), fencing: fencing)
+                    return LockSnapshot(state: .held(token: Array(token.utf8), ttl: .milliseconds(ttl)), fencing: fencing)
                 }
-                if letter == "?" { return LockReading(state: .silent(NodeFault(.notConnected, "is down"))) }
-                return LockReading(state: .free, fencing: fencing)
+                if letter == "?" { return LockSnapshot(state: .unavailable(NodeFault(.notConnected, "is down"))) }
+                return LockSnapshot(state: .free, fencing: fencing)
             }
         }
         return WatchSample(
@@ -33,13 +35,22 @@ struct WatchModelTests {
             nodes: nodes.enumerated().map { index, letter in
                 var row = NodeRow(names[index])
                 switch letter {
-                case "?": (row.state, row.reason) = ("unreachable", "refused the connection")
-                case "q": (row.state, row.quarantineMs, row.roundTripUs) = ("quarantined", 42_000, 300)
-                case "r": (row.state, row.reason) = ("unfit", "is a replica: it would lose or repeat its master's votes")
-                default: (row.state, row.roundTripUs) = ("votes", [90, 250, 900, 12_000, 340_000][(index + second) % 5])
+                case "?":
+                    row.state = "unreachable"
+                    row.reason = "refused the connection"
+                case "q":
+                    row.state = "quarantined"
+                    row.quarantineMs = 42_000
+                    row.roundTripUs = 300
+                case "r":
+                    row.state = "unfit"
+                    row.reason = "is a replica: it would lose or repeat its master's votes"
+                default:
+                    row.state = "votes"
+                    row.roundTripUs = [90, 250, 900, 12_000, 340_000][(index + second) % 5]
                 }
                 return row
-            }, locks: readings, isComplete: true, isTruncated: false)
+            }, locks: snapshots, isComplete: true, isTruncated: false)
     }
 
     private func kinds(_ samples: WatchSample...) -> [String] {
@@ -47,7 +58,7 @@ struct WatchModelTests {
         return samples.flatMap { model.take($0) }.map { "\($0.resource ?? $0.node ?? "") \($0.event)" }
     }
 
-    @Test("what is there at first is no grant; a new holder is one, and an end before its time is a release")
+    @Test("a lock in the first sample is no grant, a new holder is a grant, and an end before expiry is a release")
     func grants() {
         #expect(kinds(Self.sample(0, ["x": "aaaaa"]), Self.sample(1, ["x": "aaaaa"])) == ["x held"])
         #expect(
@@ -59,17 +70,19 @@ struct WatchModelTests {
             } == 1)
     }
 
-    @Test("a lock that was not looked at before may have been held for long, so it is no grant")
+    @Test("a newly discovered lock may have been held for long, so it is no grant")
     func unread() {
         func sample(_ second: Int, _ locks: [String: String]) -> WatchSample {
             var sample = Self.sample(second, locks)
-            (sample.followsAll, sample.isTruncated) = (false, true)
+            sample.knewAllLocks = false
+            sample.isTruncated = true
             return sample
         }
         #expect(
             kinds(sample(0, ["x": "-----"]), sample(1, ["x": "aaaaa", "y": "aaaaa"]), sample(2, ["x": "aaaaa", "y": "bbbbb"]))
                 == ["x granted", "y held", "y granted"])
-        var (model, view) = (WatchModel(nodes: Self.names, prefix: ""), WatchView())
+        var model = WatchModel(nodes: Self.names, prefix: "")
+        var view = WatchViewState()
         model.take(sample(0, ["x": "aaaaa"]))
         for key in "/01".map(TerminalKey.character) { _ = view.press(key) }
         let screen = WatchScreen(model: model, view: view, pattern: "*", width: 120, height: 24).lines.map(\.text)
@@ -77,7 +90,7 @@ struct WatchModelTests {
         #expect(!model.summary.complete)
     }
 
-    @Test("a lock that was taken and released between two looks is seen by its counter")
+    @Test("a lock that was acquired and released between two samples is detected by its fencing counter")
     func shortGrants() {
         #expect(
             kinds(
@@ -86,7 +99,7 @@ struct WatchModelTests {
                 == ["x granted"])
     }
 
-    @Test("an end at its time, and what is left on a minority, are losses; what changes hands just now is none")
+    @Test("expiry and a lost quorum are losses, but a handover in progress is not")
     func losses() {
         func model(_ samples: WatchSample...) -> WatchModel {
             var model = WatchModel(nodes: Self.names, prefix: "")
@@ -96,7 +109,7 @@ struct WatchModelTests {
         let expired = model(
             Self.sample(0, ttl: 1900, ["x": "aaaaa"]), Self.sample(1, ttl: 900, ["x": "aaaaa"]), Self.sample(2, ["x": "-----"]))
         #expect(expired.events.map(\.event) == ["held", "expired"] && expired.summary.lossesPerS == 0.5)
-        // It was extended between the first two looks, so perhaps also after the second, and then released.
+        // The lock was extended between the first two samples, so it may have been extended again and then released.
         let extended = model(Self.sample(0, ["x": "aaaaa"]), Self.sample(60, ["x": "aaaaa"]), Self.sample(120, ["x": "-----"]))
         #expect(extended.events.map(\.event) == ["held", "ended"] && extended.summary.lossesPerS == 0)
         let lost = model(
@@ -109,7 +122,7 @@ struct WatchModelTests {
         #expect(stuck.events.map(\.event) == ["contended"])
     }
 
-    @Test("a node's change is told once, with its reason")
+    @Test("a node's change of state is reported once")
     func nodes() {
         let found = kinds(
             Self.sample(0, [:]), Self.sample(1, nodes: "?+++q", [:]), Self.sample(2, nodes: "?++rq", [:]), Self.sample(3, [:]))
@@ -131,9 +144,9 @@ struct WatchModelTests {
         return model
     }
 
-    @Test("the screens are those of the fixtures", arguments: [(80, 24), (200, 50), (40, 12), (20, 6)])
+    @Test("the screens match the golden files", arguments: [(80, 24), (200, 50), (40, 12), (20, 6)])
     func screens(width: Int, height: Int) throws {
-        var view = WatchView()
+        var view = WatchViewState()
         let zone = try #require(TimeZone(secondsFromGMT: 0))
         func lines() -> [WatchScreen.Line] {
             WatchScreen(model: Self.story, view: view, pattern: "*", width: width, height: height, zone: zone).lines
@@ -144,21 +157,21 @@ struct WatchModelTests {
         for key in [TerminalKey.character("s"), .character("r"), .character("/"), .character("4"), .enter, .down] { _ = view.press(key) }
         #expect(try Golden.text("watch-filter.txt", is: lines().map(\.text)) == nil)
         let empty = WatchScreen(
-            model: WatchModel(nodes: Self.names, prefix: ""), view: WatchView(), pattern: "a*", width: 80, height: 24, zone: zone)
+            model: WatchModel(nodes: Self.names, prefix: ""), view: WatchViewState(), pattern: "a*", width: 80, height: 24, zone: zone)
         #expect(try Golden.text("watch-empty.txt", is: empty.lines.map(\.text)) == nil)
     }
 
-    @Test("any size of a terminal has its number of lines", arguments: [0, 1, 2, 5, 9, 13, 40, 300])
+    @Test("the screen has exactly as many lines as the terminal, at any size", arguments: [0, 1, 2, 5, 9, 13, 40, 300])
     func sizes(height: Int) {
         for width in [0, 1, 10, 39, 69, 70, 300] {
-            let screen = WatchScreen(model: Self.story, view: WatchView(), pattern: "*", width: width, height: height)
+            let screen = WatchScreen(model: Self.story, view: WatchViewState(), pattern: "*", width: width, height: height)
             #expect(screen.lines.count == height)
         }
     }
 
-    @Test("keys change what is shown, and only q ends it")
+    @Test("keys change the view, and only q quits")
     func keys() {
-        var view = WatchView()
+        var view = WatchViewState()
         func press(_ keys: TerminalKey...) -> [Bool] { keys.map { view.press($0) } }
         #expect(press(.character("q")) == [false])
         #expect(press(.character("/"), .character("q")) == [true, true] && view.filter == "q", "while the filter is edited q is a letter")
@@ -173,7 +186,7 @@ struct WatchModelTests {
                 == [.character("a"), .up, .down, .character("ü"), .backspace, .enter, .escape])
     }
 
-    @Test("round trips are bars on one scale, and × where there was none")
+    @Test("round trips are bars on a fixed scale, with × for a missing answer")
     func sparkline() {
         let times = [0, 99, 101, 1_001, 10_001, 100_001, 400_000, 10_000_000].map { Duration.microseconds($0) }
         #expect(Sparkline.text(times + [nil]) == "▁▁▂▄▆███×")

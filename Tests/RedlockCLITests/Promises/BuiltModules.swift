@@ -4,21 +4,22 @@ import TestSupport
 
 /// The modules that were built for these tests.
 enum BuiltModules {
-    /// Runs a tool of the compiler that can import them.
+    /// Runs a Swift compiler tool with the built modules on its import path.
     ///
-    /// - Returns: what it writes as errors.
+    /// - Returns: the tool's standard error.
     @discardableResult
     static func run(_ tool: String, _ arguments: [String]) throws -> String {
         let built = URL(filePath: Program.path).deletingLastPathComponent().resolvingSymlinksInPath()
         let checkouts = built.deletingLastPathComponent().deletingLastPathComponent().appending(path: "checkouts")
-        // The modules in C that ours are built with.
+        // The module maps of the C modules that ours depend on.
         let script = """
             for map in $(find "$1"/*/Sources "$2" "$3"/Sources -name module.modulemap -not -path '*-tool.build/*'); do set -- "$@" -Xcc "-fmodule-map-file=$map"; done
             modules=$2/Modules tool=$4
             shift 4
             exec "$tool" "$@" -I "$modules" -target "$(uname -m)-unknown-linux-gnu"
             """
-        let (process, errors) = (Process(), Pipe())
+        let process = Process()
+        let errors = Pipe()
         process.executableURL = URL(filePath: "/bin/sh")
         process.arguments = ["-c", script, "sh", checkouts.path, built.path, Repository.root.path, tool] + arguments
         process.standardError = errors

@@ -3,7 +3,7 @@ import Redlock
 import TestSupport
 import Testing
 
-/// What scripts were written against.
+/// Checks that the command-line interface keeps everything that scripts may depend on.
 @Suite("Promises of the commands")
 struct CommandTests {
     @Test("every option, verb, variable and exit status is in the help")
@@ -17,7 +17,7 @@ struct CommandTests {
         }
     }
 
-    @Test("the command says its version, and the list of changes has it")
+    @Test("--version prints the version, and Changes.md has a section for it")
     func version() async throws {
         let version = try await Program()("--version")
         #expect(version.status == 0 && version.errors.isEmpty && version.output == "\(Redlock.version)\n", "\(version)")

@@ -2,10 +2,10 @@
 import Foundation
 import Testing
 
-/// What the compiler says about mistakes that people make.
+/// Checks the compiler's diagnostics for common mistakes in using the library.
 @Suite("Messages of the compiler")
 struct CompilerMessageTests {
-    /// After each wrong line stands what the compiler must say about it, and it must say nothing else.
+    /// Source code in which each wrong line ends with its expected diagnostic. No other diagnostic may appear.
     private let mistakes = """
         import Redlock
 

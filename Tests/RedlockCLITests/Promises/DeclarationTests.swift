@@ -3,13 +3,13 @@ import TestSupport
 import Foundation
 import Testing
 
-/// What was written against an earlier version still compiles. Fixtures/promises has every public declaration of that version.
+/// Checks source compatibility with the earlier version, whose public declarations are recorded in Fixtures/promises.
 ///
-/// A function may get further parameters and defaults. What is replaced stays, and is marked as deprecated. REDLOCK_RECORD=1 adds what is
-/// new, for a release.
+/// A function may gain parameters with defaults. A replaced declaration stays, marked as deprecated. For a release,
+/// REDLOCK_RECORD=1 records the new declarations.
 @Suite("Public declarations")
 struct DeclarationTests {
-    /// What the compiler says of a module that is built.
+    /// The symbol graph of a built module.
     private struct Graph: Decodable {
         struct Symbol: Decodable {
             struct Identifier: Decodable { let precise: String }
@@ -26,7 +26,8 @@ struct DeclarationTests {
         let symbols: [Symbol]
         let relationships: [Relationship]
 
-        /// `class Lease`, `Lease: var resource: String { get }` and `extension Lease: Sendable`.
+        /// The declarations in the recorded format: `class Lease`, `Lease: var resource: String { get }`,
+        /// `extension Lease: Sendable`.
         var declarations: Set<String> {
             // Types that are nested in the client also have a short name.
             let short = Set(symbols.map(\.text).filter { $0.hasPrefix("typealias ") })
@@ -45,7 +46,8 @@ struct DeclarationTests {
                 zip(symbols, paths).map { symbol, path in
                     let text = symbol.text
                         .split(whereSeparator: \.isWhitespace).joined(separator: " ")
-                        // A type can also be named in the class, and a stored property become a computed one.
+                        // Ignore changes that callers cannot see: nesting a type in `Redlock`, or making a stored
+                        // property computed.
                         .replacing("Redlock.", with: "").replacing(" { get set }", with: "")
                     let type = path.dropLast().joined(separator: ".")
                     return type.isEmpty ? text : "\(type): \(text)"
@@ -79,22 +81,25 @@ struct DeclarationTests {
         return try JSONDecoder().decode(Graph.self, from: data).declarations
     }
 
-    /// A function as its callers see it.
+    /// A function signature, parsed from a recorded declaration.
     private struct Function {
-        /// With its type in front, and what follows the parameters.
+        /// The text before the parameter list, including the enclosing type.
         private let name: Substring
+        /// The text after the parameter list.
         private let result: Substring
         private let parameters: [(label: Substring, type: Substring, hasDefault: Bool)]
 
         init?(_ line: String) {
             guard let open = line.firstIndex(of: "("), line[..<open].contains(/func|init/) else { return nil }
-            var (depth, start, parts) = (0, line.index(after: open), [Substring]())
+            var depth = 0
+            var start = line.index(after: open)
+            var parts = [Substring]()
             var end: String.Index?
             for index in line.indices[open...] where end == nil {
                 switch line[index] {
                 case "(", "[", "<": depth += 1
                 case ")", "]", ">":
-                    // The second character of an arrow closes nothing.
+                    // The `>` of `->` is not a closing bracket.
                     if line[index] == ">", line[line.index(before: index)] == "-" { continue }
                     depth -= 1
                     if depth == 0 { end = index }
@@ -105,7 +110,8 @@ struct DeclarationTests {
                 start = line.index(after: index)
             }
             guard let end else { return nil }
-            (name, result) = (line[..<open], line[line.index(after: end)...])
+            name = line[..<open]
+            result = line[line.index(after: end)...]
             parameters = parts.filter { !$0.isEmpty }.map { part in
                 let halves = part.split(separator: ": ", maxSplits: 1)
                 let value = halves.last?.firstRange(of: " = ")
@@ -113,9 +119,9 @@ struct DeclarationTests {
             }
         }
 
-        /// Whether a call of the old function is one of this.
+        /// Whether every call of the old function also compiles with this one.
         func takesCalls(of old: Function) -> Bool {
-            // A result may have fewer requirements.
+            // Dropping the `where` clause is compatible.
             guard name == old.name, result == old.result || old.result.hasPrefix("\(result) where ") else { return false }
             var rest = old.parameters[...]
             for parameter in parameters {

@@ -3,12 +3,12 @@ import RedisServers
 import Testing
 
 extension Program {
-    /// The command of an earlier version, if there is one to test.
+    /// The path of an earlier version's `redlock`, if REDLOCK_OLD names one.
     static let old = ProcessInfo.processInfo.environment["REDLOCK_OLD"]
 }
 
 extension EndToEnd {
-    /// The command of an earlier version beside this one, on the same servers.
+    /// Runs an earlier version of `redlock` together with this one, on the same servers.
     @Suite("Old and new clients", .enabled(if: Program.old != nil, "Fixtures/promises/run runs them"), .timeLimit(.minutes(5)))
     struct OldClientTests {
         enum Version: CaseIterable {
@@ -22,7 +22,7 @@ extension EndToEnd {
             try program.start(["run", "--no-quarantine"] + arguments, #require(version.path))
         }
 
-        @Test("one at a time is inside")
+        @Test("exclude each other")
         func exclusion() async throws {
             let file = EventLog()
             defer { file.remove() }
@@ -57,7 +57,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("they stand in one line, and their fencing tokens rise", arguments: Version.allCases)
+        @Test("share one wait queue, and get increasing fencing tokens", arguments: Version.allCases)
         func line(holder: Version) async throws {
             let log = EventLog()
             defer { log.remove() }

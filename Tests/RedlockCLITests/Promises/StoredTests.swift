@@ -4,7 +4,7 @@ import Redlock
 import Testing
 
 extension EndToEnd {
-    /// What an earlier version has stored is still understood.
+    /// Checks that data and files written by an earlier version are still understood.
     @Suite("Stored by an earlier version", .timeLimit(.minutes(2)))
     struct StoredTests {
         @Test("locks, fencing counters and guarded values on the servers")
@@ -44,7 +44,7 @@ extension EndToEnd {
                     let program = Program(variables: ["LOCK3_PASSWORD": "anything"])
                     let result = try await program("run", "x", "--config", file.path, "--max-ttl", "20s", "--", "true")
                     #expect(result.status == 0, "\(result)")
-                    // Its prefix was used.
+                    // The file's key prefix was used.
                     #expect(try await fleet[0].cli("EXISTS", "redlock.fence:old:x") == "1")
                 }
             }

@@ -1,6 +1,6 @@
 import Foundation
 
-/// A pipe with a name that has no room left, and that nobody reads: what a program sees behind `less`, or after Ctrl-S.
+/// A named pipe that is full and has no active reader, like a program's output behind `less` or after Ctrl-S.
 final class FullPipe: Sendable {
     let path = NSTemporaryDirectory() + "redlock-cli-\(UUID().uuidString).pipe"
     private let descriptor: Int32
@@ -8,7 +8,7 @@ final class FullPipe: Sendable {
     init() {
         mkfifo(path, 0o600)
         descriptor = open(path, O_RDWR | O_NONBLOCK)
-        // The last bytes still fit where a whole page does not.
+        // Single bytes may still fit when a whole page does not.
         for size in [4096, 1] { while write(descriptor, [UInt8](repeating: 0, count: size), size) > 0 {} }
     }
 

@@ -1,10 +1,11 @@
 import Foundation
 import TestSupport
 
-/// Output that is kept in Fixtures/cli. REDLOCK_RECORD=1 writes it again.
+/// The golden files in Fixtures/cli. REDLOCK_RECORD=1 rewrites them.
 enum Golden {
     static func text(_ name: String) throws -> String { try Repository.text("Fixtures/cli/\(name)") }
 
+    /// Compares the lines with a golden file. Returns nil if they match, and otherwise both texts.
     static func text(_ name: String, is lines: [String]) throws -> String? {
         let file = Repository.root.appending(path: "Fixtures/cli/\(name)")
         let text = lines.map { $0 + "\n" }.joined()

@@ -2,19 +2,19 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A `redlock run x` whose command writes into a log what it does, as its own first argument.
+/// A running `redlock run x` whose shell script logs what it does to the file in `$0`.
 struct Holder {
     let log = EventLog()
     let process: Program.Running
     /// The command's process group.
     let group: pid_t
 
-    /// Says which process it is, and goes on with the rest of the script.
+    /// A script that logs its pid and `started`, and then runs `rest`.
     static func started(_ rest: String) -> String { "echo \"pid $$\" >>\"$0\"; echo started >>\"$0\"; \(rest)" }
-    /// Works visibly, and does not want to end.
+    /// A script that logs `work` in a loop, and logs SIGTERM instead of exiting.
     static let stubborn = "trap 'echo TERM >>\"$0\"' TERM; " + started("while :; do echo work >>\"$0\"; sleep 0.01; done")
 
-    /// Starts it, and waits until its command runs.
+    /// Starts `redlock run`, and waits until its command has started.
     init(_ program: Program, _ options: String..., script: String) async throws {
         process = try program.start(["run", "x"] + options + ["--", "sh", "-c", script, log.path])
         try await log.wait(for: "started")
@@ -26,10 +26,10 @@ struct Holder {
         try program.start(["run", "x", "--wait", "60s", "--", "sh", "-c", "echo second >>\"$0\"", log.path])
     }
 
-    /// Whether nothing of the command is left.
+    /// Whether the command's whole process group has exited.
     var isGone: Bool { get throws { try !ProcessTable.hasGroup(group) } }
 
-    /// Ends what a failed test has left.
+    /// Kills any process that a failed test has left, and deletes the log.
     func remove() {
         if (try? isGone) != true { kill(-group, SIGKILL) }
         log.remove()

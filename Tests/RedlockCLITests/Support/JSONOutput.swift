@@ -1,12 +1,13 @@
 import Foundation
 
-/// An object that `--json` printed. Its values are found by their path: `nodes.0.state` is a text, and `nodes.state` all of them.
+/// The output of `--json`, with access by path: `nodes.0.state` is one value, and `nodes.state` an array with that of
+/// every node.
 struct JSONOutput {
     private let object: Any
 
     init(_ text: String) throws { object = try JSONSerialization.jsonObject(with: Data(text.utf8)) }
 
-    /// Nil if there is nothing, or nothing of that type.
+    /// The value at a path, or nil if it is missing or has another type.
     subscript<Value>(path: String) -> Value? { Self.find(path.split(separator: ".")[...], in: object) as? Value }
 
     private static func find(_ path: ArraySlice<Substring>, in value: Any?) -> Any? {
@@ -16,7 +17,7 @@ struct JSONOutput {
         return array.indices.contains(index) ? find(path.dropFirst(), in: array[index]) : nil
     }
 
-    /// Every key that is there, at any depth.
+    /// All keys of the output, at any depth.
     var keys: Set<String> { Self.keys(object) }
 
     private static func keys(_ value: Any) -> Set<String> {

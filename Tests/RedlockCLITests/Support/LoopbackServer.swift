@@ -1,14 +1,14 @@
 import Foundation
 
-/// Listens on a free port of 127.0.0.1.
+/// A minimal TCP server on a free port of 127.0.0.1.
 final class LoopbackServer: Sendable {
-    /// The URL of a node that refuses every connection: its port is ours until the end of this process, and nobody listens on it.
+    /// The URL of a node that refuses every connection. This process keeps the port bound, but never listens on it.
     static let refusing = "redis://127.0.0.1:\((try? bound().port) ?? 0)"
 
     let port: UInt16
     private let listener: Int32
 
-    /// - Parameter serve: has a thread of its own for each client, which it is to close.
+    /// - Parameter serve: handles one client socket on a dedicated thread, and must close it.
     init(_ serve: @escaping @Sendable (Int32) -> Void) throws {
         signal(SIGPIPE, SIG_IGN)
         (listener, port) = try Self.bound()
@@ -34,7 +34,7 @@ final class LoopbackServer: Sendable {
         return (new, UInt16(bigEndian: address.sin_port))
     }
 
-    /// Answers as a web server does.
+    /// A server that answers every request with HTTP 400.
     static func web() throws -> LoopbackServer {
         try LoopbackServer { client in
             var request = [UInt8](repeating: 0, count: 4096)
@@ -52,10 +52,11 @@ final class LoopbackServer: Sendable {
         return (try? with(address: "127.0.0.2") { bind(probe, $0, $1) == 0 }) != nil
     }()
 
-    /// Connects its clients with a server, which sees them come from 127.0.0.2. For Redis, that is another machine.
+    /// A proxy to a local port that connects from 127.0.0.2, which Redis treats as a remote machine.
     static func foreign(to port: Int) throws -> LoopbackServer {
         try LoopbackServer { client in
-            let (server, isOver) = (socket(), DispatchSemaphore(value: 0))
+            let server = socket()
+            let isOver = DispatchSemaphore(value: 0)
             try? with(address: "127.0.0.2") { bind(server, $0, $1) == 0 }
             try? with(address: "127.0.0.1", port: UInt16(port)) { connect(server, $0, $1) == 0 }
             Thread.detachNewThread {

@@ -1,11 +1,12 @@
 import Foundation
 
-/// What some tests need, and not every machine has.
+/// The optional capabilities of this machine that some tests need.
 enum Machine {
-    /// Gives a command a terminal, as util-linux' script(1) does. That of a Mac has other options.
+    /// Whether script(1) of util-linux is available to give a command a terminal. The version on macOS has other
+    /// options.
     static let hasTerminals = succeeds("script -qec true /dev/null")
     static let hasProc = FileManager.default.fileExists(atPath: "/proc/self/fd")
-    /// Runs the command behind it as in a plain chroot.
+    /// A command prefix that hides /proc, as in a plain chroot.
     static let withoutProc = "unshare -rm sh -c 'mount -t tmpfs none /proc && exec \"$@\"' sh"
     static let canHideProc = succeeds("\(withoutProc) true")
     static let canTrace = succeeds("strace -f true")

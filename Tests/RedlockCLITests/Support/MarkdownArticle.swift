@@ -1,13 +1,13 @@
 import Foundation
 import TestSupport
 
-/// An article of the documentation, for tests that do what it says.
+/// An article of the documentation, for tests that run its examples.
 struct MarkdownArticle {
     let text: String
 
     init(_ name: String) throws { text = try Repository.text("Sources/Redlock/Redlock.docc/\(name)") }
 
-    /// The code blocks in a language, `""` for none; only those below one heading, if it is named.
+    /// The code blocks with a language tag (`""` for untagged ones), optionally only those of one section.
     func blocks(_ language: String, below heading: String? = nil) -> [String] {
         let section = heading.flatMap { heading in
             text.split(separator: "\n## ").first { $0.hasPrefix(heading + "\n") }

@@ -14,7 +14,7 @@ struct EventLog {
         try await eventually("the line \(line)", within: .seconds(seconds)) { lines.contains(line) }
     }
 
-    /// Tells the command something.
+    /// Appends a line, which a tested command may be waiting for.
     func append(_ line: String) {
         guard let file = FileHandle(forWritingAtPath: path) else { return }
         file.seekToEndOfFile()

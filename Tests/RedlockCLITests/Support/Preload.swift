@@ -2,11 +2,11 @@ import Foundation
 import RedisServers
 import TestSupport
 
-/// A library that changes what the system does for a program. The program gets its path in LD_PRELOAD.
+/// Builds a fault-injection library for LD_PRELOAD.
 enum Preload {
     static var isPossible: Bool { NodeClocks.missing == nil }
 
-    /// - Parameter name: of a file in Fixtures/failures.
+    /// Compiles `Fixtures/failures/NAME.c`, and calls `body` with the path of the library.
     static func with(_ name: String, _ body: (String) async throws -> Void) async throws {
         try await withTemporaryFolder { folder in
             let library = folder.appending(path: "\(name).so").path

@@ -3,10 +3,11 @@ import Testing
 
 @testable import RedlockCLI
 
-/// The pipe to the guard of `redlock run`. Linux and macOS differ here, and these tests need no servers, so that both run them.
+/// The pipe to the guard of `redlock run`. Linux and macOS differ here, and these tests need no servers, so that both
+/// run them.
 @Suite struct CommandGuardTests {
     @Test func `a guard is gone when its end of the pipe is closed, and not before`() async {
-        // In a process of its own, because children of other tests would inherit the pipe.
+        // Runs in a separate process, because the children of other tests would inherit the pipe.
         await #expect(processExitsWith: .success) {
             let pipe = Pipe()
             let commandGuard = CommandGuard(pipe: pipe.fileHandleForWriting.fileDescriptor)
@@ -28,7 +29,7 @@ import Testing
             try SignalRelay.start([SIGCHLD])
             let pipe = Pipe()
             try pipe.fileHandleForReading.close()
-            CommandGuard(pipe: pipe.fileHandleForWriting.fileDescriptor).hurry()
+            CommandGuard(pipe: pipe.fileHandleForWriting.fileDescriptor).skipGrace()
             withExtendedLifetime(pipe) {}
         }
     }

@@ -10,7 +10,7 @@ import Testing
 @testable import RedlockChaos
 @testable import RedlockSimulation
 
-/// Programs read the JSON of the commands, so each key that Fixtures/promises records must stay where it is.
+/// Programs parse the JSON of the commands, so every key that is recorded in Fixtures/promises must keep its path.
 struct JSONKeysTests {
     @Test("No key of the commands' JSON is gone")
     func promised() async throws {
@@ -24,7 +24,7 @@ struct JSONKeysTests {
         }
     }
 
-    /// Each key after those around it, as in `nodes.state`.
+    /// The dotted paths of all keys in a JSON value, such as `nodes.state`.
     private static func keys(_ value: Any) -> Set<String> {
         switch value {
         case let object as [String: Any]:
@@ -34,7 +34,7 @@ struct JSONKeysTests {
         }
     }
 
-    /// The smallest outputs that have every key.
+    /// Minimal JSON outputs of a command that together contain every key.
     private static func outputs(of command: String) async throws -> [String] {
         switch command {
         case "redlock watch, event":

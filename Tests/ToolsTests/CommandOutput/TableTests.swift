@@ -29,7 +29,8 @@ import Testing
 
     @Test func `without a limit, nothing is shortened or broken`() {
         var table = Table("NAME", "HOLDER")
-        let (name, holder) = (String(repeating: "n", count: 300), String(repeating: "h o ", count: 99) + "!")
+        let name = String(repeating: "n", count: 300)
+        let holder = String(repeating: "h o ", count: 99) + "!"
         table.add(name, holder)
         #expect(table.lines()[1] == "\(name)  \(holder)")
     }
@@ -47,7 +48,7 @@ import Testing
         #expect(wrapped("a \(wide)", width: 78) == ["a", wide])
     }
 
-    @Test func `text continues below itself, and commands stay whole`() {
+    @Test func `wrapped text is indented, and commands in backticks stay whole`() {
         #expect(
             wrapped("run `CONFIG SET maxmemory 100mb` and then wait for it", width: 34, after: "do  ") == [
                 "do  run",

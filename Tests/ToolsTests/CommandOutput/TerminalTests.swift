@@ -4,7 +4,7 @@ import Testing
 @testable import CommandOutput
 
 @Suite struct TerminalTests {
-    /// What was written to a terminal, or to a file.
+    /// Captures what `body` writes to an output that is, or is not, treated as a terminal.
     private func written(toTerminal isTerminal: Bool = true, _ body: (Terminal) throws -> Void) throws -> String {
         let pipe = Pipe()
         try body(Terminal(pipe.fileHandleForWriting.fileDescriptor, isTerminal: isTerminal, ["TERM": "xterm"]))
@@ -12,7 +12,7 @@ import Testing
         return String(decoding: try pipe.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
     }
 
-    @Test func `a dumb terminal gets plain text, and NO_COLOR only no colours`() {
+    @Test func `a dumb terminal gets plain text, and NO_COLOR disables only the colours`() {
         let usual = Terminal(1, isTerminal: true, ["TERM": "xterm", "NO_COLOR": ""])
         #expect(usual.isLive && usual.styled("x", .green) == "\u{1B}[32mx\u{1B}[0m" && usual.styled("x", nil) == "x")
         let plain = Terminal(1, isTerminal: true, ["TERM": "xterm", "NO_COLOR": "1"])
@@ -20,7 +20,7 @@ import Testing
         for environment in [["TERM": "dumb"], [:]] { #expect(!Terminal(1, isTerminal: true, environment).isLive) }
     }
 
-    @Test func `lines that stay stand above the one that changes`() throws {
+    @Test func `permanent lines are printed above the progress line`() throws {
         let text = try written { terminal in
             let progress = ProgressLine(on: terminal)
             progress.show("1 of 3", atMostEvery: .seconds(3600))
@@ -33,7 +33,7 @@ import Testing
         #expect(text == "\(line)\r\u{1B}[Kfound\n\(line)\r\u{1B}[Kdone\n")
     }
 
-    @Test func `elsewhere, only the lines that stay are written`() throws {
+    @Test func `without a terminal, only the permanent lines are written`() throws {
         let text = try written(toTerminal: false) { terminal in
             let progress = ProgressLine(on: terminal)
             progress.show("1 of 3")
@@ -43,7 +43,7 @@ import Testing
         #expect(text == "found\n")
     }
 
-    @Test func `a full pipe that does not block gets everything`() async throws {
+    @Test func `the whole text is written to a full non-blocking pipe`() async throws {
         let pipe = Pipe()
         let descriptor = pipe.fileHandleForWriting.fileDescriptor
         _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)

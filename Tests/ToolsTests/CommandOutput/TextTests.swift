@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test(arguments: [(1, "1s"), (4999, "5s"), (5000, "5s"), (5001, "6s"), (58_300, "59s"), (125_000, "2m 5s")])
-    func `what is left is never shown as less than it is`(milliseconds: Int64, shown: String) {
+    func `a countdown is rounded up`(milliseconds: Int64, shown: String) {
         #expect(Duration.milliseconds(milliseconds).countdown == shown)
     }
 
@@ -33,12 +33,12 @@ import Testing
         #expect(Escaping.name(name) == shown)
     }
 
-    @Test func `bytes that are no text lose nothing`() {
+    @Test func `bytes that are not UTF-8 are shown in hexadecimal`() {
         #expect(Escaping.text(Array("orders/锁".utf8)) == "orders/锁")
         #expect(Escaping.text([0x62, 0x69, 0x6E, 0xFF, 0x00]) == "0x62696eff00")
     }
 
-    @Test func `JSON takes one line, whatever it contains, unless it is to be pretty`() {
+    @Test func `JSON takes one line unless it is pretty-printed`() {
         let text = ["b\nc": "\"a\"/\n", "a": ""]
         #expect(text.json() == #"{"a":"","b\nc":"\"a\"/\n"}"#)
         #expect(text.json(isPretty: true).split(separator: "\n").count == 4)
