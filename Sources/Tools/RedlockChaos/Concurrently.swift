@@ -1,6 +1,6 @@
-/// Runs `work` for all elements at once, or for a few at a time, and returns the answers in their order.
+/// Runs `work` on all elements with at most `workers` concurrent tasks, and returns the results in the elements' order.
 ///
-/// Every one is tried, and the first error is thrown.
+/// A failure cancels nothing. When all tasks have ended, the error of the earliest failed element is thrown.
 @discardableResult func concurrently<Element: Sendable, Answer: Sendable, Failure: Error>(
     _ elements: [Element], atMost workers: Int = .max, _ work: @escaping @Sendable (Element) async throws(Failure) -> Answer
 ) async throws(Failure) -> [Answer] {

@@ -1,6 +1,6 @@
 import Logging
 
 extension Logger {
-    /// For clients whose warnings are expected.
+    /// A logger that discards everything, for clients whose warnings are expected.
     static let silent = Logger(label: "redlock-chaos", factory: { _ in SwiftLogNoOpLogHandler() })
 }

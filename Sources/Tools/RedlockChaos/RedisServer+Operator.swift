@@ -2,13 +2,14 @@ import CommandOutput
 import RedisServers
 
 extension RedisServer {
-    /// Runs a command, even if the server may be down at that moment.
+    /// Runs a command and returns its reply, or an empty string if it fails, because a fault may have killed the
+    /// server.
     @discardableResult func operate(_ arguments: String...) async -> String { (try? await command(arguments, seconds: 1)) ?? "" }
 
-    /// Makes it a replica of another server, and waits until it has copied everything.
+    /// Makes this server a replica of `primary`, and waits until the initial synchronization is complete.
     func copy(_ primary: RedisServer) async throws {
         let hasCopied = await eventually(within: .seconds(20), every: .milliseconds(50)) {
-            // Tries again, because another fault may restart one of them at any moment.
+            // Repeat the command, because another fault may restart either server at any moment.
             await operate("REPLICAOF", "127.0.0.1", "\(primary.port)")
             return await operate("INFO", "replication").contains("master_link_status:up")
         }

@@ -17,7 +17,7 @@ struct RedlockChaos: AsyncParsableCommand {
 }
 
 extension ProgressLine {
-    /// Does the work of a command. If the harness itself fails, the process says why and ends with 2.
+    /// Runs the work of a command. If the work throws, prints the error as a harness failure and throws exit code 2.
     func orHarnessFailure<Value>(_ work: () async throws -> Value) async throws(ExitCode) -> Value {
         defer { end() }
         do { return try await work() } catch {

@@ -1,4 +1,4 @@
-/// What tells the recipes apart.
+/// A failure scenario that `redlock-chaos baseline` applies to each locking recipe. Each is one column of the matrix.
 enum BaselineFault: String, Sendable, CaseIterable, Encodable {
     case clientDies = "client-dies-half-way"
     case outlives = "work-longer-than-ttl"
@@ -18,7 +18,7 @@ enum BaselineFault: String, Sendable, CaseIterable, Encodable {
         }
     }
 
-    /// Why the fault does not concern this recipe; nil if it does.
+    /// Returns the reason why this fault does not apply to a deployment, or nil if it applies.
     func isMeaningless(to deployment: Deployment) -> String? {
         switch (self, deployment) {
         case (.buyers, _): nil
@@ -29,7 +29,7 @@ enum BaselineFault: String, Sendable, CaseIterable, Encodable {
         }
     }
 
-    /// Lets it happen to a recipe on its own servers, as often as needed to see every possible outcome.
+    /// Starts servers for the recipe and injects this fault, as often as is needed to observe every possible outcome.
     func strike(_ recipe: Recipe) async throws -> [Observation] {
         try await Stage.with(recipe, failover: self == .failsOver) { stage in
             switch self {

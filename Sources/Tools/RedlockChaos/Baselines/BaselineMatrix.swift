@@ -1,27 +1,31 @@
 import CommandOutput
 import Synchronization
 
-/// Recipe by fault: what was expected, what was seen, and why.
+/// The result of `redlock-chaos baseline`: the expected and the observed verdict for each recipe under each fault.
 struct BaselineMatrix: Sendable {
-    /// One recipe under one fault, as in the JSON.
+    /// The result of one recipe under one fault. The properties are the keys of the JSON output.
     struct Cell: Encodable, Sendable {
         let recipe: String
         let fault: BaselineFault
-        /// The worst that was seen; nil if the fault does not concern the recipe, or if the harness failed.
+        /// The worst verdict observed, or nil if the fault does not apply to the recipe or the harness failed.
         let verdict: BaselineVerdict?
         let expected: BaselineVerdict?
         let asExpected: Bool
         let reason: String
 
         init(_ recipe: Recipe, _ fault: BaselineFault, _ result: Result<[Observation], any Error>) {
-            (self.recipe, self.fault, expected) = (recipe.name, fault, recipe.expected[fault])
+            self.recipe = recipe.name
+            self.fault = fault
+            expected = recipe.expected[fault]
             switch result {
             case .success(let seen):
                 let verdicts = seen.compactMap(\.verdict)
-                // If one of them fits no word, the run proves nothing.
+                // One observation without a verdict makes the whole cell inconclusive.
                 verdict = verdicts.count == seen.count ? BaselineVerdict.allCases.last(where: verdicts.contains) : nil
                 reason = fault.isMeaningless(to: recipe.deployment) ?? verdict?.reason(seen) ?? "the run proves nothing: \(seen)"
-            case .failure(let error): (verdict, reason) = (nil, "\(error)")
+            case .failure(let error):
+                verdict = nil
+                reason = "\(error)"
             }
             asExpected = verdict == expected
         }
@@ -31,7 +35,7 @@ struct BaselineMatrix: Sendable {
     }
 
     let recipes: [Recipe]
-    /// Row by row, in the order of the recipes and of the faults.
+    /// The cells row by row, ordered by recipe and then by fault.
     let cells: [Cell]
 
     /// Runs every cell on its own servers, a few at a time.
@@ -52,7 +56,8 @@ struct BaselineMatrix: Sendable {
         return BaselineMatrix(recipes: recipes, cells: cells)
     }
 
-    /// What the process ends with, and what it all means. The worst counts: nothing hides that redlock broke.
+    /// The exit code and the closing line of the output. A failure of the redlock recipe takes precedence over all
+    /// others.
     var conclusion: (exitCode: Int32, text: String) {
         if cells.contains(where: { $0.recipe == Recipe.redlock.name && !$0.asExpected && !$0.hasFailed }) { return (1, "REDLOCK BROKE") }
         if cells.contains(where: \.hasFailed) { return (2, "the harness failed, so this run proves nothing") }

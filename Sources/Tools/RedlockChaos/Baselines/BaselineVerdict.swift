@@ -1,4 +1,4 @@
-/// What came of a recipe under a fault, the worse the later.
+/// The outcome of a locking recipe under a fault. The cases are ordered from best to worst.
 enum BaselineVerdict: String, Sendable, CaseIterable, Encodable {
     case held, unavailable, deadlocked, oversold, stole
 
@@ -14,22 +14,23 @@ enum BaselineVerdict: String, Sendable, CaseIterable, Encodable {
     }
 }
 
+/// What the harness observed in one run of a baseline scenario.
 struct Observation: Hashable, Sendable {
     var tickets = 1, sold = 0
-    /// Writes that were refused because a later holder had been there.
+    /// The number of writes that the ticket office rejected because of a stale fencing token.
     var staleWrites = 0
-    /// Whether somebody else got the lock in the end.
+    /// Whether a second client eventually acquired the lock.
     var nextGotIn = false
-    /// Whether that one got in before the first had given the lock back.
+    /// Whether the second client acquired the lock before the first had released it.
     var nextGotInEarly = false
     /// Whether the second client lost its lock when the first released its own.
     var nextLostItsLock = false
-    /// Whether the key is there without a ttl, and its owner is dead.
+    /// Whether the lock's key remains without a TTL after its holder died.
     var neverExpires = false
-    /// Whether a client was told that there is no server to ask.
+    /// Whether a client failed to acquire or release because too few servers answered.
     var unreachable = false
 
-    /// The word for what was seen; nil if none fits, so that the run proves nothing.
+    /// The verdict that this observation supports, or nil if the observation is inconclusive.
     var verdict: BaselineVerdict? {
         if nextLostItsLock { return .stole }
         if sold > tickets { return .oversold }

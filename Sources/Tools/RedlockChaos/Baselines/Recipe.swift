@@ -2,21 +2,23 @@ import CommandOutput
 import Redlock
 import RedlockNode
 
-/// One way of locking. Each is exactly what tutorials teach, and its comment says where it breaks. They count in seconds (EXPIRE, EX).
-/// Here it is milliseconds, to keep the runs short.
+/// One way to lock with Redis, exactly as tutorials teach it. The comment of each recipe says where it breaks.
+///
+/// Tutorials give TTLs in seconds (EXPIRE, EX). These recipes use milliseconds, to keep the runs short.
 struct Recipe: Sendable {
     let name: String
     let summary: String
     var deployment = Deployment.one
-    /// Whether both steps between which a client can be stopped belong to its release.
+    /// Whether the recipe's release takes two commands, so that a client can be interrupted between them.
     var releasesInTwoSteps = false
-    /// The known result for every fault that concerns this recipe.
+    /// The expected verdict for every fault that applies to this recipe.
     let expected: [BaselineFault: BaselineVerdict]
     let connect: @Sendable (_ urls: [String], Conduct) async throws -> RecipeClient
 }
 
 extension Recipe {
-    /// On one server: tries once to get a lock, over a connection of its own.
+    /// Creates a single-server recipe from a closure that makes one attempt to acquire. Each client gets its own
+    /// connection, and retries after a random backoff.
     init(
         _ name: String, _ summary: String, on deployment: Deployment = .one, releasesInTwoSteps: Bool = false,
         expected: [BaselineFault: BaselineVerdict],
@@ -41,37 +43,44 @@ extension Recipe {
 
 /// A client that locks as its recipe says, over its own connection.
 struct RecipeClient: Sendable {
-    /// Tries until it has the lock; nil if that takes longer than `waiting`.
+    /// Retries until the client holds the lock. Returns nil if `waiting` passes first.
     let acquire: @Sendable (_ key: String, _ ttl: Duration, _ waiting: Duration) async throws -> Hold?
-    /// Closes its connections without undoing anything. For the servers, the client is dead.
+    /// Closes the client's connections without releasing its locks, which looks like a crash to the servers.
     let close: @Sendable () async -> Void
 }
 
-/// What a client has that was told it holds the lock.
+/// A lock that a recipe's client believes it holds.
 struct Hold: Sendable {
-    /// To be sent along with every write, where the recipe has one.
+    /// The fencing token to send with every write, if the recipe provides one.
     var fencingToken: UInt64?
-    /// Whether the recipe says that the lock is still held. Recipes that cannot know say yes.
+    /// Whether the recipe considers the lock still held. Always true for recipes that do not track validity.
     var isValid: @Sendable () -> Bool = { true }
     let release: @Sendable () async throws -> Void
 }
 
-/// What a client does beyond its recipe.
+/// Hooks with which a scenario interrupts or pauses a recipe's client.
 struct Conduct: Sendable {
     var betweenSteps: @Sendable () async throws -> Void = {}
-    /// Whether the process is frozen while it has the lock, so that nothing extends it.
-    var standsStill = false
+    /// Whether the client acts as if its process were paused while it holds the lock, so that the lock is not extended.
+    var isPaused = false
 }
 
+/// The servers on which a locking recipe runs.
 enum Deployment: Sendable {
     case nothing, one, oneWithReplica, five
 
-    /// Without the replica.
-    var count: Int { self == .nothing ? 0 : self == .five ? 5 : 1 }
+    /// The number of primary servers. A replica is not counted.
+    var count: Int {
+        switch self {
+        case .nothing: 0
+        case .one, .oneWithReplica: 1
+        case .five: 5
+        }
+    }
 }
 
 extension Error {
-    /// Whether a client was told that too few servers answered, or too late. It may try again.
+    /// Whether this error means that too few servers answered in time, so that the client may retry.
     var meansNoAnswer: Bool {
         if let error = self as? RedlockError { return error.code == .unreachable || error.code == .expired }
         return self is NodeFault

@@ -3,7 +3,7 @@ import NIOPosix
 import RedlockCore
 import RedlockNode
 
-/// A client's own connection to the server, and the point between two steps where it can be stopped.
+/// One recipe client's connection to its server, with the hook that interrupts the client between two commands.
 struct RecipeConnection: Sendable {
     private let node: NodeClient
     let betweenSteps: @Sendable () async throws -> Void
@@ -32,7 +32,7 @@ struct RecipeConnection: Sendable {
         return reply
     }
 
-    /// Stores a value that nobody else writes, and returns it; nil if the key is there.
+    /// Stores a random token with `SET NX PX` and returns the token, or nil if the key already exists.
     func setNX(_ key: String, _ ttl: String) async throws -> String? {
         let token = String(UInt64.random(in: .min ... .max), radix: 16)
         return try await run("SET", key, token, "NX", "PX", ttl) == .status("OK") ? token : nil

@@ -2,23 +2,24 @@ import Redlock
 import RedlockNode
 
 extension Recipe {
-    /// In the order in which they are taught.
+    /// All recipes, in the order in which tutorials introduce them.
     static let all: [Recipe] = [
         .none, .incr, .setnxExpire, .setnxExpireRepair, .setNXDel, .getThenDel, .watchMulti, .setNXLua, .setNXLuaFailover, .redlock,
     ]
 
-    /// Read, then write, and hope. Shows that many buyers do oversell if nothing stops them.
+    /// The control, which takes no lock. Shows that concurrent buyers do oversell if nothing stops them.
     static let none = Recipe(name: "none", summary: "no lock at all", deployment: .nothing, expected: [.buyers: .oversold]) { _, _ in
         RecipeClient(acquire: { _, _, _ in Hold {} }, close: {})
     }
 
-    /// Breaks if the holder dies between INCR and EXPIRE: the counter never expires, so nobody ever gets the lock. Also breaks if the work
-    /// outlives the ttl: DEL then deletes the next holder's lock.
+    /// Locks with INCR and EXPIRE. If the holder dies between the two, the counter never expires and nobody gets the
+    /// lock again. If the work outlives the TTL, DEL deletes the next holder's lock.
     static let incr = Recipe("incr", "INCR = 1, then EXPIRE; DEL", expected: dies(.deadlocked, outlives: .stole)) { redis, key, ttl in
         try await redis.run("INCR", key) == .integer(1) ? try await expireLater(redis, key, ttl) : nil
     }
 
-    /// Breaks as INCR does.
+    /// Locks with SETNX and EXPIRE. Like `incr`, it deadlocks if the holder dies between the two, and deletes the next
+    /// holder's lock if the work outlives the TTL.
     static let setnxExpire = Recipe(
         "setnx-expire", "SETNX, then EXPIRE; DEL", expected: dies(.deadlocked, outlives: .stole)
     ) { redis, key, ttl in
@@ -31,8 +32,9 @@ extension Recipe {
         return Hold { try await redis.run("DEL", key) }
     }
 
-    /// Waiting clients check the ttl every millisecond, and set it if it is missing. That repairs the lock of a client that died between the
-    /// two commands, as long as somebody waits. It does not help if the work outlives the ttl.
+    /// Locks with SETNX and EXPIRE, and lets waiting clients check the TTL every millisecond and set it if it is
+    /// missing. That repairs the lock of a client that died between the two commands, as long as a client waits. It
+    /// does not help if the work outlives the TTL.
     static let setnxExpireRepair = Recipe(
         "setnx-expire-repair", "SETNX, then EXPIRE; waiting clients set it if it is missing; DEL", expected: dies(.held, outlives: .stole)
     ) { redis, key, ttl in
@@ -45,8 +47,8 @@ extension Recipe {
         return nil
     }
 
-    /// A dead client does no harm now. Breaks if the work outlives the ttl: DEL then deletes the next holder's lock, and a third client comes
-    /// in.
+    /// Locks with one atomic SET, so the lock of a dead client expires. If the work outlives the TTL, DEL deletes the
+    /// next holder's lock, and a third client can acquire it.
     static let setNXDel = Recipe("set-nx-del", "SET NX EX; DEL", expected: dies(.held, outlives: .stole)) { redis, key, ttl in
         guard try await redis.run("SET", key, "locked", "NX", "PX", ttl) == .status("OK") else { return nil }
         return Hold {
@@ -55,7 +57,8 @@ extension Recipe {
         }
     }
 
-    /// Breaks if the ttl ends between GET and DEL. Then DEL deletes another value than the one that was compared.
+    /// Compares a token with GET before it releases with DEL. If the TTL ends between the two, DEL deletes the next
+    /// holder's lock.
     static let getThenDel = Recipe(
         "get-then-del", "SET NX EX with a token; GET and compare, then DEL", releasesInTwoSteps: true,
         expected: dies(.held, outlives: .stole)
@@ -68,8 +71,9 @@ extension Recipe {
         }
     }
 
-    /// Never deletes another client's lock, as long as clients do not share a connection. WATCH belongs to the connection, so one client's
-    /// EXEC would end another's WATCH. Breaks if the work outlives the ttl, and when its only server dies.
+    /// Releases in a WATCH transaction, so it never deletes another client's lock, provided that clients do not share a
+    /// connection: one client's EXEC would end another's WATCH. Breaks if the work outlives the TTL, or the server
+    /// dies.
     static let watchMulti = Recipe(
         "watch-multi", "SET NX EX with a token; WATCH, GET and compare, MULTI, DEL, EXEC", releasesInTwoSteps: true,
         expected: dies(.held, outlives: .oversold)
@@ -84,7 +88,7 @@ extension Recipe {
             try await redis.betweenSteps()
             try await redis.run("MULTI")
             try await redis.run("DEL", key)
-            // Null if the key changed in between. Then it is not ours to delete.
+            // EXEC returns null and deletes nothing if the key has changed since WATCH.
             try await redis.run("EXEC")
         }
     }
@@ -95,8 +99,8 @@ extension Recipe {
         "set-nx-lua", "SET NX EX with a token; compare and DEL in a script", expected: dies(.held, outlives: .oversold),
         tryAcquire: setAndCompare)
 
-    /// Breaks if the primary dies before the replica has copied the lock. The replica then gives the lock away again. Also breaks if the work
-    /// outlives the ttl.
+    /// The `setNXLua` recipe on a primary with a replica. If the primary dies before the lock is replicated, the
+    /// promoted replica grants the lock again. Also breaks if the work outlives the TTL.
     static let setNXLuaFailover = Recipe(
         "set-nx-lua-failover", "the same, with a replica that is promoted when the primary dies", on: .oneWithReplica,
         expected: [.clientDies: .held, .outlives: .oversold, .buyers: .held, .instanceDies: .held, .failsOver: .oversold],
@@ -111,21 +115,22 @@ extension Recipe {
         }
     }
 
-    /// What is known of one server: it can serve many, and locking ends with it.
+    /// The expected verdicts of a single-server recipe. Every such recipe serves many buyers correctly and is
+    /// unavailable without its server, so only the verdicts for a dying client and for slow work vary.
     private static func dies(_ dies: BaselineVerdict, outlives: BaselineVerdict) -> [BaselineFault: BaselineVerdict] {
         [.clientDies: dies, .outlives: outlives, .buyers: .held, .instanceDies: .unavailable]
     }
 
-    /// None of these faults breaks it. Guarantees.md lists what does: above all, a majority of servers replaced by replicas that have not
-    /// copied the lock.
+    /// This library on five servers, which none of the baseline faults breaks. Guarantees.md lists what does: above
+    /// all, a majority of servers replaced by replicas that have not copied the lock.
     static let redlock = Recipe(
         name: "redlock", summary: "this library: a majority of five, extending leases, quarantine, fencing tokens", deployment: .five,
         expected: Dictionary(uniqueKeysWithValues: BaselineFault.allCases.map { ($0, .held) })
     ) { urls, conduct in
-        // The library warns about servers that save nothing and have replicas. This test is about those.
+        // The library warns about servers without persistence or with replicas. These servers are like that on purpose.
         let redlock = try Redlock(configuration: RedlockConfiguration(nodes: urls), logger: .silent)
-        // Those of `withLock`, unless the process does not run.
-        let options = conduct.standsStill ? LeaseOptions.manual : .extending
+        // Extend automatically, as `withLock` does, unless the scenario simulates a paused process.
+        let options = conduct.isPaused ? LeaseOptions.manual : .extending
         return RecipeClient(
             acquire: { key, ttl, waiting in
                 do {

@@ -3,18 +3,21 @@ import Foundation
 import RedisServers
 import Synchronization
 
-/// The servers and clients of one recipe under one fault, and what can be seen from outside.
+/// The test environment for one recipe under one fault: its servers and clients, and queries for the servers' state.
 final class Stage: Sendable {
     let recipe: Recipe
     private let servers: [RedisServer]
-    /// Of the first server, if it has one.
+    /// The replica of the first server, if the scenario has one.
     let replica: RedisServer?
-    /// Where clients find the servers. The first is a link that leads to the replica when that has taken over, as a DNS name does.
+    /// The socket paths to which clients connect. The first is a symbolic link that a failover points at the replica,
+    /// like a DNS name.
     private let sockets: [String]
     private let clients = Mutex<[RecipeClient]>([])
 
     private init(_ recipe: Recipe, _ servers: [RedisServer], _ replica: RedisServer?) throws {
-        (self.recipe, self.servers, self.replica) = (recipe, servers, replica)
+        self.recipe = recipe
+        self.servers = servers
+        self.replica = replica
         sockets = servers.prefix(1).map { "\($0.directoryPath)/address" } + servers.dropFirst().map(\.unixSocketPath)
         if let first = servers.first { try lead(to: first) }
     }
@@ -26,7 +29,7 @@ final class Stage: Sendable {
 
     /// Runs `body` with fresh servers, which are gone afterwards.
     ///
-    /// - Parameter failover: whether one of several servers has a replica too.
+    /// - Parameter failover: whether the first server gets a replica even if the deployment has none.
     static func with<Value>(_ recipe: Recipe, failover: Bool, _ body: (Stage) async throws -> Value) async throws -> Value {
         try await withRedisFleet(recipe.deployment.count) { fleet in
             try await withRedisFleet(failover || recipe.deployment == .oneWithReplica ? 1 : 0) { replicas in
@@ -48,10 +51,11 @@ final class Stage: Sendable {
 
     func isLocked(_ key: String) async throws -> Bool { try await count("EXISTS", key, "1") > servers.count / 2 }
 
-    /// Whether a majority has the key, and will never let it expire.
+    /// Whether a majority of the servers has the key without a TTL.
     func isLockedForever(_ key: String) async throws -> Bool { try await count("PTTL", key, "-1") > servers.count / 2 }
 
-    /// How many servers answer a question about a key like this. If the first is dead, its replica has taken over.
+    /// Counts the running servers that give the expected reply to a command on `key`. The replica stands in for the
+    /// first server once that is dead.
     private func count(_ question: String, _ key: String, _ answer: String) async throws -> Int {
         let current = servers.first?.pid == nil ? servers + [replica].compactMap(\.self) : servers
         var count = 0
@@ -60,27 +64,27 @@ final class Stage: Sendable {
     }
 
     func wait(for what: String, until condition: () async throws -> Bool) async throws {
-        if try await !eventually(within: Self.patience, condition) { throw ToolFailure("waited \(Self.patience) for \(what)") }
+        if try await !eventually(within: Self.stepTimeout, condition) { throw ToolFailure("waited \(Self.stepTimeout) for \(what)") }
     }
 
-    /// How long anything may take before the harness gives up.
-    static let patience = Duration.seconds(30)
+    /// How long the harness waits for any step of a scenario before it gives up.
+    static let stepTimeout = Duration.seconds(30)
 
     /// A ttl that does not end during a test.
     static let longTTL = Duration.seconds(30)
 
     func kill(_ count: Int) async { for server in servers.prefix(count) { await server.kill() } }
 
-    /// Stops the replica and closes its connection, so that it copies nothing any more.
+    /// Pauses the replica and closes its replication link, so that it receives no further writes.
     func cutReplication() async throws {
         replica?.pause()
         _ = try await servers[0].cli("CLIENT", "KILL", "TYPE", "replica")
     }
 
-    /// Kills the first server, after all have the lock. Its replica takes over with what it has.
+    /// Waits until every server has the lock, kills the first server, and promotes its replica.
     func failOver() async throws {
         guard let replica else { throw ToolFailure("there is no replica to promote") }
-        // A majority may be all that was waited for.
+        // The client may have waited only for a majority.
         try await wait(for: "every server to have the lock") { try await count("EXISTS", "tickets", "1") == servers.count }
         await kill(1)
         replica.resume()

@@ -1,15 +1,15 @@
 import Redlock
 import Synchronization
 
-/// What the lock protects: a stock that is read, and later written as one less. If two clients do that at once, a ticket is sold
-/// twice.
+/// The resource that the baseline's locks protect: a stock of tickets that a buyer reads and later writes back, reduced
+/// by one. If two buyers overlap, a ticket is sold twice.
 final class TicketOffice: Sendable {
     private let books: Mutex<(stock: Int, seen: Observation)>
     private let fence = FencingGuard()
 
     init(tickets: Int) { books = Mutex((tickets, Observation(tickets: tickets))) }
 
-    /// What was sold, and how many late writes were refused.
+    /// The number of tickets sold and of stale writes rejected so far.
     var seen: Observation { books.withLock(\.seen) }
 
     /// The number of tickets left. With fencing tokens, no earlier holder can sell after this read.
@@ -17,11 +17,16 @@ final class TicketOffice: Sendable {
         try fenced(hold) { books.withLock(\.stock) }
     }
 
-    /// Sells one ticket, and writes the number that the seller expects to be left. False if a later holder has already been here.
+    /// Sells one ticket, and writes the stock that the seller computed. Returns false if the fencing token is stale.
     @discardableResult
     func sell(leaving rest: Int, for hold: Hold) throws -> Bool {
         do {
-            try fenced(hold) { books.withLock { ($0.stock, $0.seen.sold) = (rest, $0.seen.sold + 1) } }
+            try fenced(hold) {
+                books.withLock {
+                    $0.stock = rest
+                    $0.seen.sold += 1
+                }
+            }
             return true
         } catch is StaleFencingToken {
             books.withLock { $0.seen.staleWrites += 1 }
@@ -29,7 +34,7 @@ final class TicketOffice: Sendable {
         }
     }
 
-    /// Reads and sells at once, if there is anything left.
+    /// Reads the stock and immediately sells a ticket, if one is left.
     func sellOne(to hold: Hold) throws {
         let stock = try stock(for: hold)
         if stock > 0 { try sell(leaving: stock - 1, for: hold) }

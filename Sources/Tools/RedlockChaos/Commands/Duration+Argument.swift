@@ -2,15 +2,15 @@ public import ArgumentParser
 import CommandOutput
 import Redlock
 
-/// On the command line: `500ms`, `60s`, `1.5m`.
+/// Lets command-line options take durations such as `500ms`, `60s` and `1.5m`.
 extension Duration: @retroactive ExpressibleByArgument {
-    /// At most a year.
+    /// Parses a duration of at most a year.
     public init?(argument: String) {
         guard let duration = try? Setting.duration(argument) else { return nil }
         self = duration
     }
 
-    /// The same again.
+    /// The duration in the syntax of the command line, for the help text.
     public var defaultValueDescription: String { argument }
 }
 

@@ -48,12 +48,12 @@ struct Nightly: AsyncParsableCommand {
         }
     }
 
-    /// A broken promise counts most, then no progress, then a proof that says nothing, then a harness that failed, and then an unknown
-    /// result of a suite.
+    /// Returns the most severe exit code. In descending order: a safety violation, a liveness failure, an inconclusive
+    /// simulation or exploration, a harness failure, and an unknown result of a suite.
     static func worst(_ codes: [(code: Int32, isOfSuite: Bool)]) -> Int32? {
         func rank(_ code: Int32, _ isOfSuite: Bool) -> Int {
             let order: [Int32] = isOfSuite ? [1, -1, -1, 2, 3] : [1, 3, 4]
-            // Anything else is a crash.
+            // An unlisted code is a crash, and ranks with safety violations.
             return order.firstIndex(of: code) ?? 0
         }
         return codes.min { rank($0.code, $0.isOfSuite) < rank($1.code, $1.isOfSuite) }?.code

@@ -69,7 +69,7 @@ struct Once: AsyncParsableCommand {
         if results.contains(where: { $0.rounds < rounds }) { throw ExitCode(3) }
     }
 
-    /// Plays all rounds of a case on servers of its own.
+    /// Runs all rounds of one case on fresh servers, and adds their outcomes to `empty`.
     private func play(_ empty: OnceResult, _ progress: ProgressLine) async throws -> OnceResult {
         try await withRedisFleet(nodes) { fleet in
             for server in fleet.servers { try await server.admit() }
@@ -77,7 +77,7 @@ struct Once: AsyncParsableCommand {
             let clients = try OnceClients(empty.processes, (connected ? ["--connected"] : []) + fleet.urls)
             defer { clients.end() }
             _ = try clients.play("first")
-            // Only now, so that clients that stay connected have a connection to these servers.
+            // Pause the servers after the warm-up round, so that long-lived clients already have connections to them.
             for server in fleet.servers.suffix(empty.frozen) { server.pause() }
             var result = empty
             let start = ContinuousClock.now
@@ -93,7 +93,7 @@ struct Once: AsyncParsableCommand {
 }
 
 extension Option where Value == [Int] {
-    /// Numbers with commas between them, as in `2,3,5`.
+    /// Creates an option that takes comma-separated numbers, such as `2,3,5`, each within `limits`.
     fileprivate init(wrappedValue: [Int], _ help: String, each limits: ClosedRange<Int>) {
         let numbers = wrappedValue.map(String.init).joined(separator: ",")
         let read: @Sendable (String) throws -> [Int] = { text in

@@ -50,7 +50,8 @@ struct Replay: ParsableCommand {
 }
 
 extension SimulationResult {
-    /// What the seed decided, what happened, and what is wrong with it. With a trace, also every vote and every command.
+    /// The output of `replay`: the seed's options and faults, the timeline, and the checkers' findings. A traced run
+    /// lists every vote and command instead of the timeline.
     var lines: [String] {
         let happened = trace.isEmpty ? history.timeline(judgement, margin: Nanoseconds(simulation.options.maxTTL)) : trace
         return ["seed \(simulation.seed): \(judgement.conclusion.rawValue), digest \(String(digest, radix: 16))"]

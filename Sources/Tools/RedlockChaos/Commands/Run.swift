@@ -60,8 +60,11 @@ struct Run: AsyncParsableCommand {
     func run() async throws {
         let folder = options.folder
         var plan = try options.plan(nemesis, duration, seed: seed ?? .random(in: 1...999_999), folder: folder)
-        (plan.nodes, plan.clients, plan.resources) = (nodes, clients, resources)
-        (plan.quarantine, plan.stopsAtViolation) = (!noQuarantine, stopAtViolation)
+        plan.nodes = nodes
+        plan.clients = clients
+        plan.resources = resources
+        plan.quarantine = !noQuarantine
+        plan.stopsAtViolation = stopAtViolation
         let screen = RunScreen()
         let result: RunResult
         do {

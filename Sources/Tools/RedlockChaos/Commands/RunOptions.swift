@@ -2,7 +2,7 @@ import ArgumentParser
 import CommandOutput
 import Foundation
 
-/// What run and suite have in common.
+/// The command-line options that `run` and `suite` share.
 struct RunOptions: ParsableArguments {
     @Option("The ttl of the locks", .milliseconds(100) ... .seconds(3_600), valueName: "duration")
     var ttl = Duration.seconds(1)
@@ -25,17 +25,22 @@ struct RunOptions: ParsableArguments {
         if maxTTL < ttl { throw ValidationError("--max-ttl must be at least the ttl") }
     }
 
-    /// Another one each time if none was given.
+    /// The folder for reports. Without `--report`, every access returns a new temporary path.
     var folder: String { report ?? FileManager.default.temporaryDirectory.appending(path: "redlock-chaos-\(UUID())").path }
 
     func plan(_ faults: String, _ duration: Duration, seed: UInt64, folder: String) throws(ToolFailure) -> RunPlan {
         var plan = RunPlan(folder: folder)
-        (plan.faultText, plan.faults, plan.seed) = (faults, try FaultKind.named(faults), seed)
-        (plan.duration, plan.ttl, plan.maxTTL) = (duration, ttl, maxTTL)
+        plan.faultText = faults
+        plan.faults = try FaultKind.named(faults)
+        plan.seed = seed
+        plan.duration = duration
+        plan.ttl = ttl
+        plan.maxTTL = maxTTL
         return plan
     }
 
-    /// Says where the reports are, or deletes them if nobody needs them.
+    /// Prints where the reports are, or deletes them after a clean run unless the user wants them. Throws a nonzero
+    /// exit code.
     func end(_ folder: String, _ exitCode: Int32, _ reports: String) throws {
         if exitCode == 0, report == nil, !keep {
             try? FileManager.default.removeItem(atPath: folder)

@@ -6,9 +6,11 @@ import Redlock
 import RedlockNode
 import Synchronization
 
-/// Many clients that want a lock at the same moment. Each is a process, or all are in this one.
+/// The workload of `redlock-chaos crowd`: many clients that request locks at once, as separate processes or in this
+/// one.
 extension CrowdCommand {
-    /// Lets all clients take their locks and give them back.
+    /// Lets every client acquire and release a lock, and measures the time and the connections that this takes. With
+    /// `together`, all clients request the same lock.
     func gather(_ fleet: RedisFleet, together: Bool, _ progress: ProgressLine) async throws -> CrowdResult.Part {
         let clients = clients
         let show = { @Sendable (obtained: Int) in
@@ -18,7 +20,7 @@ extension CrowdCommand {
         let start = ContinuousClock.now
         let outcomes = try await oneProcess ? runClients(fleet, together, show) : runProcesses(fleet, together, show)
         let time = ContinuousClock.now - start
-        // Each of the two looks was a connection, too, and the first one counted itself.
+        // Do not count the connection to each server that this second measurement opens.
         let made = try await connections(to: fleet) - before - fleet.servers.count
         return CrowdResult.Part(
             obtained: outcomes.count { $0 == Self.obtained }, seconds: (time / .milliseconds(1)).rounded() / 1_000,
@@ -28,14 +30,14 @@ extension CrowdCommand {
 
     private static let obtained = "obtained"
 
-    /// All connections that the servers have ever accepted.
+    /// The total number of connections that the servers have accepted since they started.
     private func connections(to fleet: RedisFleet) async throws -> Int {
         try await concurrently(fleet.servers) { server in
             ServerInfo(try await server.cli("INFO", "stats"))["total_connections_received"].flatMap { Int($0) } ?? 0
         }.reduce(0, +)
     }
 
-    /// One shell starts all, so that they end with it.
+    /// A shell script that starts all client processes, so that they end together with that one shell.
     private static let script = """
         client=0
         while [ "$client" -lt "$1" ]; do
@@ -55,7 +57,7 @@ extension CrowdCommand {
             return text.split(separator: "\n").map(String.init)
         }
         while await !shell.waitUntilGone(seconds: 0.5) { progress(lines().count { $0 == Self.obtained }) }
-        // What a process says about single nodes is indented. Without numbers, equal causes are counted together.
+        // Drop the indented details about single nodes, and mask numbers so that equal causes are counted together.
         return lines().filter { !$0.hasPrefix("redlock:  ") }.map { $0.replacing(/[0-9]+/, with: "N") }
     }
 

@@ -1,29 +1,33 @@
 import CommandOutput
 
-/// What came of a crowd that wanted different locks, and then one lock.
+/// The measurements of `redlock-chaos crowd`, in which the clients first request different locks and then the same
+/// lock.
 struct CrowdResult: Encodable {
     struct Part: Encodable {
         let obtained: Int
         let seconds: Double
         /// How many connections each client made to each node, on average.
         let connections: Double
-        /// What the others were told, and how many of them.
+        /// The error messages of the clients that got no lock, each with its number of occurrences.
         let failures: [String: Int]
     }
 
     let clients: Int
     let differentLocks, oneLock: Part
-    /// How many times as long the one lock took.
+    /// The time for one contended lock, divided by the time for different locks.
     let ratio: Double
 
-    static let (highestRatio, mostConnections) = (3.0, 3.0)
+    static let highestRatio = 3.0
+    static let mostConnections = 3.0
 
     init(clients: Int, differentLocks: Part, oneLock: Part) {
-        (self.clients, self.differentLocks, self.oneLock) = (clients, differentLocks, oneLock)
+        self.clients = clients
+        self.differentLocks = differentLocks
+        self.oneLock = oneLock
         ratio = (oneLock.seconds / max(differentLocks.seconds, 0.001) * 100).rounded() / 100
     }
 
-    /// What was not as it must be.
+    /// A line for each requirement that the run missed. Empty if the run passed.
     var faults: [String] {
         var faults: [String] = []
         for (name, part) in [("different locks", differentLocks), ("one lock", oneLock)] {

@@ -3,27 +3,28 @@ import RedisServers
 import RedlockHistory
 import RedlockSimulation
 
-/// One kind of fault: how to cause it in a running arena, and how to undo it. The seed decides what it affects.
+/// One kind of fault: how to inject it into a running cluster, and how to undo it. The seed decides what it affects.
 ///
-/// Undoing it must work in a cancelled task, and after any other fault was undone. Add a new one to `FaultKind.all`, and test in `FaultKindTests`
-/// or `FaultProxyTests` that it does what it says.
+/// The undo must work in a cancelled task, and after any other fault was undone. Add a new kind to `FaultKind.all`, and
+/// test its effect in `FaultKindTests` or `FaultProxyTests`.
 struct FaultKind: Sendable {
-    /// What the servers need for a fault.
+    /// A feature that the cluster must be started with before a fault can be injected.
     enum Need: Sendable { case clocks, replicas, durability, unencryptedLinks }
 
     let name: String
     let summary: String
-    /// The assumption that it breaks; nil if Redlock must survive it.
+    /// The assumption that this fault violates, or nil if Redlock must survive the fault.
     let breaks: Assumption?
     let needs: Set<Need>
-    /// How long it lasts, in percent of the ttl.
+    /// The range from which the fault's duration is drawn, in percent of the TTL.
     let span: ClosedRange<Int64>
-    /// Whether so many nodes lose their memory that no lock can be granted until they vote again. The next fault of this kind waits
-    /// for that.
+    /// Whether the fault can quarantine so many nodes that no lock is granted. The schedule lets the quarantine end
+    /// before it repeats such a fault.
     let emptiesMajority: Bool
-    /// Whether it watches a lock of its own. No other fault may disturb that, and it lasts as long as it takes.
+    /// Whether the fault holds a lock of its own and checks what happens to it. Such a fault overlaps with no other,
+    /// and lasts until its check is done.
     let isWatched: Bool
-    /// Begins it. Throws only if the harness could not do it.
+    /// Injects the fault, and returns how to undo it. Throws only if the harness failed.
     let inject: @Sendable (ChaosCluster, inout PRNG) async throws -> Injection
 
     init(
@@ -31,21 +32,27 @@ struct FaultKind: Sendable {
         emptiesMajority: Bool = false, isWatched: Bool = false,
         inject: @escaping @Sendable (ChaosCluster, inout PRNG) async throws -> Injection
     ) {
-        (self.name, self.summary, self.breaks, self.needs, self.span) = (name, summary, breaks, needs, span)
-        (self.emptiesMajority, self.isWatched, self.inject) = (emptiesMajority, isWatched, inject)
+        self.name = name
+        self.summary = summary
+        self.breaks = breaks
+        self.needs = needs
+        self.span = span
+        self.emptiesMajority = emptiesMajority
+        self.isWatched = isWatched
+        self.inject = inject
     }
 
-    /// What this machine lacks for it; nil if nothing.
+    /// What this machine lacks to inject the fault, or nil if the fault can run here.
     var missing: String? { needs.contains(.clocks) ? NodeClocks.missing : nil }
 
-    /// Those that come in any order, and meet.
+    /// The faults that a schedule may combine in any order, and overlap.
     static let all: [FaultKind] = [
         .kill, .killDurable, .pause, .pauseLong, .slow, .slice, .reset, .forget, .oneWay, .partition, .majority, .rolling, .skew, .fast,
         .clientPause, .clientKill, .waiterKill, .heirKill, .deaf, .lostMessage, .flood, .scriptFlush, .kick, .step, .evict, .flushall,
         .promote,
     ]
 
-    /// Those that come one after the other.
+    /// The faults that check a lock of their own, and therefore run one at a time.
     static let watched: [FaultKind] = [.restartEach, .restartUnseen, .freezeEach, .keyDeleted, .clockJump, .clockBoot, .replicaMoment]
 
     static var withinThePromise: [FaultKind] { all.filter { $0.breaks == nil } }
@@ -55,7 +62,8 @@ struct FaultKind: Sendable {
         "all": all, "within": withinThePromise, "outside": outsideThePromise, "watched": watched, "none": [],
     ]
 
-    /// `all`, `within`, `outside`, `watched`, `none`, or names separated by commas.
+    /// Parses the value of `--nemesis`: comma-separated names of faults, or `all`, `within`, `outside`, `watched` or
+    /// `none`.
     static func named(_ text: String) throws(ToolFailure) -> [FaultKind] {
         let singles = all + watched
         var chosen: [FaultKind] = []
@@ -70,17 +78,21 @@ struct FaultKind: Sendable {
     }
 }
 
+/// An active fault: its description, the nodes and clients that it affects, and how to undo it.
 struct Injection: Sendable {
     let what: String
     let nodes, clients: [Int]
-    /// Takes it away. Always runs to its end, also in a cancelled task.
+    /// Removes the fault. Always runs to completion, even in a cancelled task.
     let undo: @Sendable () async throws -> Void
 
     init(_ what: String, nodes: [Int] = [], clients: [Int] = [], undo: @escaping @Sendable () async throws -> Void = {}) {
-        (self.what, self.nodes, self.clients, self.undo) = (what, nodes, clients, undo)
+        self.what = what
+        self.nodes = nodes
+        self.clients = clients
+        self.undo = undo
     }
 
-    /// Does something again and again until it is undone.
+    /// Returns an injection that repeats `action` until it is undone.
     static func repeating(
         _ what: String, every milliseconds: Int64, nodes: [Int], clients: [Int] = [], _ action: @escaping @Sendable () async -> Void
     ) -> Injection {

@@ -5,8 +5,8 @@ import Redlock
 import RedlockCore
 import RedlockNode
 
-/// `redlock-chaos once-client`: one process of `once`, which alone starts it. It tries once to get the lock of each round, and keeps it until
-/// the round is over.
+/// The hidden command that `redlock-chaos once` starts for each competing process. In every round, the process makes
+/// one attempt to acquire the lock, and holds it until the round ends.
 struct OnceClient: AsyncParsableCommand {
     static let configuration = CommandConfiguration(abstract: "One process of once.", shouldDisplay: false)
 
@@ -16,12 +16,16 @@ struct OnceClient: AsyncParsableCommand {
     @Flag(help: "Connect before the first round, and not anew in each.")
     var connected = false
 
-    /// What it says if it got the lock, or if somebody else has it. Otherwise it says the error.
-    static let (granted, contended) = ("granted", "contended")
+    /// The answer that the process prints when it got the lock. After a failure, it prints the error instead.
+    static let granted = "granted"
+    /// The answer that the process prints when another client holds the lock.
+    static let contended = "contended"
 
-    /// Reads when to try, and for which lock, until the harness ends. An empty line ends a round.
+    /// Reads lines with a start time and a lock name from standard input, until the harness closes it. An empty line
+    /// ends a round.
     func run() async throws {
-        var (redlock, lease): (Redlock?, Lease?)
+        var redlock: Redlock?
+        var lease: Lease?
         while let line = readLine() {
             let words = line.split(separator: " ")
             guard words.count == 2, let begin = Int64(words[0]) else {
@@ -47,20 +51,23 @@ struct OnceClient: AsyncParsableCommand {
         }
     }
 
-    /// In one piece, which is read as one.
+    /// Writes the answer in a single call, because the harness takes the result of one read as one answer.
     private func say(_ answer: String) { try? FileHandle.standardOutput.write(contentsOf: Data(answer.utf8)) }
 }
 
-/// Processes that want the same lock at the same moment. They end when their input does.
+/// The harness's pipes to the processes that compete in `redlock-chaos once`. A process exits when its input is closed.
 struct OnceClients {
     private let ends: [(input: FileHandle, output: FileHandle)]
 
     init(_ count: Int, _ arguments: [String]) throws {
         ends = try (0..<count).map { _ in
-            let (process, input, output) = (Process(), Pipe(), Pipe())
+            let process = Process()
+            let input = Pipe()
+            let output = Pipe()
             process.executableURL = URL(filePath: ClientProcesses.ownPath)
             process.arguments = ["once-client"] + arguments
-            (process.standardInput, process.standardOutput) = (input, output)
+            process.standardInput = input
+            process.standardOutput = output
             try process.run()
             return (input.fileHandleForWriting, output.fileHandleForReading)
         }
@@ -68,9 +75,10 @@ struct OnceClients {
 
     func end() { for end in ends { try? end.input.close() } }
 
-    /// Lets all try to get this lock, and returns what each was told.
+    /// Runs one round, in which all processes try to acquire the named lock at the same moment, and returns their
+    /// answers.
     func play(_ name: String) throws -> [String] {
-        // By then, all have read the line.
+        // Start late enough for every process to have read the line.
         let begin = BootClock.now() + .milliseconds(3 + Int64(ends.count))
         let answers = try ask("\(begin.nanoseconds) \(name)")
         _ = try ask("")

@@ -1,19 +1,19 @@
 import CommandOutput
 
-/// What was seen in many rounds, each for a new lock.
+/// The tally of one case of `redlock-chaos once`, over many rounds that each use a new lock.
 struct OnceResult: Encodable {
     let processes, dead: Int
-    /// How many servers keep their connections and answer nothing.
+    /// The number of paused servers, which keep their connections open and answer nothing.
     let frozen: Int
     private(set) var rounds = 0
-    /// Rounds in which so many got the lock.
+    /// The numbers of rounds in which exactly one process, no process, and several processes got the lock.
     private(set) var one = 0, nobody = 0, several = 0
-    /// How many were told `contended` although nobody had the lock.
+    /// The number of `contended` answers in rounds in which no process got the lock.
     private(set) var contendedForNothing = 0
-    /// How many got another error.
+    /// The numbers of attempts that failed as `unreachable`, and with any other error.
     private(set) var unreachable = 0, failed = 0
     private(set) var roundsPerSecond = 0.0
-    /// What each process was told in the rounds that were not right.
+    /// The processes' answers in each round that did not have exactly one winner.
     private(set) var wrong: [String] = []
 
     /// The case in words, such as "3 processes, 1 dead".

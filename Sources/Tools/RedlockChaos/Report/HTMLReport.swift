@@ -2,7 +2,7 @@ import CommandOutput
 import RedlockCore
 import RedlockHistory
 
-/// report.html: what the terminal says of a run, with pictures. It loads nothing.
+/// Renders report.html, a self-contained page with the run's summary and timeline.
 extension RunResult {
     var html: String {
         let closeUp = broken.first.map { "<h2>The first violation, enlarged</h2>\n<div>\(timeline(around: $0.evidence))</div>" }
@@ -27,7 +27,8 @@ extension RunResult {
             """
     }
 
-    /// A picture with a row for each client and each node, and the faults as bands; of everything, or of the moment of a violation.
+    /// Draws an SVG timeline with a row for each client and node, and a band for each fault. Covers the whole run, or
+    /// only the time around `violation`.
     private func timeline(around violation: Evidence? = nil) -> String {
         let bands = faults.flatMap { fault in
             let text = "\(fault.kind): \(fault.detail)\(fault.breaks == nil ? "" : ", outside the promise")"

@@ -4,7 +4,7 @@ import RedlockCore
 import RedlockHistory
 
 extension RunResult {
-    /// What a run comes down to, as text. The page has it too.
+    /// The text summary of a chaos run, for the terminal and for report.html.
     var summary: String {
         let file = VerdictFile(self)
         let refused = file.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key), " }.joined()
@@ -30,7 +30,8 @@ extension RunResult {
         return (lines + ["clients: \(plan.settings)", "again: \(plan.command)"]).joined(separator: "\n")
     }
 
-    /// The files in the folder, next to the logs of servers and clients.
+    /// Writes the history, the HTML report and the verdict to the run's folder, next to the logs of servers and
+    /// clients.
     func save() throws {
         let files = [
             "history.jsonl": history.jsonLines, "report.html": html, "verdict.json": VerdictFile(self).json(isPretty: true) + "\n",

@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockHistory
 
-/// verdict.json: everything about a run in figures. All other reports take theirs from here.
+/// The contents of verdict.json: a chaos run's verdict and counts. The other reports take their figures from this type.
 struct VerdictFile: Encodable {
     struct Fault: Encodable {
         let nemesis, detail: String
@@ -13,7 +13,7 @@ struct VerdictFile: Encodable {
         let checker, sentence: String
         let at: Double
         let leases: [Int]
-        /// The assumption that was broken; nil if the promise was.
+        /// The violated assumption that excuses this violation, or nil if a guarantee was broken.
         let outside: String?
     }
 
@@ -22,7 +22,7 @@ struct VerdictFile: Encodable {
     let seed: UInt64
     let exitCode: Int32
     private(set) var granted = 0
-    /// By reason.
+    /// The number of failed acquisitions for each reason.
     private(set) var refused: [String: Int] = [:]
     private(set) var extended = 0, lost = 0, released = 0, written = 0, turnedAway = 0
     let checkers: [String: String]
@@ -31,8 +31,11 @@ struct VerdictFile: Encodable {
     let firstViolationSeenAfter: Double?
 
     init(_ run: RunResult) {
-        (verdict, reason, exitCode) = (run.word, run.reason, run.word.exitCode)
-        (command, seed) = (run.plan.command, run.plan.seed)
+        verdict = run.word
+        reason = run.reason
+        exitCode = run.word.exitCode
+        command = run.plan.command
+        seed = run.plan.seed
         checkers = Dictionary(run.findings.map { ($0.checker, $0.verdict.word) }, uniquingKeysWith: { first, _ in first })
         violations = run.violations.prefix(1_000).map {
             Violation(

@@ -1,22 +1,23 @@
 import RedlockCore
 import RedlockHistory
 
-/// How long it took until a lock was granted, under or after one kind of fault.
+/// The latencies of lock acquisitions during or after one kind of fault.
 struct Waits: Sendable {
     let when: String
-    /// Sorted.
+    /// The latencies of the granted locks, in ascending order.
     let times: [Duration]
-    /// How often nothing was granted.
+    /// The number of waits that ended without a grant.
     let inVain: Int
 
     private init(_ when: String, _ times: [Nanoseconds?]) {
-        (self.when, self.times) = (when, times.compactMap { $0?.duration }.sorted())
+        self.when = when
+        self.times = times.compactMap { $0?.duration }.sorted()
         inVain = times.count { $0 == nil }
     }
 
     func quantile(_ share: Double) -> Duration? { times.isEmpty ? nil : times[min(Int(Double(times.count) * share), times.count - 1)] }
 
-    /// From the request for a lock to the answer, under each fault that was in force meanwhile.
+    /// Measures the time from each lock request to its grant, grouped by the faults that were active in between.
     static func forLocks(_ history: History, _ faults: [FaultRecord]) -> [Waits] {
         var asked: [Int: Instant] = [:]
         var all: [String: [Nanoseconds?]] = [:]
@@ -34,7 +35,7 @@ struct Waits: Sendable {
         return all.map { Waits($0, $1) }.sorted { $0.when < $1.when }
     }
 
-    /// From the end of a fault to the next grant of any lock.
+    /// Measures the recovery time from the end of each fault to the next grant of any lock.
     static func afterFaults(_ history: History, _ faults: [FaultRecord]) -> [Waits] {
         var grants = history.operations.filter(\.what.isGrant).map(\.at)[...]
         var all: [String: [Nanoseconds?]] = [:]

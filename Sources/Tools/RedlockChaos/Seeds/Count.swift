@@ -1,7 +1,7 @@
 import CommandOutput
 import Synchronization
 
-/// How many seeds or states are done, on a terminal.
+/// A progress line on the terminal that counts finished seeds or visited states, and shows their rate.
 final class Count: Sendable {
     private let total: Int?
     private let unit: String
@@ -9,7 +9,10 @@ final class Count: Sendable {
     private let line = ProgressLine()
     private let startedAt = ContinuousClock.now
 
-    init(of total: Int?, _ unit: String) { (self.total, self.unit) = (total, unit) }
+    init(of total: Int?, _ unit: String) {
+        self.total = total
+        self.unit = unit
+    }
 
     func add(_ count: Int) {
         let done = done.add(count, ordering: .relaxed).newValue

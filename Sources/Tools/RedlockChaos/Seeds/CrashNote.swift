@@ -2,9 +2,10 @@ import CommandOutput
 import Foundation
 import Synchronization
 
-/// The runs of this moment, to print if the process traps because an invariant failed.
+/// Tracks the simulations in progress, and prints how to replay them if a failed invariant traps the process.
 enum CrashNote {
-    /// As commands that repeat them. A trap happens within a run, and so never while its thread has this lock.
+    /// The replay commands of the running simulations. The signal handler may take this mutex, because a trap happens
+    /// inside a simulation, where its thread does not hold it.
     private static let commands = Mutex<Set<String>>([])
 
     static func install() {

@@ -3,11 +3,11 @@ import CommandOutput
 import RedlockHistory
 import RedlockSimulation
 
-/// Leaves out one rule after the other, and prints which checker noticed it after how many seeds.
+/// Simulates each mutant, which omits one safety rule, and prints which checker caught it after how many seeds.
 struct MutantTable {
     struct Row: Sendable {
         let mutant: Mutant
-        /// The seed that caught it; nil if none within the bound did.
+        /// The first seed that caught the mutant, or nil if no seed within its bound did.
         var seed: UInt64?
         var checker = ""
         /// Whether the same seed passes with the rule in place.

@@ -3,7 +3,7 @@ import CommandOutput
 import RedlockHistory
 import RedlockSimulation
 
-/// What came of many seeds.
+/// The combined result of simulating a range of seeds.
 struct SeedOutcome: Sendable {
     struct Failure: Sendable {
         let seed: UInt64
@@ -11,7 +11,8 @@ struct SeedOutcome: Sendable {
         let checker: String
 
         fileprivate init?(_ result: SimulationResult) {
-            (seed, conclusion) = (result.simulation.seed, result.judgement.conclusion)
+            seed = result.simulation.seed
+            conclusion = result.judgement.conclusion
             checker = result.judgement.violated?.checker ?? conclusion.rawValue
             if conclusion == .clean { return nil }
         }
@@ -19,9 +20,9 @@ struct SeedOutcome: Sendable {
 
     private(set) var seeds = 0
     private(set) var statistics = SimulationStatistics()
-    /// By seed, the smallest first.
+    /// The failed runs, in ascending order of their seeds.
     private(set) var failures: [Failure] = []
-    /// A sum over all runs in any order, to compare two results.
+    /// A combination of all runs' digests that does not depend on their order, for comparing two results.
     private(set) var digest: UInt64 = 0
     private(set) var elapsed = Duration.zero
     private let workers: Int
@@ -30,20 +31,22 @@ struct SeedOutcome: Sendable {
     /// Runs seeds on all cores. A run depends only on its seed.
     ///
     /// - Parameters:
-    ///   - count: nil to go on until the time is over.
-    ///   - options: those of `replay` that make the same runs.
+    ///   - count: the number of seeds, or nil to continue until `minutes` have passed.
+    ///   - options: the options with which `redlock-chaos replay` reproduces these runs.
     init(
         from: UInt64 = 1, count: Int?, minutes: Double? = nil, workers: Int, stopsAtFailure: Bool = true, options: String = "",
         _ run: @escaping @Sendable (_ seed: UInt64) -> SimulationResult
     ) async {
         CrashNote.install()
-        (self.from, self.workers) = (from, workers)
-        let (progress, start) = (Count(of: count, "seeds"), ContinuousClock.now)
+        self.from = from
+        self.workers = workers
+        let progress = Count(of: count, "seeds")
+        let start = ContinuousClock.now
         let end = count.map { from + UInt64($0) } ?? .max
         var next = from
-        // The first seeds always run, so that there is a result.
+        // The first batch always runs, so that there is a result.
         repeat {
-            // More and more at once, so that waiting for the last of them costs little.
+            // Batches grow, so that workers spend little time waiting for the last seed of a batch.
             let batch = Array(next..<min(next + UInt64(min(max(seeds, workers), workers * 64)), end))
             let results = await concurrently(batch, atMost: workers) { seed in
                 let result = CrashNote.during("redlock-chaos replay \(seed)\(options); ") { run(seed) }
@@ -59,12 +62,13 @@ struct SeedOutcome: Sendable {
             next += UInt64(batch.count)
         } while next < end && (failures.isEmpty || !stopsAtFailure) && minutes.map { .now - start < .seconds($0 * 60) } != false
         progress.finish()
-        // All seeds below it have run, so the result is always the same.
+        // All seeds below the first failure have run, so that failure does not depend on the number of workers.
         if stopsAtFailure { failures = Array(failures.prefix(1)) }
         elapsed = .now - start
     }
 
-    /// A violation of safety counts most.
+    /// The exit code of the first failure, unless there is a safety violation, which takes precedence. Nil without
+    /// failures.
     var exitCode: ExitCode? {
         let codes = failures.compactMap(\.conclusion.exitCode)
         return codes.first { $0.rawValue == 1 } ?? codes.first

@@ -1,40 +1,49 @@
 import RedlockCore
 
-/// Tries everything that can happen in a small world, with the `LeaseMachine` that ships. It visits each state once, and treats
-/// states as equal if they differ only in the numbering of clients or nodes. States are compared by 64 bits of hash, so missing one
-/// is very unlikely, but possible.
+/// A model checker that runs the real `LeaseMachine` through every interleaving of events in a small `ExplorerScope`.
+///
+/// The search is depth-first. In each state it tries every possible transition: a message is delivered, a client acts,
+/// a node restarts or loses its key, or a tick passes. It stops at the first violation, such as two clients with valid
+/// leases, and reports the transitions that led there.
+///
+/// Each state is visited once. States that differ only in the numbering of clients or nodes count as one: if client 0
+/// has a grant from node 1, the case in which client 1 has one from node 2 needs no second search. States are compared
+/// by a 64-bit hash, so skipping one by a collision is very unlikely, but possible.
 package struct Explorer {
     package struct Outcome: Hashable, Sendable {
         package var scope: ExplorerScope
-        /// States gone into, one of each kind.
+        /// The number of states visited, counting symmetric states once.
         package var states = 0
-        /// The number of states without that saving.
+        /// The number of states covered, counting symmetric states separately.
         package var allStates = 0
         package var transitions = 0
         package var grants = 0
-        /// Stopped at the limit before everything was tried.
+        /// False if the search reached the state limit before it had tried every transition.
         package var isComplete = true
-        /// What was violated, and the steps that led to it.
+        /// The first violation found, if any. `steps` lists the transitions that led to it.
         package var violation: String?
         package var steps: [String] = []
     }
 
     static let key = LockKey("r")
 
-    /// A tick is a second.
+    /// Converts a tick to an instant. One tick is one second.
     static func instant(_ tick: Int) -> Instant { Instant(nanoseconds: Int64(tick) * 1_000_000_000) }
 
     private let scope: ExplorerScope
     private let limit: Int
     private let progress: (Int) -> Void
     private var tables: ExplorerTables
-    /// States, each as 64 bits of hash.
+    /// The 64-bit fingerprints of the visited states.
     private var seen: Set<UInt64> = []
     private var outcome: Outcome
 
-    /// - Parameter progress: called now and then with the number of new states.
+    /// Creates an explorer that gives up after `limit` states, and periodically passes the number of new states to
+    /// `progress`.
     package init(_ scope: ExplorerScope, limit: Int = 100_000_000, progress: @escaping (Int) -> Void = { _ in }) {
-        (self.scope, self.limit, self.progress) = (scope, limit, progress)
+        self.scope = scope
+        self.limit = limit
+        self.progress = progress
         tables = ExplorerTables(scope)
         outcome = Outcome(scope: scope)
     }
@@ -56,21 +65,26 @@ package struct Explorer {
             outcome.isComplete = false
             return
         }
-        if scope.losses == 0, hasTwoHolders(state) { return fail("two clients may rely on the lock") }
-        deliveries(state)
-        for client in 0..<scope.clients { choices(state, client) }
-        mishaps(state)
-        if state.tick < scope.horizon { go("tick \(state.tick + 1)", from: state) { explorer, next in explorer.tick(&next) } }
+        if scope.losses == 0, hasTwoHolders(state) {
+            fail("two clients may rely on the lock")
+            return
+        }
+        exploreDeliveries(state)
+        for client in 0..<scope.clients { exploreClientActions(state, client) }
+        exploreNodeFaults(state)
+        if state.tick < scope.horizon { explore("tick \(state.tick + 1)", from: state) { explorer, next in explorer.tick(&next) } }
     }
 
-    /// A tick passes, and wakes every client that must act. Waking later would only delay a release, and messages may be late
-    /// anyway. Mutants that do not read the clock are the exception.
+    /// Advances time by one tick, expires keys, and wakes every client whose timer is due.
+    ///
+    /// Late wake-ups need no exploring: they would only delay a release, and messages may be late anyway. The exception
+    /// is mutants that use a stale clock reading.
     private mutating func tick(_ state: inout ExplorerState) {
         state.tick += 1
         for node in 0..<scope.nodes { step(node: node, .expiresKeys, &state) }
         guard !scope.usesStaleInstants else { return }
-        // Who stands in line may take his place anew at any time, so he is not made to.
-        for client in 0..<scope.clients where mustWake(client, state) && tables.clients[state.clients[client]].standing == nil {
+        // A queued client may renew its queue entry at any time, so a tick does not force it to.
+        for client in 0..<scope.clients where mustWake(client, state) && tables.clients[state.clients[client]].queuedAttempt == nil {
             step(client: client, .wakes, &state)
         }
     }
@@ -79,10 +93,11 @@ package struct Explorer {
         tables.clients[state.clients[client]].wakeAt <= Self.instant(state.tick)
     }
 
-    /// Two clients that may rely on the lock at this very tick.
+    /// Whether two clients have valid leases at this tick, and at least one of them may write.
     private func hasTwoHolders(_ state: ExplorerState) -> Bool {
         let now = Self.instant(state.tick)
-        var (holders, writers) = (0, 0)
+        var holders = 0
+        var writers = 0
         for client in 0..<scope.clients {
             let entry = tables.clients[state.clients[client]]
             guard now < entry.heldUntil else { continue }
@@ -94,8 +109,8 @@ package struct Explorer {
 
     private mutating func fail(_ violation: String) { outcome.violation = outcome.violation ?? violation }
 
-    /// One move: changes a copy of the state and goes on from there.
-    private mutating func go(
+    /// Takes one transition: applies `change` to a copy of the state, and searches on from the result.
+    private mutating func explore(
         _ move: @autoclosure () -> String, from state: ExplorerState, _ change: (inout Explorer, inout ExplorerState) -> Void
     ) {
         guard outcome.violation == nil else { return }
@@ -104,19 +119,20 @@ package struct Explorer {
         change(&self, &next)
         next.messages = next.messages.filter { tables.matters($0, in: next) }
         visit(next)
-        // On the way back from a violation, each move says what it was.
+        // While the recursion unwinds from a violation, each transition adds itself to the counterexample.
         if outcome.violation != nil { outcome.steps.append(move()) }
     }
 
-    // MARK: What can happen
+    // MARK: Transitions
 
-    private mutating func deliveries(_ state: ExplorerState) {
+    /// Tries the delivery of each message in flight.
+    private mutating func exploreDeliveries(_ state: ExplorerState) {
         for (index, number) in state.messages.enumerated() where !state.messages[..<index].contains(number) {
             let message = tables.messages[Int(number)]
             if scope.inOrder, !message.isAnswer, state.messages.contains(where: { isAhead(tables.messages[Int($0)], of: message) }) {
                 continue
             }
-            go(message.text, from: state) { explorer, next in
+            explore(message.text, from: state) { explorer, next in
                 next.messages.remove(at: index)
                 if message.isAnswer {
                     explorer.step(client: message.client, message.heard, &next)
@@ -127,13 +143,14 @@ package struct Explorer {
         }
     }
 
-    /// Whether the same client sent the first message to the same node earlier.
+    /// Whether `first` is a request that the same client sent to the same node before `second`.
     private func isAhead(_ first: ExplorerMessage, of second: ExplorerMessage) -> Bool {
         guard scope.areOfOneClient, first.client == 0, second.client == 1 else { return first.isAhead(of: second) }
         return !first.isAnswer && first.node == second.node
     }
 
-    private mutating func choices(_ state: ExplorerState, _ index: Int) {
+    /// Tries each action that one client can take: acquire, wake, extend or release.
+    private mutating func exploreClientActions(_ state: ExplorerState, _ index: Int) {
         let entry = tables.clients[state.clients[index]]
         if entry.client.machine == nil {
             guard entry.client.attemptsLeft > 0 else { return }
@@ -142,39 +159,41 @@ package struct Explorer {
                 let hasFirstEnded = first.machine == nil && first.attemptsLeft < scope.attempts
                 guard hasFirstEnded == (index == 1) else { return }
                 if hasFirstEnded {
-                    return go("client \(index) asks", from: state) { explorer, next in explorer.step(client: index, .follows, &next) }
+                    explore("client \(index) asks", from: state) { explorer, next in explorer.step(client: index, .follows, &next) }
+                    return
                 }
             }
             for hint in scope.hints(at: state.tick) {
-                go("client \(index) asks", from: state) { explorer, next in explorer.step(client: index, .asks(hint: hint), &next) }
+                explore("client \(index) asks", from: state) { explorer, next in explorer.step(client: index, .asks(hint: hint), &next) }
             }
             return
         }
         if mustWake(index, state) {
-            go("client \(index) wakes", from: state) { explorer, next in explorer.step(client: index, .wakes, &next) }
+            explore("client \(index) wakes", from: state) { explorer, next in explorer.step(client: index, .wakes, &next) }
         }
         guard entry.heldUntil > .distantPast else { return }
-        if entry.mayExtend, scope.losses == 0 || !isAsking(state, index) {
-            go("client \(index) extends", from: state) { explorer, next in explorer.step(client: index, .extends, &next) }
+        if entry.mayExtend, scope.losses == 0 || !hasOpenRound(state, index) {
+            explore("client \(index) extends", from: state) { explorer, next in explorer.step(client: index, .extends, &next) }
         }
         if scope.releases {
-            go("client \(index) releases", from: state) { explorer, next in explorer.step(client: index, .releases, &next) }
+            explore("client \(index) releases", from: state) { explorer, next in explorer.step(client: index, .releases, &next) }
         }
     }
 
-    private mutating func mishaps(_ state: ExplorerState) {
-        // Keys are lost between the rounds of a holder, and not in the moment of one. Nor does a node lose the key of a client that does not
-        // hold the lock yet: nobody can see that vote afterwards.
-        let canLoseKeys = state.lossesLeft > 0 && !isAsking(state) && !isWanted(state)
+    /// Tries a restart and a lost key on each node, as far as the scope still allows them.
+    private mutating func exploreNodeFaults(_ state: ExplorerState) {
+        // Keys are lost only between a holder's rounds, not during one. Nor does a node lose the key of a client that
+        // is still acquiring, because nobody could detect that lost vote afterwards.
+        let canLoseKeys = state.lossesLeft > 0 && !hasOpenRound(state) && !isAnyClientAcquiring(state)
         for node in 0..<scope.nodes {
             if state.crashesLeft > 0 {
-                go("node \(node) restarts and has forgotten all", from: state) { explorer, next in
+                explore("node \(node) restarts and has forgotten all", from: state) { explorer, next in
                     next.crashesLeft -= 1
                     explorer.step(node: node, .restarts, &next)
                 }
             }
             if canLoseKeys {
-                go("node \(node) loses the key", from: state) { explorer, next in
+                explore("node \(node) loses the key", from: state) { explorer, next in
                     next.lossesLeft -= 1
                     explorer.step(node: node, .losesKey, &next)
                 }
@@ -182,16 +201,16 @@ package struct Explorer {
         }
     }
 
-    /// Whether a client asks for the lock and does not have it yet.
-    private func isWanted(_ state: ExplorerState) -> Bool {
+    /// Whether any client is acquiring the lock and does not hold it yet.
+    private func isAnyClientAcquiring(_ state: ExplorerState) -> Bool {
         (0..<scope.clients).contains { client in
             let entry = tables.clients[state.clients[client]]
             return entry.client.machine != nil && entry.heldUntil == .distantPast
         }
     }
 
-    /// Whether a holder has not heard all answers yet: this one, or any.
-    private func isAsking(_ state: ExplorerState, _ client: Int? = nil) -> Bool {
+    /// Whether a holder has a request or a vote in flight. Checks the given client, or all clients if it is nil.
+    private func hasOpenRound(_ state: ExplorerState, _ client: Int? = nil) -> Bool {
         state.messages.contains { number in
             let message = tables.messages[Int(number)]
             return message.kind != .release && message.client == client ?? message.client
@@ -199,7 +218,7 @@ package struct Explorer {
         }
     }
 
-    // MARK: Doing it
+    // MARK: Applying steps
 
     private mutating func step(client: Int, _ action: ExplorerClient.Action, _ state: inout ExplorerState) {
         let step = tables.step(client: state.clients[client], action, at: state.tick)
@@ -215,6 +234,7 @@ package struct Explorer {
         if let violation = step.violation { fail(violation) }
     }
 
+    /// Records in every other valid holder that `client` has acquired the lock.
     private mutating func overtake(_ client: Int, _ state: inout ExplorerState) {
         for other in 0..<scope.clients where other != client {
             guard tables.clients[state.clients[other]].heldUntil > Self.instant(state.tick) else { continue }
@@ -227,7 +247,7 @@ package struct Explorer {
         state.nodes[node] = step.next
         state.messages += step.handovers
         guard let number = step.answer else { return }
-        // Hearing a refusal at once loses nothing, because a client with too many refusals could not win any more.
+        // Delivering a refusal at once hides no violation, because a client with too many refusals cannot win anyway.
         let answer = tables.messages[number]
         if scope.hearsAtOnce || answer.kind != .granted {
             self.step(client: answer.client, answer.heard, &state)

@@ -1,24 +1,27 @@
 import RedlockCore
 
-/// One client of an exploration: the machine that ships, and what the client may still do.
+/// One client in an exploration: a real `LeaseMachine`, and the client's remaining budget of attempts and extensions.
 struct ExplorerClient {
-    /// Nil before the first attempt and after the end of each.
+    /// The state machine of the current lease, or nil before the first acquisition and after a lease has ended.
     var machine: LeaseMachine?
     var attemptsLeft: Int
     var extensionsLeft: Int
-    /// Whether it asks for a lock that others may hold too.
+    /// Whether the client requests a shared lock.
     var shares = false
-    /// Whether it may do what only a client that has the lock alone may do.
+    /// Whether the client acts as a writer, and so needs the lock exclusively.
     var writes = true
-    /// Whether leases are extended in this world.
+    /// Whether the scope allows extensions. Without them, key continuity does not distinguish states.
     var extends = true
-    /// Another client got the lock although this one held it, because keys were lost: 1, and then one more for each extension that began
-    /// after that. The first one may be accepted before all answers have come.
+    /// Tracks how long this holder has overlooked that another client got its lock after keys were lost.
+    ///
+    /// The value is 0 without such an intrusion, 1 after it, and one more for each extension begun since. The first of
+    /// these extensions may succeed before all votes have arrived. The success of the second is a violation.
     var intrusion = 0
-    /// When the current round was sent, for mutants that do not read the clock again.
+    /// The tick at which the current round was sent, for mutants that use a stale clock reading.
     var sentAt = 0
 
-    /// What makes two clients different. Old tallies and the random state change nothing any more.
+    /// The values that distinguish two client states. Old tallies and the random state are omitted, because they have
+    /// no effect on later steps.
     var identity: [AnyHashable] {
         [
             extends ? machine?.state : machine?.state.withoutKeyContinuity, machine?.nextNumber, shares, writes, attemptsLeft,
@@ -27,36 +30,37 @@ struct ExplorerClient {
         ]
     }
 
-    /// The possible events of a client. They name nodes and rounds, but no client, so all clients are alike.
+    /// An event that a client can process. Actions name nodes and rounds but no client, so all clients share cached
+    /// steps.
     enum Action: Hashable {
         case asks(hint: UInt64)
-        /// The lease before it in this client has ended.
+        /// The client starts behind an earlier lease of the same process, which has just ended.
         case follows
         case wakes
         case extends
         case releases
         case hears(Vote, node: Int, round: UInt32)
-        /// Another client has got the lock.
+        /// Another client acquired the lock while this client's lease was valid.
         case isOvertaken
         case takesOver(attempt: UInt64, fence: UInt64, node: Int)
     }
 
-    /// What came of an action.
+    /// The result of applying an action to a client.
     struct Step {
-        /// The number of the client as it is afterwards.
+        /// The index of the resulting client state in `ExplorerTables.clients`.
         var next = 0
-        /// What it sent, as if by client 0.
+        /// The requests that the client sent, with client 0 as a placeholder for the sender.
         var sent: [ExplorerMessage] = []
-        /// The same, by the number of the message for each client.
+        /// For each possible sender, the indices of the sent requests in `ExplorerTables.messages`.
         var numbers: [[UInt32]] = []
-        /// The fencing tokens it was granted, 0 without fencing.
+        /// The fencing token of each lease granted in this step. Without fencing, the tokens are 0.
         var grants: [UInt64] = []
         var violation: String?
     }
 }
 
 extension ExplorerClient {
-    /// Does it, with the machine that ships.
+    /// Applies an action to the client's `LeaseMachine`, and returns the requests, grants and violation that result.
     mutating func take(_ action: Action, at tick: Int, _ scope: ExplorerScope, _ terms: LeaseParameters) -> Step {
         var step = Step()
         switch action {
@@ -116,8 +120,8 @@ extension ExplorerClient {
             let isStale = mutant == (machine.holding == nil ? .staleNowWhileVoting : .staleNowWhileExtending)
             if isStale { instant = Explorer.instant(sentAt) }
         }
-        // Validity is counted from later than the request.
-        if scope.mutant == .validFromHandover, Self.stands(event, machine) { instant = Explorer.instant(tick + 1) }
+        // This mutant counts validity from a tick after the enqueue request.
+        if scope.mutant == .validFromHandover, Self.causesEnqueue(event, machine) { instant = Explorer.instant(tick + 1) }
         var effects: [LeaseEffect] = []
         machine.handle(event, at: instant, into: &effects)
         self.machine = machine
@@ -144,7 +148,8 @@ extension ExplorerClient {
                 if intrusion == 3 { step.violation = "a holder went on although another client had held the lock" }
                 if let before, now >= before.validUntil { step.violation = "an extension was accepted after the old validity" }
             case .extensionFailed(.refused, _):
-                // A holder in doubt may be told to stop for nothing, because a key also disappears when it expires. Its lock is not lost yet.
+                // A holder in doubt may be told to stop needlessly, because a key also disappears when it expires. Only
+                // a refusal by a quorum claims that the lock was taken away.
                 if scope.mutant == nil, scope.losses == 0, self.machine?.lastTally?.isRefusedByQuorum == true {
                     step.violation = "a holder was told that its lock was taken away, and nobody had taken it"
                 }
@@ -154,7 +159,7 @@ extension ExplorerClient {
         }
     }
 
-    private static func stands(_ event: LeaseEvent, _ machine: LeaseMachine) -> Bool {
+    private static func causesEnqueue(_ event: LeaseEvent, _ machine: LeaseMachine) -> Bool {
         switch event {
         case .promotedToHead: true
         case .woke: if case .queuedAtNodes = machine.state { true } else { false }
@@ -182,7 +187,7 @@ extension ExplorerMessage {
 }
 
 extension ExplorerClient.Action {
-    /// The same if the nodes had taken each other's places.
+    /// Returns this action with its node renumbered by a permutation.
     func permuted(_ places: [Int]) -> Self {
         switch self {
         case .hears(let vote, let node, let round): .hears(vote, node: places[node], round: round)

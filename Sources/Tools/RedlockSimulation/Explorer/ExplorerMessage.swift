@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockNodeModel
 
-/// A request on its way to a node, or its answer on its way back.
+/// A message in flight during an exploration: a request to a node, or a vote or handover from one.
 struct ExplorerMessage: Hashable {
     enum Kind: UInt8 { case acquire, stand, raise, extend, release, granted, restored, refused, ignored, handed }
 
@@ -9,27 +9,29 @@ struct ExplorerMessage: Hashable {
     var client = 0
     var node: Int
     var round: UInt32 = 0
-    /// Which attempt of its client it belongs to; they count down.
+    /// The client's attempt to which the message belongs. Attempts are numbered downwards.
     var attempt: UInt64
-    /// Of an acquire the hint instead.
+    /// The fencing token in a vote or RAISE request, or the client's hint for one in an acquire or enqueue request.
     var fence: UInt64 = 0
-    /// The attempt that gives its place in line to this one.
+    /// For an enqueue request, the previous attempt, whose queue entry this request replaces.
     var former: UInt64?
 
-    /// Whether it is about a lock that others may hold too.
+    /// Whether the message concerns a shared lock.
     var isShared = false
 
     var isAnswer: Bool { kind.rawValue >= Kind.granted.rawValue }
 
-    /// The token as the nodes see it.
+    /// The lock token that the nodes store. Its tens digit is the client's index plus one, and its last digit the
+    /// attempt.
     var token: LockToken { token(of: attempt) }
 
     private func token(of attempt: UInt64) -> LockToken { LockToken(high: 0, low: UInt64(10 * (client + 1)) + attempt) }
 
-    /// The name in line of all leases of the client. Real ones have a name each, so they are mistaken less easily.
+    /// The wait queue member that all leases of this client share. Real leases have one each, so they are confused less
+    /// easily.
     private var member: LockToken { LockToken(high: UInt64(client + 1), low: 0) }
 
-    /// Whether the same client sent it to the same node earlier.
+    /// Whether this is a request that the same client sent to the same node before `other`.
     func isAhead(of other: Self) -> Bool {
         guard !isAnswer, !other.isAnswer, client == other.client, node == other.node else { return false }
         return attempt > other.attempt || attempt == other.attempt && kind.rawValue < other.kind.rawValue
@@ -42,7 +44,7 @@ struct ExplorerMessage: Hashable {
         case .extend where isShared: return .extendShared(Explorer.key, token: token, ttl: Int64(scope.extensionTTL ?? scope.ttl) * 1_000)
         case .release where isShared: return .releaseShared(Explorer.key, token: token, member: scope.queues ? member : nil)
         case .acquire where scope.fencing:
-            // Without hints each node proposes by its own clock.
+            // Without a hint, each node proposes a fencing token from its own clock.
             let clamp = Int64(scope.hintClamp) * 1_000_000
             return .acquire(
                 Explorer.key, token: token, ttl: Int64(scope.ttl) * 1_000, hint: Int64(fence), clamp: clamp, fenceTTL: fenceTTL)
@@ -59,7 +61,7 @@ struct ExplorerMessage: Hashable {
         }
     }
 
-    /// What hearing this answer is for the client.
+    /// The action that the client processes when this vote or handover is delivered.
     var heard: ExplorerClient.Action {
         switch kind {
         case .granted: .hears(.granted(fence: fence), node: node, round: round)
@@ -70,7 +72,7 @@ struct ExplorerMessage: Hashable {
         }
     }
 
-    /// What its arrival is.
+    /// A description of the message's delivery, as one step of a counterexample.
     var text: String {
         "\(isAnswer ? "client \(client) hears" : "node \(node) executes") \(kind) of client \(client), attempt \(attempt)"
             + (isAnswer ? ", by node \(node)" : "") + (fence > 0 ? ", \(fence)" : "")

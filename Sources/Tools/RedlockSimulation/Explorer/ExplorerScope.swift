@@ -1,71 +1,72 @@
 import RedlockCore
 
-/// A world so small that everything in it can be tried: three nodes, two or three clients, and whole ticks of time.
+/// The bounds of one exhaustive search: three nodes, two or three clients, a few ticks of time, and the allowed faults.
 ///
-/// To add one, put it into `all` if its promises must hold, and into `broken` with a rule left out, to show that it is large enough. If it
-/// treats clients or nodes differently, tell `ExplorerSymmetry`.
+/// Add a new scope to `all` if its guarantees must hold, and to `broken` with a rule left out, to show that it is large
+/// enough to expose a violation. If it treats clients or nodes differently, update `ExplorerSymmetry`.
 ///
 /// A message may arrive at any later time, or never. Unless `inOrder`, any message may overtake any other, which is worse than TCP.
 package struct ExplorerScope: Hashable, Sendable {
     package var name: String
     package var nodes = 3
     package var clients = 2
-    /// Whether the nodes have just been started, instead of long ago.
+    /// Whether the nodes start at tick 0, instead of having been up for longer than any quarantine.
     package var isFresh = false
-    /// Whether an operator has admitted the first servers.
+    /// Whether an operator has admitted each node's first server process, so that it votes without a quarantine.
     package var isAdmitted = false
-    /// Attempts of each client, every one under a token of its own.
+    /// The number of attempts that each client may make, each with a new token.
     package var attempts = 1
-    /// Extensions of each client.
+    /// The number of extensions that each client may request.
     package var extensions = 0
     package var crashes = 0
     /// How many times a node loses the lock's key without a restart.
     package var losses = 0
-    /// In ticks.
+    /// The TTL of a lock, in ticks.
     package var ttl = 3
-    /// Of an extension; nil for the same.
+    /// The TTL of an extension in ticks, or nil to use `ttl`.
     package var extensionTTL: Int?
     package var drift = 0
-    /// How many ticks early nodes expire keys. Drift covers that.
+    /// How many ticks early the nodes expire keys. The drift allowance, `drift`, must cover this.
     package var early = 0
     package var quarantine = 3
-    /// How many ticks too much a restarted node may report as its uptime.
+    /// The number of ticks by which a restarted node overstates its uptime.
     package var overReport = 0
-    /// How many ticks there are.
+    /// The last tick that the search reaches.
     package var horizon = 5
     package var fencing = false
-    /// How many ticks each node's clock is ahead. Counters follow the clocks.
+    /// How many ticks each node's clock is ahead. Fencing counters follow the clocks.
     package var skew = [0, 0, 0]
-    /// How many ticks a client's hint may be wrong: each of these values. Without any, nodes use their own clock.
+    /// The errors, in ticks, to try for a client's fencing token hint. If empty, nodes propose from their own clocks.
     package var hints: [Int] = []
-    /// By how many ticks a proposal may be off the node's own clock.
+    /// How many ticks a proposed fencing token may differ from the node's clock (S in Protocol.md).
     package var hintClamp = 0
-    /// Whether a client may give the lock back.
+    /// Whether holders may release the lock, instead of only letting it expire.
     package var releases = true
-    /// Whether refused clients stand in line.
+    /// Whether refused clients join the wait queue.
     package var queues = false
-    /// Whether the first two are leases of one client: the second waits behind the first in the process, and begins in line.
+    /// Whether clients 0 and 1 model two leases of one process. The second waits locally behind the first, and then
+    /// starts with an enqueue request.
     package var areOfOneClient = false
-    /// Whether all clients but the first share the lock.
+    /// Whether all clients except the first request a shared lock.
     package var shares = false
-    /// Whether the first client lets others share the lock when it extends.
+    /// Whether the first client downgrades its lock to a shared one when it extends.
     package var downgrades = false
     /// Whether messages from one client to one node arrive in order.
     package var inOrder = false
-    /// Whether a client hears an answer at once. Hearing a grant later only makes a lease shorter. So this matters only for the
-    /// order of grants, and for accepting an extension.
+    /// Whether votes are delivered immediately. A delayed grant only shortens a lease, so delays matter only for the
+    /// order of grants and for accepting an extension.
     package var hearsAtOnce = true
-    /// Whether clients, and nodes with equal clocks, can be exchanged.
+    /// Whether states count as one if they differ only in the numbering of clients, or of nodes with equal clocks.
     package var usesSymmetry = true
-    /// The rule that is left out.
+    /// The safety rule that this scope leaves out, if any.
     package var mutant: Mutant?
 
     package init(_ name: String) { self.name = name }
 
-    /// The time on a node's clock. It is far from 0, so that counters that follow it are larger than any count.
+    /// A node's wall clock in ticks. It starts far from 0, so that clock-based fencing tokens exceed any plain counter.
     func wall(of node: Int, at tick: Int) -> Int { 1_000 + tick + skew[node] }
 
-    /// The hints an acquire may carry, in microseconds.
+    /// The fencing token hints that an acquire request may carry at a tick, in microseconds.
     func hints(at tick: Int) -> [UInt64] { hints.isEmpty ? [0] : hints.map { UInt64(1_000 + tick + $0) * 1_000_000 } }
 
     var usesStaleInstants: Bool { mutant == .staleNowWhileVoting || mutant == .staleNowWhileExtending }
@@ -79,86 +80,184 @@ package struct ExplorerScope: Hashable, Sendable {
     }
 }
 
-/// What `redlock-chaos explore` tries.
+/// The scopes that `redlock-chaos explore` searches.
 extension ExplorerScope {
-    static let basic = ExplorerScope("basic").with { ($0.clients, $0.ttl, $0.horizon) = (3, 2, 4) }
+    static let basic = ExplorerScope("basic").with {
+        $0.clients = 3
+        $0.ttl = 2
+        $0.horizon = 4
+    }
 
-    /// Keys go a tick early, and drift makes up for it.
-    static let drift = ExplorerScope("drift").with { ($0.drift, $0.early, $0.horizon) = (1, 1, 6) }
+    /// Nodes expire keys a tick early, and the drift allowance compensates.
+    static let drift = ExplorerScope("drift").with {
+        $0.drift = 1
+        $0.early = 1
+        $0.horizon = 6
+    }
 
-    static let retry = ExplorerScope("retry").with { ($0.attempts, $0.ttl, $0.horizon, $0.inOrder) = (2, 2, 3, true) }
+    static let retry = ExplorerScope("retry").with {
+        $0.attempts = 2
+        $0.ttl = 2
+        $0.horizon = 3
+        $0.inOrder = true
+    }
 
-    /// An extension fills a key that is missing, and that counts.
-    static let `extension` = ExplorerScope("extension").with { ($0.extensions, $0.drift, $0.early) = (1, 1, 1) }
+    /// Each client may extend once. An extension that restores a missing key counts as a vote.
+    static let `extension` = ExplorerScope("extension").with {
+        $0.extensions = 1
+        $0.drift = 1
+        $0.early = 1
+    }
 
-    static let crash = ExplorerScope("crash").with { ($0.crashes, $0.overReport) = (1, 1) }
+    static let crash = ExplorerScope("crash").with {
+        $0.crashes = 1
+        $0.overReport = 1
+    }
 
-    static let crashWhileExtending = crash.with { ($0.name, $0.extensions, $0.inOrder) = ("extension+crash", 1, true) }
+    static let crashWhileExtending = crash.with {
+        $0.name = "extension+crash"
+        $0.extensions = 1
+        $0.inOrder = true
+    }
 
-    /// Nodes lose the key of a lock that is held, and another client takes the lock and leaves. The holder learns it when it extends.
-    static let lostKeys = ExplorerScope("lost keys").with { ($0.losses, $0.extensions, $0.horizon, $0.inOrder) = (2, 2, 1, true) }
+    /// Nodes lose the key of a held lock, and another client acquires and releases it. The holder must detect that when
+    /// it extends.
+    static let lostKeys = ExplorerScope("lost keys").with {
+        $0.losses = 2
+        $0.extensions = 2
+        $0.horizon = 1
+        $0.inOrder = true
+    }
 
-    /// New servers that were admitted vote at once. Then one restarts without its locks, and its mark comes back from disk.
-    static let admission = crash.with { ($0.name, $0.isFresh, $0.isAdmitted) = ("admission", true, true) }
+    /// Newly admitted servers vote at once. One then restarts without its locks, but reloads its admission marker from
+    /// disk.
+    static let admission = crash.with {
+        $0.name = "admission"
+        $0.isFresh = true
+        $0.isAdmitted = true
+    }
 
-    /// Three clients, and a node whose clock is ahead. Clients may hear grants late, because their order matters.
+    /// Fencing tokens with three clients and a node whose clock is ahead. Grants may be delayed, because their order
+    /// matters.
     static let fencing = ExplorerScope("fencing").with {
-        ($0.fencing, $0.clients, $0.ttl, $0.horizon, $0.skew) = (true, 3, 2, 2, [2, 0, 0])
-        ($0.hearsAtOnce, $0.releases, $0.inOrder) = (false, false, true)
+        $0.fencing = true
+        $0.clients = 3
+        $0.ttl = 2
+        $0.horizon = 2
+        $0.skew = [2, 0, 0]
+        $0.hearsAtOnce = false
+        $0.releases = false
+        $0.inOrder = true
     }
 
     static let fencingExtension = fencing.with {
-        ($0.name, $0.clients, $0.extensions, $0.horizon, $0.releases) = ("fencing+extension", 2, 1, 3, true)
+        $0.name = "fencing+extension"
+        $0.clients = 2
+        $0.extensions = 1
+        $0.horizon = 3
+        $0.releases = true
     }
 
-    /// Counters are lost, and clocks make up for them: Q > eps + 2S.
+    /// A restart loses fencing counters, and the clocks stand in for them. Requires Q > clock offset + 2 S (C11b).
     static let fencingCrash = fencing.with {
-        ($0.name, $0.clients, $0.crashes, $0.horizon, $0.releases) = ("fencing+crash", 2, 1, 3, true)
+        $0.name = "fencing+crash"
+        $0.clients = 2
+        $0.crashes = 1
+        $0.horizon = 3
+        $0.releases = true
     }
 
-    /// Clients with very wrong hints. Each node corrects them to within a tick of its own clock.
+    /// Clients send very wrong fencing token hints, which each node clamps to within a tick of its own clock.
     static let fencingHints = fencing.with {
-        ($0.name, $0.clients, $0.crashes, $0.horizon, $0.skew) = ("fencing+hints", 2, 1, 3, [1, 0, 0])
-        ($0.quarantine, $0.overReport, $0.hints, $0.hintClamp) = (4, 2, [-9, 9], 1)
+        $0.name = "fencing+hints"
+        $0.clients = 2
+        $0.crashes = 1
+        $0.horizon = 3
+        $0.skew = [1, 0, 0]
+        $0.quarantine = 4
+        $0.overReport = 2
+        $0.hints = [-9, 9]
+        $0.hintClamp = 1
     }
 
-    /// Refused clients stand in line, take their place anew at any time, and the nodes hand the lock over.
+    /// Refused clients join the wait queue and renew their entries at any time, and the nodes hand the lock over.
     static let line = ExplorerScope("line").with {
-        ($0.queues, $0.attempts, $0.ttl, $0.horizon, $0.inOrder) = (true, 2, 2, 2, true)
+        $0.queues = true
+        $0.attempts = 2
+        $0.ttl = 2
+        $0.horizon = 2
+        $0.inOrder = true
     }
 
-    static let lineFencing = line.with { ($0.name, $0.fencing, $0.horizon, $0.skew) = ("line+fencing", true, 1, [1, 0, 0]) }
+    static let lineFencing = line.with {
+        $0.name = "line+fencing"
+        $0.fencing = true
+        $0.horizon = 1
+        $0.skew = [1, 0, 0]
+    }
 
-    static let lineExtension = line.with { ($0.name, $0.extensions) = ("line+extension", 1) }
+    static let lineExtension = line.with {
+        $0.name = "line+extension"
+        $0.extensions = 1
+    }
 
-    static let lineCrash = line.with { ($0.name, $0.crashes, $0.quarantine) = ("line+crash", 1, 2) }
+    static let lineCrash = line.with {
+        $0.name = "line+crash"
+        $0.crashes = 1
+        $0.quarantine = 2
+    }
 
-    /// Two leases of one client, one after the other, and another client.
-    static let lineInside = line.with { ($0.name, $0.areOfOneClient, $0.clients, $0.horizon) = ("line inside", true, 3, 1) }
+    /// Two consecutive leases of one process compete with another client in the wait queue.
+    static let lineInside = line.with {
+        $0.name = "line inside"
+        $0.areOfOneClient = true
+        $0.clients = 3
+        $0.horizon = 1
+    }
 
-    /// One client wants the lock alone, and two share it.
+    /// One writer competes with two readers.
     static let readers = ExplorerScope("readers").with {
-        ($0.shares, $0.clients, $0.ttl, $0.horizon, $0.inOrder) = (true, 3, 2, 3, true)
+        $0.shares = true
+        $0.clients = 3
+        $0.ttl = 2
+        $0.horizon = 3
+        $0.inOrder = true
     }
 
-    /// The first client holds the lock alone, and then shares it.
-    static let downgrade = readers.with { ($0.name, $0.clients, $0.downgrades, $0.extensions) = ("downgrade", 2, true, 1) }
+    /// The first client holds the lock exclusively, and then downgrades it to a shared lock.
+    static let downgrade = readers.with {
+        $0.name = "downgrade"
+        $0.clients = 2
+        $0.downgrades = true
+        $0.extensions = 1
+    }
 
-    static let readersCrash = readers.with { ($0.name, $0.clients, $0.crashes, $0.quarantine) = ("readers+crash", 2, 1, 2) }
+    static let readersCrash = readers.with {
+        $0.name = "readers+crash"
+        $0.clients = 2
+        $0.crashes = 1
+        $0.quarantine = 2
+    }
 
-    static let readersLine = line.with { ($0.name, $0.shares) = ("readers+line", true) }
+    static let readersLine = line.with {
+        $0.name = "readers+line"
+        $0.shares = true
+    }
 
-    /// The scopes that must hold.
+    /// The scopes in which the explorer must find no violation.
     package static let all: [ExplorerScope] = [
         .basic, .drift, .retry, .extension, .crash, .crashWhileExtending, .lostKeys, .admission, .fencing,
         .fencingExtension, .fencingCrash, .fencingHints, .line, .lineFencing, .lineExtension, .lineCrash, .lineInside,
         .readers, .downgrade, .readersCrash, .readersLine,
     ]
 
-    /// The same with one rule left out each. The explorer must find a counterexample.
+    /// Scopes that each leave out one safety rule. The explorer must find a counterexample in every one.
     package static let broken: [ExplorerScope] = [
         drift.without(.noDrift),
-        retry.with { ($0.inOrder, $0.horizon) = (false, 2) }.without(.tokenReused),
+        retry.with {
+            $0.inOrder = false
+            $0.horizon = 2
+        }.without(.tokenReused),
         crash.without(.noQuarantine),
         crash.without(.quarantineShortByASecond),
         `extension`.with { $0.extensionTTL = 1 }.without(.extendShortens),
@@ -170,14 +269,23 @@ extension ExplorerScope {
         fencing.with { $0.horizon = 3 }.without(.staleNowWhileVoting),
         fencingCrash.without(.counterLogical),
         fencingCrash.without(.raiseNotQuarantined),
-        // Q no longer more than eps + 2S.
+        // With the shorter quarantine, Q does not exceed the clock offset plus 2 S (C11b).
         fencingHints.without(.quarantineShortByASecond),
         fencing.with { $0.horizon = 3 }.without(.singlePhaseFencing),
-        line.with { ($0.attempts, $0.horizon) = (3, 1) }.without(.formerTokenCounts),
+        line.with {
+            $0.attempts = 3
+            $0.horizon = 1
+        }.without(.formerTokenCounts),
         line.without(.validFromHandover),
         line.without(.tokenReused),
-        lineExtension.with { ($0.hearsAtOnce, $0.horizon) = (false, 3) }.without(.staleNowWhileExtending),
-        lineCrash.with { ($0.clients, $0.horizon) = (3, 1) }.without(.handoverNotQuarantined),
+        lineExtension.with {
+            $0.hearsAtOnce = false
+            $0.horizon = 3
+        }.without(.staleNowWhileExtending),
+        lineCrash.with {
+            $0.clients = 3
+            $0.horizon = 1
+        }.without(.handoverNotQuarantined),
         lineInside.without(.formerTokenCounts),
         readers.without(.lastReaderNotWaitedFor),
         readers.without(.firstReaderEndsAll),

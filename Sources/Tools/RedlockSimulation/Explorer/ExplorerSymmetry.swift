@@ -1,6 +1,7 @@
-/// Which clients and nodes can be exchanged without changing anything. States that differ only in that count as one.
+/// The renumberings of clients and nodes that do not change a scope's behaviour. The explorer counts states that differ
+/// only by such a renumbering as one.
 struct ExplorerSymmetry {
-    /// Each permutation says by its position who takes whose place.
+    /// The allowed permutations of the clients. Element `i` of a permutation is the new index of client `i`.
     let clients: [[Int]]
     let nodes: [[Int]]
 
@@ -13,7 +14,7 @@ struct ExplorerSymmetry {
             return
         }
         clients = Self.permutations(of: Array(0..<scope.clients)).filter { places in
-            // Clients who stand in line differ by their places, and the first client differs from readers.
+            // Queued clients differ by their queue positions, and the writer differs from the readers.
             if scope.queues { return places == Array(0..<scope.clients) }
             return !scope.shares || places[0] == 0
         }
@@ -32,7 +33,7 @@ struct ExplorerSymmetry {
         }
     }
 
-    /// A number spread over all 64 bits (the end of SplitMix64).
+    /// Mixes a value over all 64 bits, with the finalizer of SplitMix64.
     static func spread(_ value: UInt64) -> UInt64 {
         var z = value &+ 0x9E37_79B9_7F4A_7C15
         z = (z ^ (z >> 30)) &* 0xBF58_476D_1CE4_E5B9

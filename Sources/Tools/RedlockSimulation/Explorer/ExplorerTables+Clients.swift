@@ -1,8 +1,8 @@
 import RedlockCore
 
-/// Clients, and what they make of an action.
+/// The numbering of client states, and the cache of client steps.
 extension ExplorerTables {
-    /// What client `number` makes of an action.
+    /// Returns the result of an action on the client state with index `number`, and caches it.
     mutating func step(client number: Int, _ action: ExplorerClient.Action, at tick: Int) -> ExplorerClient.Step {
         let event = ClientEvent(client: number, action: action, tick: tick)
         if let known = steps[event] { return known }
@@ -25,19 +25,20 @@ extension ExplorerTables {
         let number = clients.count
         clientNumbers[client.identity] = number
         let machine = client.machine
-        var standing: UInt64?
-        if case .queuedAtNodes(let place)? = machine?.state { standing = place.attempt.token.low }
+        var queuedAttempt: UInt64?
+        if case .queuedAtNodes(let place)? = machine?.state { queuedAttempt = place.attempt.token.low }
         clients.append(
             ClientEntry(
                 client: client, openRound: machine?.status.openRound?.number, wakeAt: machine?.wakeAt ?? .distantFuture,
                 heldUntil: machine?.holding?.validUntil ?? .distantPast,
-                mayExtend: machine?.holding != nil && machine?.isExtending == false && client.extensionsLeft > 0, standing: standing,
+                mayExtend: machine?.holding != nil && machine?.isExtending == false && client.extensionsLeft > 0,
+                queuedAttempt: queuedAttempt,
                 origin: origin))
         clientHashes += Array(repeating: 0, count: symmetry.nodes.count)
         return number
     }
 
-    /// The same client with the nodes in another order. Its events are repeated in that order.
+    /// Returns the index of a client state after renumbering the nodes, by replaying the events that led to that state.
     mutating func permuted(_ number: Int, _ permutation: Int) -> Int {
         guard let origin = clients[number].origin else { return number }
         return step(client: permuted(origin.client, permutation), origin.action.permuted(symmetry.nodes[permutation]), at: origin.tick).next

@@ -1,29 +1,41 @@
 extension ExplorerTables {
-    /// The representative of all states that differ only in the numbering, and how many there are.
+    /// Returns a hash that is equal for all symmetric states, and the number of distinct states that share it.
+    ///
+    /// The state is hashed under every allowed permutation, and the smallest hash represents them all. Permutations
+    /// that tie with it map the state to itself, so dividing by their number gives the count of distinct states.
     mutating func fingerprint(_ state: ExplorerState) -> (bits: UInt64, alike: Int) {
-        let (inClients, inNodes, inAll) = (symmetry.clients.count, symmetry.nodes.count, symmetry.count)
+        let clientPermutationCount = symmetry.clients.count
+        let nodePermutationCount = symmetry.nodes.count
+        let permutationCount = symmetry.count
         for client in 0..<scope.clients { ensureHashes(state.clients[client]) }
         var base = ExplorerSymmetry.spread(UInt64(state.tick) << 16 | UInt64(state.lossesLeft) << 8 | UInt64(state.crashesLeft))
         base = ExplorerSymmetry.spread(base ^ state.highestFence)
-        var (smallest, ties, permutation) = (UInt64.max, 0, 0)
+        var smallest = UInt64.max
+        var ties = 0
+        var permutation = 0
         for (places, clients) in symmetry.clients.enumerated() {
             for (order, nodes) in symmetry.nodes.enumerated() {
                 var sum = base
-                for message in state.messages { sum &+= messageHashes[Int(message) * inAll + permutation] }
+                for message in state.messages { sum &+= messageHashes[Int(message) * permutationCount + permutation] }
                 for client in 0..<scope.clients {
-                    sum &+= clientHashes[state.clients[client] * inNodes + order] &* Self.places[clients[client]]
+                    sum &+= clientHashes[state.clients[client] * nodePermutationCount + order] &* Self.places[clients[client]]
                 }
                 for node in 0..<scope.nodes {
-                    sum &+= nodeHashes[state.nodes[node] * inClients + places] &* Self.places[4 + nodes[node]]
+                    sum &+= nodeHashes[state.nodes[node] * clientPermutationCount + places] &* Self.places[4 + nodes[node]]
                 }
-                if sum < smallest { (smallest, ties) = (sum, 1) } else if sum == smallest { ties += 1 }
+                if sum < smallest {
+                    smallest = sum
+                    ties = 1
+                } else if sum == smallest {
+                    ties += 1
+                }
                 permutation += 1
             }
         }
-        return (ExplorerSymmetry.spread(smallest), inAll / ties)
+        return (ExplorerSymmetry.spread(smallest), permutationCount / ties)
     }
 
-    /// An odd number for each place of a client or a node.
+    /// An odd hash multiplier for each position: 0 to 3 for clients, and 4 to 7 for nodes.
     private static let places: [UInt64] = (0..<8).map { ExplorerSymmetry.spread($0 &* 7_919) | 1 }
 
     mutating func ensureHashes(_ client: Int) {

@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockNodeModel
 
-/// Nodes, and the messages to and from them.
+/// The numbering of node states and messages, and the cache of node steps.
 extension ExplorerTables {
     mutating func number(of message: ExplorerMessage) -> Int {
         if let number = messageNumbers[message] { return number }
@@ -11,7 +11,8 @@ extension ExplorerTables {
         for clients in symmetry.clients {
             for nodes in symmetry.nodes {
                 var permuted = message
-                (permuted.client, permuted.node) = (clients[message.client], nodes[message.node])
+                permuted.client = clients[message.client]
+                permuted.node = nodes[message.node]
                 messageHashes.append(UInt64(bitPattern: Int64(permuted.hashValue)))
             }
         }
@@ -27,12 +28,12 @@ extension ExplorerTables {
         return nodes.count - 1
     }
 
-    /// What makes two nodes different, if the clients had taken these places.
+    /// The values that distinguish two node states, after renumbering the clients by a permutation.
     private func identity(of node: SimulatedNode, _ places: [Int]) -> [AnyHashable] {
         func renamed(_ token: LockToken) -> UInt64 { UInt64(10 * (places[Int(token.low) / 10 - 1] + 1)) + token.low % 10 }
         let lock = node.keys[.lock(Explorer.key)]
         let holder: UInt64? = if case .token(let token)? = lock?.value { renamed(token) } else { nil }
-        // Readers whose time ends together have no order.
+        // A set, because readers with the same expiry have no order.
         let readers = Set(node.readers(of: Explorer.key).map { [renamed($0.token), UInt64($0.expiresAt)] })
         let line = node.line(for: Explorer.key).map { [renamed($0.token), UInt64($0.believedUntil), $0.listens ? 1 : 0] }
         return [
@@ -41,18 +42,19 @@ extension ExplorerTables {
         ]
     }
 
-    /// What becomes of a node, and what it sends.
+    /// Returns a node's next state and the messages that it sends after an action, and caches them.
     mutating func step(node: Int, _ action: NodeEvent.Action, at wall: Int) -> NodeStep {
         let event = NodeEvent(node: node, action: action, wall: wall)
         if let known = nodeSteps[event] { return known }
         let now = Explorer.instant(wall)
-        var (copy, step) = (nodes[node], NodeStep())
+        var copy = nodes[node]
+        var step = NodeStep()
         switch action {
         case .executes(let number):
             let message = messages[number]
             let reply = Mutant.execute(message.command(scope), under: scope.mutant, on: &copy, at: now)
             if message.kind != .release { step.answer = answer(to: message, reply, by: copy, wall: wall) }
-            // The node's messages to others are void like any vote if it restarted.
+            // A quarantined node's handovers are ignored, like its other votes.
             for (turn, fence, _) in copy.handovers where counts(.handed, copy, wall: wall) {
                 let client = Int(turn.member.high) - 1
                 let handed = ExplorerMessage(kind: .handed, client: client, node: message.node, attempt: turn.token.low % 10, fence: fence)
@@ -86,12 +88,14 @@ extension ExplorerTables {
             }
         // A restarted node may have lost the key, so its refusal proves nothing.
         if answer.kind != .refused || message.kind == .extend, !counts(message.kind, node, wall: wall) {
-            (answer.kind, answer.fence) = (.ignored, 0)
+            answer.kind = .ignored
+            answer.fence = 0
         }
         return number(of: answer)
     }
 
-    /// The mark names the server process that was admitted. It may come back from disk when all locks are forgotten.
+    /// Whether the node's admission marker is valid. The marker names one server process, because a restart may reload
+    /// it from disk without the locks.
     func isAdmitted(_ node: SimulatedNode) -> Bool {
         scope.isAdmitted && (node.run == 1 || scope.mutant == .markOutlivesRestart)
     }
@@ -103,26 +107,27 @@ extension ExplorerTables {
             return true
         default: break
         }
-        // A node may report too much uptime, so the client subtracts some. The quarantine is tested hardest if the node always
-        // reports too much.
-        let said = (Explorer.instant(wall) - node.startedAt).count / 1_000_000_000 + Int64(scope.overReport)
-        let believed = said - (scope.mutant == .quarantineShortByASecond ? 0 : Int64(scope.overReport))
-        return believed >= Int64(scope.quarantine)
+        // A node may overstate its uptime, so the client subtracts a margin. The worst case for the quarantine is a
+        // node that always overstates it.
+        let reportedUptime = (Explorer.instant(wall) - node.startedAt).count / 1_000_000_000 + Int64(scope.overReport)
+        let trustedUptime = reportedUptime - (scope.mutant == .quarantineShortByASecond ? 0 : Int64(scope.overReport))
+        return trustedUptime >= Int64(scope.quarantine)
     }
 
-    /// Whether the message can still have an effect. If not, states that differ only in it are equal.
+    /// Whether a message in flight can still have an effect. The explorer drops the others, so that more states are
+    /// equal.
     func matters(_ number: UInt32, in state: ExplorerState) -> Bool {
         let message = messages[Int(number)]
         if message.kind == .handed {
-            let standing = clients[state.clients[message.client]].standing
-            return standing == message.attempt || standing != nil && scope.mutant == .formerTokenCounts
+            let queuedAttempt = clients[state.clients[message.client]].queuedAttempt
+            return queuedAttempt == message.attempt || queuedAttempt != nil && scope.mutant == .formerTokenCounts
         }
         if message.isAnswer {
             let client = clients[state.clients[message.client]]
             return client.openRound == message.round || scope.losses > 0 && client.heldUntil > .distantPast
         }
         guard message.kind == .release else { return true }
-        // A release finds its key or its place in line, or never will.
+        // A release matters only if the node has its token, or a request in flight may still store it.
         let node = nodes[state.nodes[message.node]]
         if node.keys[.lock(Explorer.key)]?.value == .token(message.token) { return true }
         if node.line(for: Explorer.key).contains(where: { $0.token == message.token }) { return true }

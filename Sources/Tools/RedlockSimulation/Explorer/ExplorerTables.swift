@@ -1,7 +1,8 @@
 import RedlockCore
 import RedlockNodeModel
 
-/// Everything at one moment of an exploration, as numbers from `ExplorerTables`. Small and cheap to copy.
+/// One global state of an exploration. Clients, nodes and messages are indices into `ExplorerTables`, so copies are
+/// cheap.
 struct ExplorerState {
     var tick = 0
     var crashesLeft: Int
@@ -10,13 +11,14 @@ struct ExplorerState {
     var highestFence: UInt64 = 0
     var clients = SIMD4<Int>()
     var nodes = SIMD4<Int>()
-    /// Requests and answers on their way, in no order.
+    /// The indices of the messages in flight, in no particular order.
     var messages: [UInt32] = []
 }
 
-/// Numbers for every client, node and message of an exploration, and the result of every step.
+/// Assigns an index to every client state, node state and message of an exploration, and caches the result of every
+/// step.
 ///
-/// The machine and the node are pure functions. So each step is computed once, by the code that ships, and looked up after that.
+/// `LeaseMachine` and `SimulatedNode` are deterministic, so each step is computed once and looked up after that.
 struct ExplorerTables {
     let scope: ExplorerScope
     let symmetry: ExplorerSymmetry
@@ -24,14 +26,14 @@ struct ExplorerTables {
 
     struct ClientEntry {
         let client: ExplorerClient
-        /// The round whose answers still matter to it.
+        /// The round whose votes the client still awaits, if any.
         let openRound: UInt32?
         let wakeAt: Instant
         let heldUntil: Instant
         let mayExtend: Bool
-        /// The attempt that stands in line.
-        let standing: UInt64?
-        /// The step that led to it; nil for the beginning.
+        /// The attempt with which the client is in the wait queue, if any.
+        let queuedAttempt: UInt64?
+        /// The event that first led to this client state, or nil for an initial state.
         let origin: ClientEvent?
     }
 
@@ -49,22 +51,22 @@ struct ExplorerTables {
         enum Action: Hashable {
             case executes(message: Int)
             case expiresKeys
-            /// By DEL, FLUSHALL or eviction, for example.
+            /// The node loses the lock's key without a restart, as through DEL, FLUSHALL or eviction.
             case losesKey
-            /// With nothing in its memory.
+            /// The node restarts without its data.
             case restarts
         }
 
         let node: Int
         let action: Action
-        /// In ticks on the node's own clock.
+        /// The time of the event, in ticks on the node's own clock.
         let wall: Int
     }
 
     struct NodeStep {
         var next = 0
         var answer: Int?
-        /// Messages to clients that the node gave the lock to.
+        /// The indices of the handover notifications that the node sends in this step.
         var handovers: [UInt32] = []
     }
 
@@ -90,13 +92,13 @@ struct ExplorerTables {
         terms.giveUpAt = scope.queues ? Explorer.instant(1_000) : nil
         terms.queues = scope.queues
         terms.fencing = scope.fencing
-        // At any time.
+        // Allow a client to renew its queue entry at any time.
         terms.renewal = .zero
         terms.restores = false
         self.terms = terms
     }
 
-    /// How all begins.
+    /// Returns the initial state, in which no client has made a request.
     mutating func start() -> ExplorerState {
         var state = ExplorerState(crashesLeft: scope.crashes, lossesLeft: scope.losses)
         for index in 0..<scope.clients {
@@ -107,11 +109,11 @@ struct ExplorerTables {
             state.clients[index] = number(of: client, from: nil)
         }
         for index in 0..<scope.nodes {
-            // Otherwise up for ever, as far as any quarantine is concerned.
+            // Unless the scope is fresh, the node has been up for longer than any quarantine.
             let start = scope.isFresh ? scope.wall(of: index, at: 0) : -1_000_000
             var node = SimulatedNode(startedAt: Explorer.instant(start))
             node.inboxes = Set(1...UInt64(scope.clients))
-            // Exactly at its mark if nothing is early.
+            // The extra millisecond makes a key expire exactly at its expiry time when `early` is 0.
             node.expiresEarlyBy = Int64(scope.early) * 1_000 + 1
             state.nodes[index] = number(of: node)
         }
