@@ -2,7 +2,7 @@ import Testing
 
 @testable import RedlockChaos
 
-/// The whole matrix, for real.
+/// Runs the whole baseline matrix on real servers.
 @Suite(.timeLimit(.minutes(3))) struct BaselineRunTests {
     @Test func `every recipe shows its known failures, and redlock none`() async {
         let matrix = await BaselineMatrix.run(Recipe.all)

@@ -8,9 +8,9 @@ final class ChaosProgram {
         builtProgram(command, unless: "\(command.uppercased().replacing("-", with: "_"))_BINARY")
     }
 
-    /// For its output and reports.
+    /// The folder for the program's output and reports.
     let folder = FileManager.default.temporaryDirectory.appending(path: "redlock-chaos-test-\(UUID())")
-    /// Where it finds its temporary directory: short, for the servers' sockets.
+    /// The program's temporary directory. The path is short, because it holds the servers' sockets.
     let temporary = URL(filePath: "/tmp/rc-\(String(UInt64.random(in: 0...UInt64.max), radix: 36))")
 
     init() throws {
@@ -30,7 +30,7 @@ final class ChaosProgram {
     /// A file in its folder, or what it has printed.
     func text(_ name: String = "output") throws -> String { try String(contentsOf: folder.appending(path: name), encoding: .utf8) }
 
-    /// Runs it to its end.
+    /// Runs the program and waits for it to exit.
     static func run(_ arguments: String...) async throws -> (status: Int32?, output: String) { try await run(arguments) }
 
     static func run(

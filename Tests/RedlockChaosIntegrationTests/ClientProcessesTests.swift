@@ -3,12 +3,12 @@ import Testing
 
 @testable import RedlockChaos
 
-/// The crew with a shell script in place of its client.
+/// Tests `ClientProcesses` with a shell script instead of the real client.
 @Suite(.serialized, .timeLimit(.minutes(1)))
 struct ClientProcessesTests {
     private let folder = FileManager.default.temporaryDirectory.appending(path: "redlock-chaos-test-\(UUID())")
 
-    private func crew(running script: String) throws -> ClientProcesses {
+    private func makeProcesses(running script: String) throws -> ClientProcesses {
         try FileManager.default.createDirectory(at: folder.appending(path: "clients"), withIntermediateDirectories: true)
         let program = folder.appending(path: "client").path
         try Data("#!/bin/sh\n\(script)\n".utf8).write(to: URL(filePath: program))
@@ -24,36 +24,36 @@ struct ClientProcessesTests {
     @Test("A client that runs is not started again, and one that was killed is")
     func startedTwice() async throws {
         defer { clean() }
-        let crew = try crew(running: "read -r phase")
-        try await crew.start(0)
-        try await crew.start(0)
-        #expect(crew.histories.count == 1)
-        await crew.kill(0)
-        try await crew.start(0)
-        #expect(crew.histories.count == 2)
-        let killed = await crew.finish()
-        #expect(killed.isEmpty && crew.crashes.isEmpty)
+        let processes = try makeProcesses(running: "read -r phase")
+        try await processes.start(0)
+        try await processes.start(0)
+        #expect(processes.histories.count == 1)
+        await processes.kill(0)
+        try await processes.start(0)
+        #expect(processes.histories.count == 2)
+        let killed = await processes.finish()
+        #expect(killed.isEmpty && processes.crashes.isEmpty)
     }
 
     @Test("A client that crashed before it was killed has crashed, and is not replaced")
     func killedTooLate() async throws {
         defer { clean() }
-        let crew = try crew(running: "exit 3")
-        try await crew.start(0)
-        while crew.crashes.isEmpty { try await Task.sleep(for: .milliseconds(10)) }
-        await crew.kill(0)
-        try await crew.start(0)
-        #expect(crew.crashes.map(\.sentence) == ["client 1 ended by itself with exit code 3"] && crew.histories.count == 1)
-        _ = await crew.finish()
+        let processes = try makeProcesses(running: "exit 3")
+        try await processes.start(0)
+        while processes.crashes.isEmpty { try await Task.sleep(for: .milliseconds(10)) }
+        await processes.kill(0)
+        try await processes.start(0)
+        #expect(processes.crashes.map(\.sentence) == ["client 1 ended by itself with exit code 3"] && processes.histories.count == 1)
+        _ = await processes.finish()
     }
 
     @Test("A client that fails when it is told to end has crashed")
     func failsAtTheEnd() async throws {
         defer { clean() }
-        let crew = try crew(running: "read -r phase; exit 3")
-        try await crew.start(0)
-        let killed = await crew.finish()
+        let processes = try makeProcesses(running: "read -r phase; exit 3")
+        try await processes.start(0)
+        let killed = await processes.finish()
         #expect(killed.isEmpty)
-        #expect(crew.crashes.map(\.sentence) == ["client 1 ended by itself with exit code 3"])
+        #expect(processes.crashes.map(\.sentence) == ["client 1 ended by itself with exit code 3"])
     }
 }

@@ -50,7 +50,8 @@ struct CommandTests {
     @Test("A replay writes its picture and its history, which can be read again")
     func files() async throws {
         let program = try ChaosProgram()
-        let (picture, history) = ("\(program.folder.path)/out.svg", "\(program.folder.path)/out.jsonl")
+        let picture = "\(program.folder.path)/out.svg"
+        let history = "\(program.folder.path)/out.jsonl"
         let replay = try await program.start(["replay", "7", "--timeline", picture, "--history", history])
         #expect(await replay.waitUntilGone(seconds: nil))
         #expect(replay.exitCode == 0)

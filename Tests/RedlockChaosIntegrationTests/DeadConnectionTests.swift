@@ -6,7 +6,7 @@ import Testing
 
 @testable import RedlockChaos
 
-/// Connections that the network has forgotten. Nothing comes back on them, but new ones work.
+/// Connections whose packets the network silently drops, while new connections work.
 @Suite(.serialized, .timeLimit(.minutes(2)))
 struct DeadConnectionTests {
     private func withRedlock(_ body: (Redlock, (Int) -> FaultLink) async throws -> Void) async throws {

@@ -20,33 +20,35 @@ struct FaultKindTests {
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
         var plan = RunPlan(folder: folder.path)
-        (plan.nodes, plan.clients, plan.faults) = (3, 1, [kind])
-        let arena = try await ChaosCluster.start(plan, log: RunLog())
+        plan.nodes = 3
+        plan.clients = 1
+        plan.faults = [kind]
+        let cluster = try await ChaosCluster.start(plan, log: RunLog())
         do {
-            for server in arena.fleet.servers { _ = try await server.cli("SET", Self.key, "value") }
+            for server in cluster.fleet.servers { _ = try await server.cli("SET", Self.key, "value") }
             var random = PRNG(seed: seed)
-            let injection = try await kind.inject(arena, &random)
+            let injection = try await kind.inject(cluster, &random)
             #expect(!injection.nodes.isEmpty)
-            try await body(arena, injection.nodes)
+            try await body(cluster, injection.nodes)
             try await injection.undo()
-            try await afterwards(arena, injection.nodes)
-            for server in arena.fleet.servers { #expect(try await server.cli("PING") == "PONG") }
+            try await afterwards(cluster, injection.nodes)
+            for server in cluster.fleet.servers { #expect(try await server.cli("PING") == "PONG") }
         } catch {
             Issue.record(error)
         }
-        await arena.stop()
+        await cluster.stop()
     }
 
-    /// As a client stores it that takes a permit.
+    /// The key that a client stores when it takes a permit.
     private static let key = "\(ClientPlan.keyPrefix)permit#0"
 
-    private func hasKey(_ arena: ChaosCluster, _ node: Int) async throws -> Bool {
-        try await arena.fleet[node].cli("EXISTS", Self.key) == "1"
+    private func hasKey(_ cluster: ChaosCluster, _ node: Int) async throws -> Bool {
+        try await cluster.fleet[node].cli("EXISTS", Self.key) == "1"
     }
 
-    private func nodesWithKey(_ arena: ChaosCluster) async throws -> [Int] {
+    private func nodesWithKey(_ cluster: ChaosCluster) async throws -> [Int] {
         var nodes: [Int] = []
-        for node in 0..<arena.nodes where try await hasKey(arena, node) { nodes.append(node) }
+        for node in 0..<cluster.nodes where try await hasKey(cluster, node) { nodes.append(node) }
         return nodes
     }
 
@@ -54,70 +56,70 @@ struct FaultKindTests {
         "Killed nodes are away; they come back without what they knew, or with it, and the others keep it",
         arguments: [(FaultKind.kill, false), (.majority, false), (.killDurable, true)])
     func killed(kind: FaultKind, keeps: Bool) async throws {
-        try await under(kind) { (arena, nodes) async throws in
-            for node in 0..<arena.nodes { #expect((arena.fleet[node].pid == nil) == nodes.contains(node)) }
-        } afterwards: { (arena, nodes) async throws in
-            #expect(try await nodesWithKey(arena) == (0..<arena.nodes).filter { keeps || !nodes.contains($0) })
+        try await under(kind) { (cluster, nodes) async throws in
+            for node in 0..<cluster.nodes { #expect((cluster.fleet[node].pid == nil) == nodes.contains(node)) }
+        } afterwards: { (cluster, nodes) async throws in
+            #expect(try await nodesWithKey(cluster) == (0..<cluster.nodes).filter { keeps || !nodes.contains($0) })
         }
     }
 
     @Test("A rolling restart empties every node in the end")
     func rolling() async throws {
-        try await under(.rolling) { (arena, _) async throws in
+        try await under(.rolling) { (cluster, _) async throws in
             // A node that is just down does not answer.
-            let areEmpty = await eventually { (try? await nodesWithKey(arena))?.isEmpty ?? false }
+            let areEmpty = await eventually { (try? await nodesWithKey(cluster))?.isEmpty ?? false }
             #expect(areEmpty)
         }
     }
 
-    @Test("Stopped nodes stand still, and go on", arguments: [FaultKind.pause, .pauseLong])
+    @Test("Paused nodes are stopped, and resume when the fault is undone", arguments: [FaultKind.pause, .pauseLong])
     func stopped(kind: FaultKind) async throws {
-        func states(_ arena: ChaosCluster) throws -> [Int: Bool] {
+        func states(_ cluster: ChaosCluster) throws -> [Int: Bool] {
             let states = try ProcessTable.descendants(of: getpid())
-            return Dictionary(uniqueKeysWithValues: (0..<arena.nodes).map { ($0, arena.fleet[$0].pid.flatMap { states[$0] } == "T") })
+            return Dictionary(uniqueKeysWithValues: (0..<cluster.nodes).map { ($0, cluster.fleet[$0].pid.flatMap { states[$0] } == "T") })
         }
-        try await under(kind) { (arena, nodes) async throws in
-            #expect(try states(arena).filter(\.value).keys.sorted() == nodes.sorted())
-        } afterwards: { (arena, _) async throws in
-            #expect(try states(arena).filter(\.value).isEmpty)
+        try await under(kind) { (cluster, nodes) async throws in
+            #expect(try states(cluster).filter(\.value).keys.sorted() == nodes.sorted())
+        } afterwards: { (cluster, _) async throws in
+            #expect(try states(cluster).filter(\.value).isEmpty)
         }
     }
 
     @Test("Full nodes drop keys, and serve in between")
     func evicting() async throws {
-        try await under(.evict) { (arena, nodes) async throws in
+        try await under(.evict) { (cluster, nodes) async throws in
             for node in nodes {
-                #expect(try await eventually { try await !hasKey(arena, node) })
-                #expect(try await eventually { try await arena.fleet[node].cli("SET", "other", "value") == "OK" })
+                #expect(try await eventually { try await !hasKey(cluster, node) })
+                #expect(try await eventually { try await cluster.fleet[node].cli("SET", "other", "value") == "OK" })
             }
-        } afterwards: { (arena, nodes) async throws in
-            for node in nodes { #expect(try await arena.fleet[node].cli("CONFIG", "GET", "maxmemory") == "maxmemory\n0") }
+        } afterwards: { (cluster, nodes) async throws in
+            for node in nodes { #expect(try await cluster.fleet[node].cli("CONFIG", "GET", "maxmemory") == "maxmemory\n0") }
         }
     }
 
     @Test("FLUSHALL empties the nodes that it names, and what clients leave on the others is found")
     func flushed() async throws {
-        try await under(.flushall) { (arena, nodes) async throws in
-            let others = (0..<arena.nodes).filter { !nodes.contains($0) }
-            #expect(try await nodesWithKey(arena) == others)
-            #expect(await arena.remainingKeys().map(\.node) == others.map { $0 + 1 } && !others.isEmpty)
+        try await under(.flushall) { (cluster, nodes) async throws in
+            let others = (0..<cluster.nodes).filter { !nodes.contains($0) }
+            #expect(try await nodesWithKey(cluster) == others)
+            #expect(await cluster.remainingKeys().map(\.node) == others.map { $0 + 1 } && !others.isEmpty)
         }
     }
 
     @Test("SCRIPT FLUSH forgets scripts")
     func scripts() async throws {
-        try await under(.scriptFlush) { (arena, nodes) async throws in
+        try await under(.scriptFlush) { (cluster, nodes) async throws in
             for node in nodes {
-                let digest = try await arena.fleet[node].cli("SCRIPT", "LOAD", "return 'nobody else loads this'")
-                #expect(try await eventually { try await arena.fleet[node].cli("SCRIPT", "EXISTS", digest) == "0" })
+                let digest = try await cluster.fleet[node].cli("SCRIPT", "LOAD", "return 'nobody else loads this'")
+                #expect(try await eventually { try await cluster.fleet[node].cli("SCRIPT", "EXISTS", digest) == "0" })
             }
         }
     }
 
     @Test("CLIENT KILL closes the connections of clients")
     func kicked() async throws {
-        try await under(.kick) { (arena, nodes) async throws in
-            let client = try await connect(to: arena.urls(for: 0)[nodes[0]])
+        try await under(.kick) { (cluster, nodes) async throws in
+            let client = try await connect(to: cluster.urls(for: 0)[nodes[0]])
             let first = try? await client.run("CLIENT", "ID")
             let isAnother = await eventually {
                 let second = try? await client.run("CLIENT", "ID")
@@ -136,45 +138,45 @@ struct FaultKindTests {
         return try await RecipeConnection(to: url, Conduct())
     }
 
-    @Test("Replicas take the place of their primaries, and hand back what they have got, but not what they had missed")
+    @Test("Replicas replace their primaries, and pass back the writes that they got, but not those that they missed")
     func promoted() async throws {
-        try await under(.promote) { (arena, nodes) async throws in
+        try await under(.promote) { (cluster, nodes) async throws in
             for node in nodes {
-                _ = try await arena.fleet[node].cli("SET", "missed", "value")
-                let client = try await RecipeConnection(to: arena.urls(for: 0)[node], Conduct())
+                _ = try await cluster.fleet[node].cli("SET", "missed", "value")
+                let client = try await RecipeConnection(to: cluster.urls(for: 0)[node], Conduct())
                 try await client.run("SET", "got", "value")
                 #expect(try await client.run("EXISTS", "missed") == .integer(0))
                 client.close()
             }
-        } afterwards: { (arena, nodes) async throws in
-            for node in nodes { #expect(try await arena.fleet[node].cli("EXISTS", "got", "missed") == "1") }
-            #expect(try await arena.fleet[nodes[0]].cli("EXISTS", "got") == "1")
+        } afterwards: { (cluster, nodes) async throws in
+            for node in nodes { #expect(try await cluster.fleet[node].cli("EXISTS", "got", "missed") == "1") }
+            #expect(try await cluster.fleet[nodes[0]].cli("EXISTS", "got") == "1")
         }
     }
 
     /// How far a node's wall clock is ahead.
-    private func secondsAhead(_ arena: ChaosCluster, _ node: Int) async throws -> Double {
-        let time = try await arena.fleet[node].cli("TIME").split(separator: "\n").compactMap { Double($0) }
+    private func secondsAhead(_ cluster: ChaosCluster, _ node: Int) async throws -> Double {
+        let time = try await cluster.fleet[node].cli("TIME").split(separator: "\n").compactMap { Double($0) }
         return time[0] + time[1] / 1e6 - Date().timeIntervalSince1970
     }
 
     @Test("Stepped clocks are off by a second and more, and right again afterwards", .enabled(if: FaultKind.step.missing == nil))
     func stepped() async throws {
-        try await under(.step) { (arena, nodes) async throws in
-            for node in nodes { #expect(try await eventually { try await abs(secondsAhead(arena, node)) > 0.5 }) }
-        } afterwards: { (arena, nodes) async throws in
-            for node in nodes { #expect(try await eventually { try await abs(secondsAhead(arena, node)) < 0.5 }) }
+        try await under(.step) { (cluster, nodes) async throws in
+            for node in nodes { #expect(try await eventually { try await abs(secondsAhead(cluster, node)) > 0.5 }) }
+        } afterwards: { (cluster, nodes) async throws in
+            for node in nodes { #expect(try await eventually { try await abs(secondsAhead(cluster, node)) < 0.5 }) }
         }
     }
 
     @Test("Fast clocks get ahead, on nodes that were emptied", .enabled(if: FaultKind.fast.missing == nil))
     func fast() async throws {
-        try await under(.fast) { (arena, nodes) async throws in
+        try await under(.fast) { (cluster, nodes) async throws in
             #expect(nodes.count >= 2)
-            #expect(try await nodesWithKey(arena) == (0..<arena.nodes).filter { !nodes.contains($0) })
-            for node in nodes { #expect(try await eventually { try await secondsAhead(arena, node) > 0.015 }) }
-        } afterwards: { (arena, nodes) async throws in
-            for node in nodes { #expect(try await secondsAhead(arena, node) < 0.01) }
+            #expect(try await nodesWithKey(cluster) == (0..<cluster.nodes).filter { !nodes.contains($0) })
+            for node in nodes { #expect(try await eventually { try await secondsAhead(cluster, node) > 0.015 }) }
+        } afterwards: { (cluster, nodes) async throws in
+            for node in nodes { #expect(try await secondsAhead(cluster, node) < 0.01) }
         }
     }
 }

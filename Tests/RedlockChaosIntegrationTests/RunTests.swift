@@ -26,7 +26,7 @@ struct RunTests {
     }
 
     /// With this seed, every fault happens.
-    @Test("Under faults every promise is kept; clients that die in line, and lost messages, cost only time. The folder says all that")
+    @Test("Under faults every guarantee holds, killed waiters and lost handovers cost only time, and the reports say so")
     func valid() async throws {
         let run = try await start(
             "run", "--nodes", "3", "--clients", "4", "--resources", "1", "--duration", "5s", "--nemesis",

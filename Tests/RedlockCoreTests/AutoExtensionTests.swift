@@ -142,7 +142,7 @@ struct AutoExtensionTests {
         }
     }
 
-    @Test("Counted from the start of the granted round, not from the grant")
+    @Test("The next extension is timed from the start of the granted round, not from the grant")
     func countedFromStart() throws {
         var bench = Bench(.usual(timeout: .seconds(9), auto: plan))
         bench.start(at: .ms(0))

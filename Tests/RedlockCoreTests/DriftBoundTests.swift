@@ -16,7 +16,7 @@ struct DriftBoundTests {
         #expect(DriftBound().drift(over: .zero) == .milliseconds(2))
     }
 
-    @Test("Rounded up to the nanosecond")
+    @Test("The drift allowance is rounded up to the nanosecond")
     func roundedUp() {
         let bound = DriftBound(partsPerMillion: 1, constant: .zero)
         #expect(bound.drift(over: Nanoseconds(0)).count == 0)

@@ -3,12 +3,14 @@ import Testing
 
 /// Every order and every outcome of the votes of one extension, compared with the reference.
 struct ExtendExhaustiveTests {
-    /// What is asked for at 2 s of a lease valid until 9898 ms, and until when the lease is valid if that is granted.
+    /// The TTL that an extension requests at 2 s, for a lease valid until 9898 ms, and the validity that results from a
+    /// grant.
     enum Wish: String, CaseIterable, CustomTestStringConvertible {
         case same, shorter, longer
 
         var ttl: Nanoseconds { self == .same ? .seconds(10) : self == .shorter ? .seconds(1) : .seconds(60) }
-        /// Never less than the lease has left, so that a node that lost the key stores it for as long as the others have it.
+        /// The TTL sent to the nodes. It covers the remaining validity, so that a restored key lasts as long as the
+        /// others.
         var sent: Nanoseconds { self == .shorter ? .milliseconds(7980) : ttl }
         var validUntil: Instant { self == .same ? .ms(11_898) : self == .shorter ? .ms(9898) + Nanoseconds(200_000) : .ms(61_398) }
         var testDescription: String { rawValue }
@@ -38,7 +40,8 @@ struct ExtendExhaustiveTests {
         }
     }
 
-    /// A lease granted at 1 ms by just a quorum, with or without one refusal before, and who may hold its key.
+    /// Returns a lease granted at 1 ms by a bare quorum, optionally after one refusal, and the nodes that may have its
+    /// key.
     private func granted(nodes: Int, refusedFirst: Bool, fence: UInt64) -> (Bench, NodeSet)? {
         var bench = Bench(.usual(nodes: nodes, fencing: fence > 0))
         bench.start()
@@ -79,7 +82,7 @@ struct ExtendExhaustiveTests {
                     let effects = next.handle(fate.event(of: node, in: bench.round), at: now)
                     let told = Story(reference: after, held: held, fence: fence, wish: wish)
                     if now >= Self.oldEnd {
-                        // Whatever the vote says: the lease was over before it came.
+                        // The vote does not matter, because the lease expired before it arrived.
                         told.checkLost(next, effects, before: reference, &comparison)
                     } else {
                         let verdict = Self.verdict(after, heldBy: held)

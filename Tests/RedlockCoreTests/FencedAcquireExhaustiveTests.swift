@@ -45,13 +45,13 @@ struct FencedAcquireExhaustiveTests {
                 case .contended, .unreachable:
                     comparison.saw("not granted")
                     comparison.expect(
-                        effects.releases == takenBack(after) && next.machine.isEnded, "\(after.replies) gave \(effects.map(\.text))")
+                        effects.releases == rollbacks(after) && next.machine.isEnded, "\(after.replies) gave \(effects.map(\.text))")
                 }
             }
         }
     }
 
-    private func takenBack(_ reference: ReferenceRound) -> [LockToken: NodeSet] {
+    private func rollbacks(_ reference: ReferenceRound) -> [LockToken: NodeSet] {
         reference.mayHold.isEmpty ? [:] : [.a: reference.mayHold]
     }
 
@@ -67,7 +67,8 @@ struct FencedAcquireExhaustiveTests {
         comparison.expect(
             useful.subtracting(failed).isSubset(of: to) && to.isSubset(of: useful), "raise to \(to.text) after \(first.replies)")
 
-        // In the second phase the holders have answered already. Who is not asked stays with what it said in the first.
+        // Nodes that already store the fencing token count as having answered the second phase. Nodes that are not
+        // asked again keep their answer from the first.
         var second = ReferenceRound(nodes: first.nodes)
         for reply in first.replies where !to.contains(NodeID(reply.node)) {
             let useless = reply.fate == .granted(0)

@@ -22,13 +22,14 @@ struct FencingParametersTests {
 struct LockKeyTests {
     @Test("Keys are compared by their bytes, as the nodes do it")
     func bytes() {
-        let (one, two) = ("caf\u{E9}", "cafe\u{301}")
+        let one = "caf\u{E9}"
+        let two = "cafe\u{301}"
         #expect(one == two, "Swift takes them for the same")
         #expect(LockKey(one) != LockKey(two))
         #expect(Set([LockKey(one), LockKey(two), LockKey(one)]).count == 2)
     }
 
-    @Test("The counter stands beside the lock, under a name of its own")
+    @Test("The fencing counter has a key of its own, derived from the lock's key")
     func names() {
         #expect(LockKey("orders:7").name == "orders:7")
         #expect(LockKey("orders:7").fenceName == "redlock.fence:orders:7")

@@ -1,7 +1,7 @@
 import RedlockCore
 import Testing
 
-/// What the exhaustive walks and the stories leave open.
+/// Behaviour of `LeaseMachine` that the exhaustive tests and the scenario files do not cover.
 struct LeaseMachineTests {
     @Test("A first attempt gets its full time even if nobody wants to wait")
     func firstAttemptGetsItsTime() {
@@ -53,7 +53,7 @@ struct LeaseMachineTests {
         #expect(latest <= .ms(1000), "the end is told no later than the wait is over")
     }
 
-    @Test("Nothing is granted of which nothing is left but the margin")
+    @Test("A lease is not granted if only its safety margin is left")
     func grantInsideMargin() {
         // Valid until 9898 ms, and to be stopped from 7898 ms on.
         for (instant, expected) in [(Int64(7897), LeaseEffect.granted), (7898, .failed(.expired)), (7899, .failed(.expired))] {
@@ -200,7 +200,7 @@ struct LeaseMachineTests {
         #expect(effects.first == .lost)
     }
 
-    @Test("The same story told twice is the same, to the last nanosecond")
+    @Test("The same events give the same effects, to the nanosecond")
     func deterministic() {
         func tell() -> (LeaseMachine, [LeaseEffect]) {
             var bench = Bench(.usual(giveUpAt: .ms(60_000), auto: AutoExtension()))

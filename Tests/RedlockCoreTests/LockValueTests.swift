@@ -9,14 +9,14 @@ struct LockValueTests {
         return (String(decoding: value.token, as: UTF8.self), value.name)
     }
 
-    @Test("Behind 32 digits and a blank stands the holder's name", arguments: ["x", "billing@web-3:4711", " two  words ", "größe 🔒"])
+    @Test("The holder's name follows 32 digits and a space", arguments: ["x", "billing@web-3:4711", " two  words ", "größe 🔒"])
     func named(name: String) {
         let bytes = Array(Self.digits.utf8) + LockValue.suffix(name)
         #expect(Self.read(String(decoding: bytes, as: UTF8.self)) == (Self.digits, name))
         #expect(LockValue.fault(ofName: name) == nil)
     }
 
-    @Test("Without a name nothing stands behind the token")
+    @Test("Without a holder name the value is only the token")
     func unnamed() {
         #expect(LockValue.suffix(nil).isEmpty)
         #expect(Self.read(Self.digits) == (Self.digits, nil))
@@ -32,13 +32,13 @@ struct LockValueTests {
         #expect(Self.read(text) == (text, nil))
     }
 
-    @Test("Bytes that are no text are no name")
+    @Test("A name that is not valid text is ignored")
     func binary() {
         let bytes = Array(Self.digits.utf8) + [0x20, 0xFF, 0xFE]
         #expect(LockValue(bytes).name == nil && Array(LockValue(bytes).token) == bytes)
     }
 
-    @Test("The longest value is as long as it is said to be")
+    @Test("The longest value has the declared maximum length")
     func longest() {
         let name = String(repeating: "n", count: LockValue.nameLimit)
         let bytes = Array(Self.digits.utf8) + LockValue.suffix(name)

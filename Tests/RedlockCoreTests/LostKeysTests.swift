@@ -1,7 +1,7 @@
 import RedlockCore
 import Testing
 
-/// Nodes that lose the key of a lease that is held.
+/// Key continuity: what a holder concludes when nodes lose the key of its lease.
 struct LostKeysTests {
     /// Held by all nodes that answer `granted`, the first quorum in time.
     private func held(by granting: [Int], of count: Int = 5, auto: Bool = true) -> Bench {
@@ -13,7 +13,7 @@ struct LostKeysTests {
 
     private func extend(_ bench: inout Bench) { #expect(bench.wakeOnTime().requests.count == 1) }
 
-    @Test("Somebody may have held the lock in between, so the holder is told")
+    @Test("The holder is notified if another client may have held the lock in between")
     func intruder() {
         var bench = held(by: [0, 1, 2])
         extend(&bench)
@@ -69,7 +69,7 @@ struct LostKeysTests {
         }
     }
 
-    @Test("A node that stood still has let the key expire, which says nothing about others")
+    @Test("A key that expired on a paused node does not suggest another holder")
     func frozen() {
         var bench = held(by: [0, 1, 2])
         extend(&bench)
@@ -85,7 +85,7 @@ struct LostKeysTests {
         #expect(bench.votes([2, 0, 1], at: .ms(14_000)) == [.extended(requested: false)])
     }
 
-    @Test("The same if the holder extends the lease itself, and late")
+    @Test("An expired key suggests no other holder after a late manual extension either")
     func frozenByHand() {
         var bench = held(by: [0, 1, 2], auto: false)
         bench.handle(.extensionRequested(ttl: .seconds(10)), at: .ms(9_000))
@@ -168,7 +168,7 @@ struct LostKeysTests {
         #expect(bench.votes([1, 2], at: .ms(8_000)) == [.extended(requested: false)])
     }
 
-    @Test("A release goes also to nodes that refused an extension, because the holder comes first in line there")
+    @Test("A release also goes to nodes that refused an extension, because the holder heads their wait queues")
     func releasedWhereRefused() {
         var bench = Bench(.usual(auto: AutoExtension()))
         bench.start()

@@ -7,7 +7,7 @@ struct PendingReleaseTests {
             token: .a, number: RoundID(7), to: to, confirmedBy: .ms(500), until: .ms(10_000), quorum: Quorum(nodes: count))
     }
 
-    @Test("Owed to every node until it has answered, and no longer")
+    @Test("A release is pending on each node until that node answers")
     func owed() {
         var release = pending(nodes(0, 2, 4))
         #expect(release.owed == nodes(0, 2, 4))

@@ -2,7 +2,9 @@ import RedlockCore
 import Testing
 
 struct QuorumTests {
-    @Test("More than half, for one to fifteen nodes", arguments: zip(1...15, [1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 7, 8, 8]))
+    @Test(
+        "A quorum is more than half of the nodes, for one to fifteen nodes",
+        arguments: zip(1...15, [1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 7, 8, 8]))
     func needed(nodes: Int, needed: Int) {
         #expect(Quorum(nodes: nodes).needed == needed)
     }

@@ -6,9 +6,9 @@ struct RandomWalkTests {
     private static let walks: UInt64 = 3000
     private static let steps = 60
 
-    @Test("Nothing that can happen breaks a promise", arguments: 0..<8)
+    @Test("No random sequence of events violates a guarantee", arguments: 0..<8)
     func walks(part: UInt64) {
-        var stands = 0, grants = 0, raises = 0, extensions = 0, losses = 0, retries = 0, expiries = 0, failures = 0
+        var enqueues = 0, grants = 0, raises = 0, extensions = 0, losses = 0, retries = 0, expiries = 0, failures = 0
         for seed in stride(from: part, to: Self.walks, by: 8) {
             var walk = Walk(seed: seed)
             for _ in 0..<Self.steps where walk.ledger.complaints.isEmpty { walk.step() }
@@ -17,7 +17,7 @@ struct RandomWalkTests {
                 Issue.record("seed \(seed): \(walk.ledger.complaints)\n\(walk.story.suffix(30).joined(separator: "\n"))")
                 return
             }
-            stands += walk.ledger.stands
+            enqueues += walk.ledger.enqueues
             grants += walk.ledger.grants
             raises += walk.ledger.raises
             extensions += walk.ledger.extensions
@@ -28,14 +28,14 @@ struct RandomWalkTests {
         }
         // A walk that never gets anywhere proves nothing.
         let seen =
-            "places \(stands), grants \(grants), raises \(raises), extensions \(extensions), losses \(losses), retries \(retries), expiries \(expiries)"
+            "places \(enqueues), grants \(grants), raises \(raises), extensions \(extensions), losses \(losses), retries \(retries), expiries \(expiries)"
         #expect(
-            stands > 40 && grants > 40 && raises > 10 && extensions > 30 && losses > 15 && retries > 40 && expiries > 0 && failures > 40,
+            enqueues > 40 && grants > 40 && raises > 10 && extensions > 30 && losses > 15 && retries > 40 && expiries > 0 && failures > 40,
             "\(seen)")
     }
 }
 
-/// One story. Everything in it follows from the seed.
+/// One random sequence of events, determined by its seed.
 private struct Walk {
     let ledger: Ledger
     private(set) var story: [String] = []
@@ -106,7 +106,7 @@ private struct Walk {
         case 140..<148: .voted(node(), vote(), RoundID(bench.round.number &- UInt32(below(4))))
         case 148..<150: .voted(node(), vote(), RoundID(UInt32(truncatingIfNeeded: random.next())))
         case 150..<154: .promotedToHead(fresh: fresh())
-        case 154..<164: .handedOver(node(), token: standing() ?? fresh(), grant([7, 7, 7, 9, 0]))
+        case 154..<164: .handedOver(node(), token: queuedToken() ?? fresh(), grant([7, 7, 7, 9, 0]))
         case 164..<182: .woke(fresh: fresh())
         case 182..<192: .extensionRequested(ttl: ledger.terms.ttl / 4 * Int64(below(9)))
         case 192..<193: .releaseRequested
@@ -118,8 +118,8 @@ private struct Walk {
         }
     }
 
-    /// The token with which the lease stands in line, or one before it.
-    private mutating func standing() -> LockToken? {
+    /// The token of the lease's queue entry, or an earlier token.
+    private mutating func queuedToken() -> LockToken? {
         guard case .queuedAtNodes(let place) = bench.machine.state else { return nil }
         return below(5) == 0 ? LockToken(high: 1, low: place.attempt.token.low - 1) : place.attempt.token
     }

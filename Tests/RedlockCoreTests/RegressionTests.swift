@@ -1,7 +1,7 @@
 import RedlockCore
 import Testing
 
-/// Bugs that were once in the rules. Other tests or a reader found them.
+/// Regression tests for bugs in the lease rules, which other tests or a review found.
 struct RegressionTests {
     @Test("A wait that nothing shortens ends: with a base of zero, too, attempts stop at the deadline")
     func retryEnds() {
@@ -54,7 +54,7 @@ struct RegressionTests {
         #expect(until >= .ms(2001 + 60_000), "a node that cannot be reached until then keeps the key until \(Instant.ms(62_001).text)")
     }
 
-    @Test("A failed wish for a long extension does not end the automatic ones")
+    @Test("A failed request for a long extension does not end the automatic ones")
     func automaticAfterFailedWish() {
         var bench = Bench.held(.usual(auto: AutoExtension()))
         bench.handle(.extensionRequested(ttl: .seconds(3600)), at: .ms(1000))
@@ -83,7 +83,7 @@ struct RegressionTests {
         bench.start()
         bench.votes([0, 1], .refused, at: .ms(1))
         let effects = bench.wake(at: .ms(3000))
-        // It was so: the state backingOff does not look at giveUpAt again.
+        // The bug: the state backingOff did not check giveUpAt again.
         #expect(effects.requests == [.probeHolder], "\(effects.map(\.text))")
     }
 
@@ -109,7 +109,7 @@ struct RegressionTests {
 
     @Test("No division of spans traps")
     func division() async {
-        // It was so: Int64.min / -1 overflows.
+        // The bug: Int64.min / -1 overflowed.
         await #expect(processExitsWith: .success) { _ = Nanoseconds(.min) / -1 }
     }
 

@@ -1,13 +1,13 @@
 import Testing
 
 struct ScenarioTests {
-    @Test("The story happens as it is told", arguments: Scenario.all)
+    @Test("The machine behaves as the scenario file expects", arguments: Scenario.all)
     func story(_ scenario: Scenario) throws {
         let difference = try scenario.play()
         #expect(difference == nil, "\(difference ?? "")")
     }
 
-    @Test("The stories are found")
+    @Test("The scenario files are found")
     func found() {
         #expect(Scenario.all.count >= 20)
     }

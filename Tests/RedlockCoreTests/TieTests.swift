@@ -61,7 +61,7 @@ struct TieTests {
         #expect(bench.votes([0, 1, 2], at: .ms(7)) == [.granted])
     }
 
-    @Test("However long the wait was, it does not end before a look at who has the lock")
+    @Test("However long the wait was, it ends only after a probe for the lock's holder")
     func longWait() {
         var bench = Bench(.usual(nodes: 5, giveUpAt: .ms(5_000), queues: true))
         bench.handle(.queuedLocally(seed: 1), at: .ms(0))

@@ -6,7 +6,7 @@ struct VotingRoundTests {
         VotingRound(id: RoundID(1), quorum: Quorum(nodes: count), asked: asked ?? .all(count), fenced: fenced)
     }
 
-    @Test("Won at the vote that makes the quorum, before the others have answered")
+    @Test("A round is won at the vote that completes the quorum, before the others have answered")
     func wonAtQuorum() {
         var round = round(of: 5)
         for node in 0..<2 { round.record(.granted(), from: NodeID(node)) }
@@ -16,7 +16,9 @@ struct VotingRoundTests {
         #expect(round.outstanding == nodes(2, 3))
     }
 
-    @Test("Lost at the vote that makes a quorum impossible, before the others have answered", arguments: [Vote.refused, .failed, .unknown])
+    @Test(
+        "A round is lost at the vote that makes a quorum impossible, before the others have answered",
+        arguments: [Vote.refused, .failed, .unknown])
     func lostWhenImpossible(vote: Vote) {
         var round = round(of: 5)
         for node in 0..<2 { round.record(vote, from: NodeID(node)) }

@@ -3,9 +3,9 @@ import Redlock
 import TestSupport
 import Testing
 
-/// Redis expires keys by the wall clock of its machine. This tests what happens if somebody sets it (C4).
+/// Redis expires keys by its machine's wall clock. These tests step and slew that clock (C4).
 @Suite(.timeLimit(.minutes(2)), .enabled(if: NodeClocks.missing == nil, "needs clocks that can be set")) struct ClockStepTests {
-    @Test func `one clock set forward gives the lock to nobody, and is warned about`() async throws {
+    @Test func `one clock stepped forward gives the lock to nobody, and is warned about`() async throws {
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet([.init(), .init(), .init(variables: clock.variables(0))]) { fleet in
             let log = WarningLog()
@@ -20,7 +20,8 @@ import Testing
                 return statistics.contains("cmdstat_time:") && !statistics.contains("cmdstat_time:calls=1,")
             }
             try clock.set([0], milliseconds: 3_600_000)
-            let (set, right) = (try await fleet.servers[2].cli("TIME"), try await fleet.servers[1].cli("TIME"))
+            let set = try await fleet.servers[2].cli("TIME")
+            let right = try await fleet.servers[1].cli("TIME")
             #expect(try #require(Int(set.prefix(10))) > #require(Int(right.prefix(10))) + 3000, "the clock was not set at all")
             let other = try await redlock.tryAcquire("r", ttl: .seconds(5))
             #expect(other == nil)
@@ -35,7 +36,8 @@ import Testing
     }
 
     /// The other client connects after the jump, so it cannot know. Extensions come every 20 s, so they are not how the holder learns of it.
-    @Test func `if all clocks are set forward, the holder soon learns that its lock may be free; the fencing token tells the two apart`()
+    @Test
+    func `if all clocks are stepped forward, the holder soon learns that its lock may be free; the fencing token tells the two apart`()
         async throws
     {
         let clock = try await NodeClocks(nodes: 1)
@@ -119,7 +121,7 @@ import Testing
         }
     }
 
-    @Test func `a quarantine after a step forward goes on when the clocks are set back`() async throws {
+    @Test func `a quarantine after a forward step continues when the clocks are stepped back`() async throws {
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet([.init(), .init(variables: clock.variables(0)), .init(variables: clock.variables(0))]) { fleet in
             try await withRedlock(fleet.urls) { redlock in

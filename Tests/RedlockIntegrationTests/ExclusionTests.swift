@@ -31,7 +31,9 @@ import Testing
         var total: Int { balance.withLock { $0 } }
     }
 
-    @Test(arguments: [true, false]) func `of hundreds of tasks and several clients one is inside at a time`(fencing: Bool) async throws {
+    @Test(arguments: [true, false]) func `only one of hundreds of tasks in several clients holds the lock at a time`(fencing: Bool)
+        async throws
+    {
         try await withRedisFleet(3) { fleet in
             let account = Account()
             try await withThrowingTaskGroup(of: Void.self) { clients in

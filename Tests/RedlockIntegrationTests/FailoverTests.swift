@@ -26,7 +26,8 @@ import Testing
     @Test func `a majority that restarts empty gives the lock to nobody before the holder's lease is over`() async throws {
         try await withRedisFleet(3) { fleet in
             func change(_ configuration: inout RedlockConfiguration) {
-                (configuration.quarantinesRestartedNodes, configuration.maxTTL) = (true, .seconds(3))
+                configuration.quarantinesRestartedNodes = true
+                configuration.maxTTL = .seconds(3)
             }
             try await withRedlock(fleet.urls, change) { mine in
                 try await withRedlock(fleet.urls, change) { theirs in

@@ -85,7 +85,8 @@ import Testing
             let passed = Atomic<Int64>(0)
             let real = ClientEnvironment.real
             var configuration = RedlockConfiguration(nodes: fleet.urls)
-            (configuration.quarantinesRestartedNodes, configuration.maxTTL) = (false, .seconds(3600))
+            configuration.quarantinesRestartedNodes = false
+            configuration.maxTTL = .seconds(3600)
             let redlock = try Redlock(
                 configuration, logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }, on: nil,
                 in: ClientEnvironment(
@@ -116,7 +117,8 @@ import Testing
         }
     }
 
-    /// One restart is then enough for a smaller token, because the clock of the node takes the place of its counter (A5).
+    /// With such clocks, one restart can cause a smaller fencing token, because a node's clock replaces its lost
+    /// counter (A5).
     @Test(.enabled(if: NodeClocks.missing == nil, "needs clocks that can be set"))
     func `clocks that are too far apart for fencing tokens are warned about once`() async throws {
         let clock = try await NodeClocks(nodes: 1)
@@ -127,7 +129,7 @@ import Testing
                 var configuration = RedlockConfiguration(nodes: fleet.urls)
                 configuration.maxTTL = maxTTL
                 let redlock = try Redlock(configuration: configuration, logger: log.logger)
-                // The same look at the nodes finds both.
+                // One health check of the nodes finds both problems.
                 try await eventually("quarantined") { log.all.contains { $0.contains("no locks can be taken") } }
                 let found = log.all.filter { $0.contains("far apart") }
                 #expect(found.count == warnings && found.allSatisfy { $0.contains("s ahead of \(fleet.urls[0])") }, "\(log.all)")
@@ -217,7 +219,7 @@ import Testing
                 try await fleet[0].cli("CLUSTER", "INFO").contains("cluster_state:ok")
             }
             let shop = try await RedisFencingGuard(fleet[0].url)
-            // Its slot is 12182.
+            // The key's hash slot is 12182.
             let error = await #expect(throws: RedlockError.self) { try await shop.set("foo", to: "10", fencingToken: 9) }
             #expect(error?.message.contains("127.0.0.1:\(fleet[1].port)") == true, "\(error as Any)")
             try await RedisFencingGuard(fleet[1].url).set("foo", to: "10", fencingToken: 9)

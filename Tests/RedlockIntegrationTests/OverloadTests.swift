@@ -2,14 +2,15 @@ import RedisServers
 import Redlock
 import Testing
 
-/// More requests at once than the nodes have room for.
+/// More concurrent requests than the node clients have capacity for.
 @Suite(.serialized, .timeLimit(.minutes(5))) struct OverloadTests {
     @Test func `everybody gets a lock, however many ask at once`() async throws {
         try await withRedisFleet(3) { fleet in
             let requests = 10_000
             // An attempt has time enough, also while neighbours keep the servers from running.
             let settings = { (configuration: inout RedlockConfiguration) in
-                (configuration.waiting, configuration.attemptTimeout) = (.seconds(120), .seconds(30))
+                configuration.waiting = .seconds(120)
+                configuration.attemptTimeout = .seconds(30)
             }
             try await withRedlock(fleet.urls, settings) { redlock in
                 let held = try await redlock.acquire("held", ttl: .seconds(20), options: .extending)

@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test func `a replica is refused`() async throws {
-        // A master waits some seconds for more replicas before it begins.
+        // A primary waits some seconds for more replicas before it begins to synchronize.
         try await withRedisFleet(2) { fleet in
             _ = try await fleet[1].cli("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
             try await eventually("replicates", lookingEvery: .milliseconds(100)) {
@@ -67,7 +67,7 @@ import Testing
             #expect(reasons[0]?.contains("serves 0 of 16384 slots") == true, "\(reasons)")
             #expect(reasons[1]?.contains("serves 8192 of 16384 slots") == true, "\(reasons)")
             #expect(reasons[2]?.contains("slots") != true, "\(reasons)")
-            // It is a node like any other, as long as a lock's key and its fencing counter are in one slot.
+            // Such a server is an ordinary node, as long as a lock's key and its fencing counter are in one slot.
             try await withRedlock([fleet.urls[2]]) { redlock in
                 let plain = try await redlock.acquire("r", ttl: .seconds(10), options: LeaseOptions(extendsItself: false, fencing: false))
                 await plain.release()

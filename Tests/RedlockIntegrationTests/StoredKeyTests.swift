@@ -3,9 +3,9 @@ import Redlock
 import TestSupport
 import Testing
 
-/// What real servers store for a lock, what they forget, and keys of others that are in its place.
+/// What real servers store for a lock, how lost keys are restored, and foreign keys under a lock's name.
 @Suite(.timeLimit(.minutes(2))) struct StoredKeyTests {
-    /// Other Redlock libraries write the same. A name stands behind the token.
+    /// Other Redlock libraries store the same format. The holder's name follows the token.
     @Test(arguments: [nil, "nightly report@größe:1"])
     func `a lock is a random value with a ttl, stays the same through extensions, and is stored again where it was lost`(name: String?)
         async throws
@@ -13,7 +13,8 @@ import Testing
         let key = "locks:orders/42 ✓"
         try await withRedisFleet(3) { fleet in
             let settings = { (configuration: inout RedlockConfiguration) in
-                (configuration.keyPrefix, configuration.holderName) = ("locks:", name.map { HolderName($0) })
+                configuration.keyPrefix = "locks:"
+                configuration.holderName = name.map { HolderName($0) }
                 configuration.fencing = name != nil
             }
             try await withRedlock(fleet.urls, settings) { redlock in
@@ -69,7 +70,7 @@ import Testing
             }
             #expect(try await fleet[0].cli("GET", "library") == "redlock-py-value")
             #expect(try await fleet[0].cli("TYPE", "hash") == "hash")
-            // In the place of a lock that is held, it ends the lease with the next extension.
+            // A foreign key that replaces a held lock ends the lease at the next extension.
             try await withRedlock(fleet.urls) { redlock in
                 let lease = try await redlock.acquire("r", ttl: .seconds(60))
                 for server in fleet.servers.prefix(2) { _ = try await server.cli("SET", "r", "x", "EX", "60") }
@@ -77,7 +78,7 @@ import Testing
                 await lease.release()
                 for server in fleet.servers.prefix(2) { #expect(try await server.cli("GET", "r") == "x") }
             }
-            // On one node, it is in nobody's way.
+            // A foreign key on only one node blocks nobody.
             for server in fleet.servers.dropFirst() { _ = try await server.cli("DEL", "setting") }
             try await withRedlock(fleet.urls) { try await $0.withLock("setting", ttl: .seconds(5)) { _ in } }
         }
@@ -125,7 +126,7 @@ import Testing
         }
     }
 
-    @Test func `a release that a broken connection swallowed is paid on the next one`() async throws {
+    @Test func `a release lost with a broken connection is resent on the next one`() async throws {
         try await withRedisFleet([.init(appendonly: true), .init(), .init()]) { fleet in
             try await withRedlock(fleet.urls) { redlock in
                 let lease = try await redlock.acquire("r", ttl: .seconds(60))

@@ -8,7 +8,7 @@ import Testing
 
 /// A whole process is frozen (SIGSTOP) for longer than its lease, or dies, or its machine was suspended.
 @Suite(.timeLimit(.minutes(2))) struct SuspensionTests {
-    /// `Holder`, under way.
+    /// A running `Holder` process.
     private final class HolderProcess {
         private let process = Process()
         private let file = FileManager.default.temporaryDirectory.appending(path: "holder-\(UUID().uuidString)")
@@ -30,7 +30,7 @@ import Testing
             try? FileManager.default.removeItem(at: file)
         }
 
-        /// What it has said in whole lines.
+        /// The complete lines that the process has written so far.
         func lines() throws -> [String] {
             let text = try String(contentsOf: file, encoding: .utf8)
             return text.split(separator: "\n", omittingEmptySubsequences: false).dropLast().map(String.init)
@@ -45,13 +45,16 @@ import Testing
         init?(_ line: String) {
             let words = line.split(separator: " ")
             guard words.count == 4, let from = Int64(words[0]) else { return nil }
-            (self.from, isValid, write) = (from, words[2] == "true", words[3])
+            self.from = from
+            isValid = words[2] == "true"
+            write = words[3]
         }
     }
 
-    @Test func `wherever it is stopped, its first look after waking says lost and its writes are refused`() async throws {
+    @Test func `wherever a holder is paused, its first check after resuming reports the loss and its writes are refused`() async throws {
         try await withRedisFleet(4) { fleet in
-            let (nodes, resource) = (Array(fleet.urls[..<3]), fleet.urls[3])
+            let nodes = Array(fleet.urls[..<3])
+            let resource = fleet.urls[3]
             let shop = try await RedisFencingGuard(resource)
             let holder = try HolderProcess(nodes: nodes, shop: resource)
             defer { holder.stop() }

@@ -5,9 +5,9 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// Waiting in line on real servers (Protocol.md#waiting-in-line).
+/// The wait queue on real servers (Protocol.md#wait-queue).
 @Suite(.timeLimit(.minutes(2))) struct WaitQueueTests {
-    /// Who got the lock, the first one first.
+    /// Records the order in which clients got the lock.
     private final class Order: Sendable {
         private let list = Mutex<[String]>([])
 
@@ -24,7 +24,7 @@ import Testing
 
     private static let key = "redlock.line:r"
 
-    /// Waits until each node has the clients with these names in line, in this order.
+    /// Waits until each node's wait queue has the clients with these names, in this order.
     private func expect(_ names: [String], in fleet: RedisFleet) async throws {
         for server in fleet.servers {
             try await eventually("\(names) in line") {
@@ -33,9 +33,9 @@ import Testing
         }
     }
 
-    /// A server whose user `locks` has all rights but those.
-    private func without(_ rights: [String]) -> RedisServer.Options {
-        .init(extra: ["user locks on >secret ~* &* +@all " + rights.joined(separator: " ")])
+    /// Options for a server whose user `locks` has all ACL permissions except the given ones.
+    private func without(_ permissions: [String]) -> RedisServer.Options {
+        .init(extra: ["user locks on >secret ~* &* +@all " + permissions.joined(separator: " ")])
     }
 
     @Test func `clients get the lock in the order in which they asked, one after the other`() async throws {
@@ -74,7 +74,7 @@ import Testing
         }
     }
 
-    @Test func `tasks of one client queue in it, and only the first stands in line at the nodes`() async throws {
+    @Test func `tasks of one client queue locally, and only the first enqueues at the nodes`() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls, { $0.holderName = "one" }) { redlock in
                 let first = try await redlock.acquire("r", ttl: .seconds(30))
@@ -115,16 +115,16 @@ import Testing
                 }
                 // The last one asks only once the client has taken all requests before it.
                 await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .zero) }
-                func stands() async throws -> Int {
+                func enqueueCount() async throws -> Int {
                     let line = try await fleet[0].cli("INFO", "commandstats").split(whereSeparator: \.isNewline).first {
                         $0.hasPrefix("cmdstat_zadd:")
                     }
                     return line.flatMap { Int($0.dropFirst("cmdstat_zadd:calls=".count).prefix { $0.isNumber }) } ?? 0
                 }
                 try await eventually("only the first one takes its place anew, a few times a second") {
-                    let before = try await stands()
+                    let before = try await enqueueCount()
                     try await Task.sleep(for: .seconds(1))
-                    return try await stands() - before < 10
+                    return try await enqueueCount() - before < 10
                 }
                 for task in waiting.dropFirst(100) { task.cancel() }
                 await first.release()
@@ -135,7 +135,7 @@ import Testing
         }
     }
 
-    @Test func `whoever gives up leaves the line, and the next one is served`() async throws {
+    @Test func `a client that gives up leaves the wait queue, and the next one is served`() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls, { $0.holderName = "impatient" }) { impatient in
                 try await withRedlock(fleet.urls, { $0.holderName = "patient" }) { patient in
@@ -171,10 +171,10 @@ import Testing
         }
     }
 
-    /// Without a line clients try again after random waits, as other libraries do.
+    /// Without a wait queue, clients retry after a random backoff, as other libraries do.
     @Test(arguments: [["-zadd"], ["-subscribe"], ["-publish"], ["-hset"], ["resetchannels"], ["resetkeys", "~r", "~redlock.fence:r"]])
-    func `without a right that lines need, locks are waited for all the same`(rights: [String]) async throws {
-        try await withRedisServer(without(rights)) { server in
+    func `a client still waits for locks without an ACL permission that the wait queue needs`(permissions: [String]) async throws {
+        try await withRedisServer(without(permissions)) { server in
             try await withRedlock([server.url.replacing("//", with: "//locks:secret@")]) { redlock in
                 let lease = try await redlock.acquire("r", ttl: .seconds(60))
                 let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
@@ -191,7 +191,7 @@ import Testing
         }
     }
 
-    @Test func `the log says once that a node does not let the client listen`() async throws {
+    @Test func `the log says once that a node refuses the handover subscription`() async throws {
         try await withRedisFleet(3, without(["-subscribe"])) { fleet in
             var configuration = RedlockConfiguration(nodes: fleet.urls.map { $0.replacing("//", with: "//locks:secret@") })
             configuration.quarantinesRestartedNodes = false
@@ -209,7 +209,7 @@ import Testing
         }
     }
 
-    @Test func `a key of another type where the line would be is left alone`() async throws {
+    @Test func `a key of another type under the wait queue's name is left alone`() async throws {
         try await withRedisServer { server in
             _ = try await server.cli("SET", Self.key, "somebody's")
             try await withRedlock([server.url]) { redlock in
@@ -223,7 +223,7 @@ import Testing
         }
     }
 
-    @Test func `a node that lost the connection over which it tells is no obstacle`() async throws {
+    @Test func `a lost handover subscription does not keep a client from the lock`() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls) { redlock in
                 let lease = try await redlock.acquire("r", ttl: .seconds(60))

@@ -27,7 +27,8 @@ func withRedlock<Value: Sendable>(
     }
 }
 
-/// Waits until every node has the lock. One that connected too late to get it would give it to the next client, and have no line.
+/// Waits until every node has the lock. A node that connected too late would grant it to the next client instead of
+/// queueing that client.
 func spread(_ lease: Lease, as key: String? = nil, in fleet: RedisFleet) async throws {
     try await eventually("the lock is at all nodes") {
         try await lease.extend()
@@ -35,7 +36,7 @@ func spread(_ lease: Lease, as key: String? = nil, in fleet: RedisFleet) async t
     }
 }
 
-/// Waits for a condition that takes a while, and whose every look starts processes.
+/// Polls a condition that takes a while to become true, and whose every check starts processes.
 func eventually(
     _ what: String, within limit: Duration = .seconds(30), lookingEvery pause: Duration, file: StaticString = #fileID, line: UInt = #line,
     _ condition: () async throws -> Bool

@@ -10,7 +10,8 @@ import Testing
 import CoreMetrics
 #endif
 
-/// Code of the user that blocks, where the library calls it. Nobody else suffers: other leases are extended, and their holders are told.
+/// User code that blocks when the library calls it must not affect other leases: they are still extended, and their
+/// holders are still notified.
 ///
 /// `BlockedLoopTests` blocks the event loops, which the nodes here need.
 @Suite(.timeLimit(.minutes(1))) struct BlockedCodeTests {
@@ -32,7 +33,8 @@ import CoreMetrics
             for _ in 0..<1_000 { semaphore.signal() }
         }
 
-        /// Waits without blocking, and whatever is cancelled. A task that ends while its handler runs would block a thread of Swift's.
+        /// Waits for the gate without blocking, and ignores cancellation. A task that ended while its handler runs
+        /// would block a thread of the cooperative pool.
         func opened() async {
             await Task { while !isOpen.load(ordering: .relaxed) { try? await Task.sleep(for: .milliseconds(10)) } }.value
         }
@@ -40,7 +42,7 @@ import CoreMetrics
 
     private static let briefly = LeaseOptions(extendsItself: true, maximumHold: .milliseconds(200))
 
-    /// Others are kept and told as ever, while `count` calls block.
+    /// Expects that other leases are extended and their holders notified as usual, while `count` calls block.
     private func expectNobodyElseToSuffer(_ redlock: Redlock, _ gate: Gate, count: Int = 1) async throws {
         let kept = try await redlock.acquire("kept", ttl: .seconds(2), waiting: .seconds(30), options: .extending)
         for _ in 0..<count { await gate.blocked() }
@@ -85,16 +87,19 @@ import CoreMetrics
 
             func log(event: LogEvent) { gate.block() }
         }
-        let (fleet, gate) = (try await TestFleet(nodes: 3), Gate())
+        let fleet = try await TestFleet(nodes: 3)
+        let gate = Gate()
         let redlock = try Redlock(configuration: fleet.configuration, logger: Logger(label: "test") { _ in Handler(gate: gate) })
         try await expectNobodyElseToSuffer(redlock, gate)
         gate.open()
         await redlock.shutdown()
     }
 
-    /// It is called before each connection.
+    /// The credentials provider is called before each connection.
     @Test func `a credentials provider, which costs one call`() async throws {
-        let (fleet, gate, calls) = (try await TestFleet(nodes: 3), Gate(), Shared(0))
+        let fleet = try await TestFleet(nodes: 3)
+        let gate = Gate()
+        let calls = Shared(0)
         let provider: @Sendable () async throws -> RedlockConfiguration.Credentials = {
             calls.withLock { $0 += 1 }
             gate.block()
@@ -116,7 +121,7 @@ import CoreMetrics
     }
 
     #if Services || Metrics
-    /// Blocks in its timers.
+    /// A metrics backend whose timers block.
     private struct Backend: MetricsFactory {
         private final class Timer: TimerHandler {
             let gate: Gate
@@ -137,7 +142,8 @@ import CoreMetrics
     }
 
     @Test func `a metrics backend`() async throws {
-        let (fleet, gate) = (try await TestFleet(nodes: 3), Gate())
+        let fleet = try await TestFleet(nodes: 3)
+        let gate = Gate()
         let redlock = try withMetricsFactory(Backend(gate: gate)) { try Redlock(configuration: fleet.configuration) }
         try await expectNobodyElseToSuffer(redlock, gate)
         await redlock.shutdown()

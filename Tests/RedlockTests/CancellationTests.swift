@@ -2,7 +2,7 @@ import Redlock
 import RedlockTesting
 import Testing
 
-/// Callers that are cancelled.
+/// What cancelling a caller does to its wait and to its keys.
 @Suite(.timeLimit(.minutes(5)), .namesSeed) struct CancellationTests {
     @Test func `cancelling a waiting caller ends its wait and leaves the holder alone`() async throws {
         try await withVirtualClient { fleet, redlock in
@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    @Test func `withLock gives back when its caller is cancelled`() async throws {
+    @Test func `withLock releases the lock when its caller is cancelled`() async throws {
         try await withVirtualClient { fleet, redlock in
             let (entered, inside) = AsyncStream.makeStream(of: Void.self)
             let task = Task {

@@ -7,20 +7,21 @@ import Testing
 
     private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: 0) + .milliseconds(milliseconds) }
 
-    /// A reading taken at `milliseconds` of our clock, under way for `roundTrip`, of a server that is `offset` ahead.
+    /// Feeds the detector a reading taken at local time `milliseconds`, with the given round trip, of a server that is
+    /// `offset` ahead.
     private mutating func read(_ milliseconds: Int64, offset: Int64, roundTrip: Int64 = 2) -> Nanoseconds? {
         watch.observe(
             .milliseconds(milliseconds + roundTrip / 2 + offset), askedAt: at(milliseconds), answeredAt: at(milliseconds + roundTrip))
     }
 
-    @Test mutating func `a clock that runs is no news, whatever its offset`() {
+    @Test mutating func `a steady clock reports no step, whatever its offset`() {
         for time in stride(from: Int64(0), to: 100_000, by: 10_000) {
             let step = read(time, offset: 1_795_000_000_000)
             #expect(step == nil)
         }
     }
 
-    @Test mutating func `a step is told with its direction, once`() throws {
+    @Test mutating func `a step is reported once, with its direction`() throws {
         _ = read(0, offset: 5000)
         let forward = try #require(read(10_000, offset: 65_000))
         // At most, because the clocks may also have drifted apart, or been slewed.
@@ -39,7 +40,7 @@ import Testing
         #expect(late == nil)
     }
 
-    @Test func `the difference of the clocks is taken from the fastest answer, until that is old or the clock was set`() {
+    @Test func `the clock offset comes from the fastest reading, until that is old or the clock was stepped`() {
         var watch = ClockStepDetector(drift: DriftBound())
         func read(_ ahead: Int64, at milliseconds: Int64, took: Int64) -> Nanoseconds? {
             let asked = Instant(nanoseconds: milliseconds * 1_000_000)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Redlock
 
-/// What cannot work is said at the edge, with what to change.
+/// Invalid settings and arguments are rejected early, with an error that names the remedy.
 @Suite struct ConfigurationTests {
     private static let nodes = ["redis://a", "redis://b", "redis://c"]
 
@@ -40,7 +40,9 @@ import Testing
     @Test func `without scripts, everything that needs them is refused, and says what to do`() throws {
         #expect(message { $0.usesScripts = false }?.contains("a fencing token needs scripts, but usesScripts is false") == true)
         var configuration = RedlockConfiguration(nodes: Self.nodes)
-        (configuration.usesScripts, configuration.fencing, configuration.keyPrefix) = (false, false, "locks:")
+        configuration.usesScripts = false
+        configuration.fencing = false
+        configuration.keyPrefix = "locks:"
         let validated = try ValidatedConfiguration(configuration)
         #expect(validated.client.handshakeKind == .withoutScripts(prefix: "locks:"))
 
@@ -165,7 +167,7 @@ import Testing
         }
     }
 
-    @Test func `a resource needs a name of a sane length that nothing beside a lock has`() throws {
+    @Test func `a resource name needs a valid length and must not be reserved`() throws {
         let configuration = try ValidatedConfiguration(RedlockConfiguration(nodes: Self.nodes))
         for resource in ["", String(repeating: "k", count: 65_537), "redlock.fence:orders", "redlock.line:orders", "redlock.broken:o"] {
             #expect(throws: RedlockError.self) { try configuration.key(resource) }

@@ -2,7 +2,7 @@ import Redlock
 import RedlockTesting
 import Testing
 
-/// Another client has the lock.
+/// Calls for a lock that another client holds.
 @Suite(.timeLimit(.minutes(5)), .namesSeed) struct ContentionTests {
     @Test(arguments: [true, false]) func `a lock that is held is not given again, and the error names its holder`(fencing: Bool)
         async throws
@@ -107,7 +107,7 @@ import Testing
         }
     }
 
-    /// Each must not end the next one, which could fill the stack.
+    /// One call's end must not end the next recursively, which could overflow the stack.
     @Test func `thousands of calls that wait for one lock can give up at the same moment`() async throws {
         // Whoever has less time left than this ends without another attempt.
         try await withVirtualClient(seeds: 0..<1, { $0.backoff = .init(base: .seconds(60), cap: .seconds(60)) }) { fleet, redlock in

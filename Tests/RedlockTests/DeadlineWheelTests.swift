@@ -46,7 +46,7 @@ import Testing
         #expect(due == [3])
     }
 
-    /// Following `nextSweep` alone must find every deadline in time, because the lane does just that.
+    /// Following `nextSweep` alone must find every deadline in time, because the coordinator relies on that.
     @Test(arguments: [UInt64(1), 2, 3, 4, 5])
     func `sleeping until nextSweep misses nothing`(seed: UInt64) {
         var random = Jitter(seed: seed)

@@ -57,7 +57,7 @@ import Testing
         #expect(error?.description.contains("lock with fencing on") == true)
     }
 
-    @Test func `an effect that fails has been there all the same`() throws {
+    @Test func `a write that fails still raises the fence`() throws {
         struct Trouble: Error {}
         let guardian = FencingGuard()
         #expect(throws: Trouble.self) { try guardian.write("r", fencingToken: 8) { throw Trouble() } }

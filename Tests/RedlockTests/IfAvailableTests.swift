@@ -18,7 +18,7 @@ struct IfAvailableTests {
             let redlock = try Redlock(configuration: fleet.configuration)
             let value = try await Self.calls[kind](redlock) { await fleet.nodes(holding: "a#0") }
             #expect(value == 3)
-            // It was released.
+            // The first call has released the lock.
             let again = try await Self.calls[kind](redlock) { 42 }
             #expect(again == 42)
             await redlock.shutdown()

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Redlock
 
-/// Who acts next among the leases of a lane, without a network.
+/// The order in which a coordinator's leases act, tested without a network.
 @Suite struct LeaseScheduleTests {
     private let coordinator: QuorumCoordinator
     private let now = Instant(nanoseconds: 1_000_000_000)
@@ -66,7 +66,7 @@ import Testing
         #expect(wasWritten, "it was called up")
     }
 
-    /// Leads nowhere.
+    /// A transport that never connects.
     private struct NoTransport: NodeTransport {
         func connect(
             _ connection: NodeConnection, to endpoint: NodeEndpoint, tls: NIOSSLContext?, within timeout: Nanoseconds,
@@ -76,8 +76,12 @@ import Testing
 
     private func token(_ number: UInt64) -> LockToken { LockToken(high: 0, low: number) }
 
-    @Test mutating func `only the first of those who want a lock stands at the nodes; the next one follows when it has the lock`() throws {
-        let (first, second, third) = (try insert(), try insert(), try insert())
+    @Test mutating func `only the head of the local queue enqueues at the nodes, and the next lease follows when the head has the lock`()
+        throws
+    {
+        let first = try insert()
+        let second = try insert()
+        let third = try insert()
         #expect(
             tell(first, .queuedLocally(seed: 1)) == 1 && tell(second, .queuedLocally(seed: 2)) == 2
                 && tell(third, .queuedLocally(seed: 3)) == 3)
@@ -93,7 +97,7 @@ import Testing
         #expect(leases.waitQueues.isEmpty)
     }
 
-    @Test mutating func `those who share the lock follow together, up to the next one who wants it alone`() throws {
+    @Test mutating func `queued readers are promoted together, up to the next writer`() throws {
         let first = try insert()
         let readers = [try insert("r", .shared), try insert("r", .shared)]
         let writer = try insert()

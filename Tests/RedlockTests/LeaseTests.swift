@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    @Test func `a body may take longer than its ttl, its error comes out, and the lock is given back`() async throws {
+    @Test func `a body may outlast its ttl, its error is rethrown, and the lock is released`() async throws {
         struct Trouble: Error {}
         try await withVirtualClient { fleet, redlock in
             await #expect(throws: Trouble.self) {

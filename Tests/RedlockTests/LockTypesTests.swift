@@ -2,14 +2,14 @@ import Redlock
 import RedlockTesting
 import Testing
 
-/// The kinds of locks beside the plain one (Family.md).
+/// The lock types other than the plain exclusive lock (LockTypes.md).
 @Suite("The family of locks", .timeLimit(.minutes(5)), .namesSeed)
 struct LockTypesTests {
     private let ttl = Duration.seconds(20)
 
     // MARK: Shared
 
-    @Test("those who share a lock hold it together, and whoever wants it alone waits for the last of them")
+    @Test("readers hold a lock together, and a writer waits for the last of them")
     func sharing() async throws {
         try await withTwoVirtualClients { fleet, one, other in
             let first = try await one.acquire("catalogue", .shared, ttl: ttl)
@@ -18,7 +18,7 @@ struct LockTypesTests {
             let alone = try await other.tryAcquire("catalogue", ttl: ttl)
             #expect(alone == nil)
             let writer = Task { try await other.acquire("catalogue", ttl: ttl, waiting: .seconds(40)) }
-            // Whoever waits to have it alone is not overtaken.
+            // New readers do not overtake a waiting writer.
             await fleet.advance(by: .seconds(1))
             #expect(try await one.tryAcquire("catalogue", .shared, ttl: ttl) == nil)
             await first.release()
@@ -33,12 +33,13 @@ struct LockTypesTests {
         }
     }
 
-    @Test("those of one process who wait to share a lock get it together, and not one after the other")
+    @Test("waiting readers of one process get the lock together, and not one after the other")
     func sharingTogether() async throws {
         try await withTwoVirtualClients { fleet, one, other in
             let writer = try await other.acquire("catalogue", ttl: ttl)
             for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(20)) }
-            let (started, inside) = (Shared(0), Shared(0))
+            let started = Shared(0)
+            let inside = Shared(0)
             let (isOpen, open) = AsyncStream.makeStream(of: Void.self)
             try await withThrowingTaskGroup { group in
                 for _ in 0..<40 {
@@ -62,7 +63,7 @@ struct LockTypesTests {
         }
     }
 
-    @Test("a holder lets others share its lock, and cannot take that back")
+    @Test("a holder can downgrade its lock to a shared one, and cannot upgrade it again")
     func downgrade() async throws {
         try await withTwoVirtualClients { _, one, other in
             try await one.withLock("catalogue", ttl: ttl) { lease in
@@ -94,7 +95,7 @@ struct LockTypesTests {
             #expect(lease.resources == ["a", "b", "c"] && lease.fencingToken > before)
             let refused = try await other.tryAcquire(["x", "c"], ttl: ttl)
             #expect(refused == nil)
-            // What it got of the others was given back.
+            // The locks that the call did get were rolled back.
             let free = try await one.tryAcquire("x", ttl: ttl)
             #expect(free != nil)
             await free?.release()
@@ -175,7 +176,8 @@ struct LockTypesTests {
                 try await group.waitForAll()
             }
             let semaphore = one.semaphore("reports", permits: 2)
-            let (first, second) = (try await semaphore.tryAcquire(ttl: ttl), try await semaphore.tryAcquire(ttl: ttl))
+            let first = try await semaphore.tryAcquire(ttl: ttl)
+            let second = try await semaphore.tryAcquire(ttl: ttl)
             #expect(Set([first?.slot, second?.slot]) == [0, 1])
             let third = try await semaphore.tryAcquire(ttl: ttl)
             #expect(third == nil)

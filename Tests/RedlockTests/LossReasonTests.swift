@@ -4,10 +4,10 @@ import Testing
 
 @testable import Redlock
 
-/// A holder that must stop is told what was in the way.
+/// A holder that must stop is given the reason.
 @Suite("Reasons of losses", .timeLimit(.minutes(5)), .namesSeed)
 struct LossReasonTests {
-    @Test("a process that did not run is told so, although all nodes answer")
+    @Test("the reason names a paused process, although all nodes answer")
     func paused() async throws {
         try await inEachOrder { fleet in
             let redlock = try Redlock(configuration: fleet.configuration)

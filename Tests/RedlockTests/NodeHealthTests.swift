@@ -102,12 +102,12 @@ import Testing
     enum Failure: CaseIterable { case dead, silent, outOfMemory }
 
     @Test(arguments: Failure.allCases, [nil, Duration.seconds(1)])
-    func `all who wait through an outage are told of it`(failure: Failure, waitingForNodes: Duration?) async throws {
+    func `an outage is reported to every waiting call`(failure: Failure, waitingForNodes: Duration?) async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient { $0.waitingForNodes = waitingForNodes }
             await fleet.take("r")
             let calls = (0..<20).map { index in
-                // Those further back give up first.
+                // Calls further back in the queue give up first.
                 let waiting = waitingForNodes == nil ? Duration.milliseconds(6_000 - 100 * index) : .seconds(3_600)
                 return TimedCall(in: fleet) { try await redlock.acquire("r", waiting: waiting) }
             }

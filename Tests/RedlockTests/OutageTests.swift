@@ -70,7 +70,7 @@ import Testing
             patient.waitingForNodes = .seconds(50)
             for node in 1...2 { await fleet.kill(node: node) }
             let hour = Duration.seconds(3600)
-            // Those that begin at the same time, and those that wait behind the first.
+            // Covers calls that begin at the same time, and calls that queue behind the first.
             await withTaskGroup { group in
                 for name in ["a", "b", "b", "b", "held", "held", "held"] {
                     group.addTask {
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func `who waits behind another task of the client is told of an outage too`() async throws {
+    @Test func `an outage is also reported to a call that is queued behind another task of the client`() async throws {
         try await withVirtualClient { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(60))
             let first = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(600)) }

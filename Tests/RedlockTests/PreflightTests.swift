@@ -11,7 +11,7 @@ import Testing
         return server
     }
 
-    @Test func `a plain master is fit and needs no word`() throws {
+    @Test func `a plain primary is accepted without warnings`() throws {
         let plain = try server { _ in }
         #expect(Preflight.refusal(of: plain) == nil)
         #expect(Preflight.warnings(about: plain, isQuarantined: true).isEmpty)

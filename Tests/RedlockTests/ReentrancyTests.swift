@@ -3,9 +3,9 @@ import RedlockTesting
 import Synchronization
 import Testing
 
-/// Calls inside a body that has the lock already.
+/// Nested calls inside a body that already holds the lock.
 @Suite(.timeLimit(.minutes(5)), .namesSeed) struct ReentrancyTests {
-    @Test func `a nested lock goes on with the lease that is held, and the outermost gives it back`() async throws {
+    @Test func `a nested call reuses the held lease, and the outermost call releases it`() async throws {
         try await withVirtualClient { fleet, redlock in
             let tokens = try await redlock.withLock("r", ttl: .seconds(10)) { outer in
                 let inner = try await redlock.withLock("r", ttl: .seconds(10), options: .reentrant) { $0.fencingToken }
@@ -34,7 +34,7 @@ import Testing
                 }
             }
             #expect(upgrade?.code == .nested && upgrade?.message.contains("cannot have it alone") == true)
-            // Another resource is another matter.
+            // Nesting is allowed for a different resource.
             try await redlock.withLock("r", ttl: .seconds(10)) { _ in try await redlock.withLock("s", ttl: .seconds(10)) { _ in } }
         }
     }
@@ -83,7 +83,7 @@ import Testing
             }
             #expect(await fleet.nodes(holding: "r") == 0)
             go.finish()
-            // It had to ask the nodes, and got a lease of its own.
+            // The child task had to ask the nodes, and got a lease of its own.
             #expect(try await child.value > first)
         }
     }
@@ -113,7 +113,7 @@ import Testing
         }
     }
 
-    @Test func `nobody nests on a lease that was given back, even if it is taken by somebody else`() async throws {
+    @Test func `a nested call does not reuse a released lease, even if another client has the lock`() async throws {
         try await withVirtualClient { fleet, redlock in
             try await withClient(of: fleet) { other in
                 let entered = Mutex(false)
@@ -143,14 +143,15 @@ import Testing
                 #expect(error?.code == .lost)
                 return 1
             }
-            // Whoever releases his own lock early knows what he does.
+            // Releasing one's own lock early is deliberate, so it is no error.
             #expect(result == 1)
         }
     }
 
     @Test func `names are told apart by their bytes, as the nodes do it`() async throws {
         try await withVirtualClient { fleet, redlock in
-            let (one, two) = ("caf\u{E9}", "cafe\u{301}")
+            let one = "caf\u{E9}"
+            let two = "cafe\u{301}"
             #expect(one == two, "Swift takes them for the same")
             try await redlock.withLock(one, ttl: .seconds(10)) { outer in
                 try await redlock.withLock(two, ttl: .seconds(10), options: .reentrant) { inner in

@@ -3,7 +3,7 @@ import RedlockTesting
 import Synchronization
 import Testing
 
-/// Server 3 takes the place of server 2, while some clients know the old list and others the new one (C17 and C18).
+/// Server 3 replaces server 2, while some clients use the old list of nodes and others the new one (C17 and C18).
 @Suite(.timeLimit(.minutes(5)), .namesSeed) struct ReplacementTests {
     enum Order: CaseIterable {
         case oldServerRunsOn, newServerWasUpBefore, asDocumented

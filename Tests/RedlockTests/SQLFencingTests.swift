@@ -16,8 +16,12 @@ import Testing
             let blocks = try Repository.text("Sources/Redlock/Redlock.docc/Fencing.md").components(separatedBy: "```sql\n").dropFirst()
                 .compactMap { $0.components(separatedBy: "```").first }
             try #require(blocks.count == 6)
-            (table, add, claim) = (blocks[0], blocks[1], blocks[2])
-            (column, write, claimRow) = (blocks[3], blocks[4], blocks[5])
+            table = blocks[0]
+            add = blocks[1]
+            claim = blocks[2]
+            column = blocks[3]
+            write = blocks[4]
+            claimRow = blocks[5]
         }
     }
 
@@ -25,7 +29,8 @@ import Testing
     private func withShop(_ body: (_ path: String, _ sql: Statements) async throws -> Void) async throws {
         let path = FileManager.default.temporaryDirectory.appending(path: "stock-\(UUID().uuidString).sqlite").path
         defer { try? FileManager.default.removeItem(atPath: path) }
-        let (shop, sql) = (try Database(path), try Statements())
+        let shop = try Database(path)
+        let sql = try Statements()
         try shop.run("CREATE TABLE stock (id INTEGER PRIMARY KEY, amount INTEGER NOT NULL)")
         try shop.run("INSERT INTO stock (id, amount) VALUES (1, 10)")
         try shop.run(sql.table)
@@ -45,7 +50,8 @@ import Testing
 
     @Test func `a fence of its own outlives rows and protects those that nobody has touched`() async throws {
         try await withShop { path, sql in
-            let (early, late) = (try Database(path), try Database(path))
+            let early = try Database(path)
+            let late = try Database(path)
             #expect(try !transaction(early, sql, token: 0), "without a token")
             #expect(try transaction(early, sql, token: 6, "INSERT INTO stock (id, amount) VALUES (2, 5)"))
             #expect(try transaction(late, sql, token: 7, "DELETE FROM stock", "INSERT INTO stock (id, amount) VALUES (1, 20)"))
@@ -58,7 +64,8 @@ import Testing
 
     @Test func `an earlier holder cannot write between the read and the write of a later one`() async throws {
         try await withShop { path, sql in
-            let (early, late) = (try Database(path, patience: 0), try Database(path))
+            let early = try Database(path, busyTimeout: 0)
+            let late = try Database(path)
             try late.run("BEGIN")
             #expect(try late.run(sql.claim, ["resource": 42, "token": 7]) == 1)
             let read = try late.amount()
@@ -70,11 +77,12 @@ import Testing
         }
     }
 
-    @Test(arguments: ["COMMIT", "ROLLBACK"]) func `what a holder has read stands only if it committed the transaction`(end: String)
+    @Test(arguments: ["COMMIT", "ROLLBACK"]) func `a holder's read is protected only if it committed the transaction`(end: String)
         async throws
     {
         try await withShop { path, sql in
-            let (early, late) = (try Database(path), try Database(path))
+            let early = try Database(path)
+            let late = try Database(path)
             try late.run("BEGIN")
             #expect(try late.run(sql.claim, ["resource": 42, "token": 7]) == 1)
             #expect(try late.amount() == 10)
@@ -85,7 +93,7 @@ import Testing
         }
     }
 
-    @Test func `a lease's token can stand in a query of PostgresNIO`() async throws {
+    @Test func `a fencing token can be bound in a PostgresNIO query`() async throws {
         try await inEachOrder(seeds: 0..<1) { fleet in
             let redlock = try Redlock(configuration: fleet.configuration)
             try await withShop { path, sql in
@@ -129,7 +137,8 @@ import Testing
 
     @Test func `whoever reads with its token is not overtaken before it writes`() async throws {
         try await withShop { path, sql in
-            let (early, late) = (try Database(path), try Database(path))
+            let early = try Database(path)
+            let late = try Database(path)
             #expect(try late.run(sql.claimRow, ["id": 1, "token": 7]) == 1)
             let read = try late.amount()
             #expect(try early.run(sql.write, ["id": 1, "amount": 3, "token": 6]) == 0)
@@ -160,7 +169,8 @@ import Testing
 private struct Connection {
     struct Query: ExpressibleByStringInterpolation {
         struct StringInterpolation: StringInterpolationProtocol {
-            var (sql, values) = ("", [String: Int64]())
+            var sql = ""
+            var values = [String: Int64]()
 
             init(literalCapacity: Int, interpolationCount: Int) {}
             mutating func appendLiteral(_ literal: String) { sql += literal }
@@ -205,10 +215,10 @@ private final class Database {
 
     struct Failure: Error, CustomStringConvertible { let description: String }
 
-    /// - Parameter patience: how long to wait for another transaction, in milliseconds.
-    init(_ path: String, patience: Int32 = 20_000) throws {
+    /// - Parameter busyTimeout: how long to wait for another transaction, in milliseconds.
+    init(_ path: String, busyTimeout: Int32 = 20_000) throws {
         guard sqlite3_open(path, &handle) == SQLITE_OK else { throw failure() }
-        sqlite3_busy_timeout(handle, patience)
+        sqlite3_busy_timeout(handle, busyTimeout)
     }
 
     deinit { sqlite3_close(handle) }

@@ -91,13 +91,14 @@ struct ServiceTests {
         }
     }
 
-    @Test("Two versions of a service change places, and no request is refused for that reason")
+    @Test("One version of a service replaces another, and no request is refused for that reason")
     func deployment() async throws {
         try await inEachOrder(seeds: 0..<2) { fleet in
             var configuration = fleet.configuration
             configuration.waitsThroughShutdown = true
             configuration.waiting = .seconds(50)
-            let (old, new) = (try Redlock(configuration: configuration), try Redlock(configuration: configuration))
+            let old = try Redlock(configuration: configuration)
+            let new = try Redlock(configuration: configuration)
             let holders = try await old.acquire((0..<8).map { "order/\($0)" } + ["desk#0"])
             let (asked, ask) = AsyncStream<Void>.makeStream()
             @Sendable func serve(_ redlock: Redlock, _ requests: Int) async throws {

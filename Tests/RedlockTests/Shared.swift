@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What several tasks change.
+/// A value that several tasks of a test may change.
 final class Shared<Value: Sendable>: Sendable {
     private let value: Mutex<Value>
 

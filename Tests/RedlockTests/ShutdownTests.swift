@@ -69,7 +69,8 @@ import Testing
     }
 
     @Test func `if the event loop ends before the client, everybody gets an answer`() async throws {
-        let (fleet, group) = (try await TestFleet(nodes: 3), MultiThreadedEventLoopGroup(numberOfThreads: 1))
+        let fleet = try await TestFleet(nodes: 3)
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let redlock = try Redlock(configuration: fleet.configuration, eventLoopGroup: group)
         let lease = try await redlock.acquire("r", ttl: .seconds(60))
         let waiter = Task { try await redlock.acquire("r", waiting: .seconds(600)) }
@@ -91,7 +92,8 @@ import Testing
                 Task {
                     try await redlock.withLock("r\(number)", ttl: .seconds(60)) { lease in
                         do { try await fleet.clock.sleep(for: .seconds(600)) } catch { tell.yield() }
-                        // Nobody ends before everybody was told. One lane after the other would wait for that in vain.
+                        // No holder ends before all were notified. Shutting the coordinators down one by one would wait
+                        // for that forever.
                         await Task { while !mayEnd.isSet.load(ordering: .relaxed) { try? await fleet.clock.sleep(for: .milliseconds(10)) } }
                             .value
                         return lease.isValid

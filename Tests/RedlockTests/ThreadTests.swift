@@ -7,7 +7,7 @@ import Testing
 
 /// The threads on which a client works.
 @Suite(.timeLimit(.minutes(1))) struct ThreadTests {
-    @Test func `resources on many lanes exclude each other as on one`() async throws {
+    @Test func `resources on many coordinators exclude each other as on one`() async throws {
         try await withClient({ $0.lanes = 4 }) { _, redlock in
             var leases: [Lease] = []
             for index in 0..<20 { leases.append(try await redlock.acquire("r\(index)", ttl: .seconds(50))) }
@@ -16,7 +16,7 @@ import Testing
         }
     }
 
-    @Test func `tasks on the client's own thread take and give back locks as elsewhere`() async throws {
+    @Test func `tasks on the client's own thread acquire and release locks as elsewhere`() async throws {
         try await withClient { _, redlock in
             try await withThrowingTaskGroup(of: Bool.self) { group in
                 for task in 0..<20 {

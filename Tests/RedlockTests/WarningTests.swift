@@ -7,7 +7,7 @@ import Testing
 
 @testable import Redlock
 
-/// What operators read when servers fail. Each piece of news is told once.
+/// The warnings that operators get when servers fail. Each change is logged once.
 @Suite("Warnings", .timeLimit(.minutes(5)), .namesSeed)
 struct WarningTests {
     final class Log: Sendable {
@@ -17,7 +17,8 @@ struct WarningTests {
         func count(_ text: String) -> Int { lines.withLock { $0.count { $0.contains(text) } } }
         func wait(for text: String) async throws { while count(text) == 0 { try await Task.sleep(for: .milliseconds(10)) } }
 
-        /// Waits for a line that was logged already. The handler gets it on a real thread, so the fleet's clock stops meanwhile.
+        /// Waits for a message that was already logged. The handler gets it on a real thread, so virtual time stops
+        /// meanwhile.
         func wait(for text: String, in fleet: TestFleet) async throws {
             // A task of its own also waits if the caller is cancelled.
             try await fleet.withClockStopped {
@@ -73,7 +74,7 @@ struct WarningTests {
         }
     }
 
-    @Test("a lock that is lost under a body that ignores cancellation is told at once")
+    @Test("a lock that is lost under a body that ignores cancellation is logged at once")
     func ignored() async throws {
         try await inEachOrder { fleet in
             let log = Log()
@@ -103,7 +104,7 @@ struct WarningTests {
         }
     }
 
-    @Test("each change of the number of voters is news once")
+    @Test("each change in the number of voting nodes is logged once")
     func levels() {
         var watch = HealthReporter()
         let quorum = Quorum(nodes: 3)

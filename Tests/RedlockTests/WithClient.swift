@@ -11,7 +11,7 @@ func withClient<Value: Sendable>(
     return try await withClient(of: fleet, configure) { try await body(fleet, $0) }
 }
 
-/// The same with nodes that are there already: all of them, or those that `configure` names.
+/// Runs `body` with a client for existing nodes: all of them, or those that `configure` names.
 @discardableResult
 func withClient<Value: Sendable>(
     of fleet: TestFleet, _ configure: (inout RedlockConfiguration) -> Void = { _ in }, _ body: (Redlock) async throws -> Value
@@ -29,7 +29,8 @@ func withClient<Value: Sendable>(
     }
 }
 
-/// Waits until every node has the lock. One that connected too late to get it would give it to the next client, and have no line.
+/// Waits until every node has the lock. A node that connected too late would grant it to the next client instead of
+/// queueing that client.
 func spread(_ lease: Lease, in fleet: TestFleet) async throws {
     while await fleet.nodes(holding: lease.resource) < fleet.urls.count {
         try await lease.extend()

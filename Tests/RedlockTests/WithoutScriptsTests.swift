@@ -87,7 +87,7 @@ struct WithoutScriptsTests {
         }
     }
 
-    @Test("A client with scripts and one without exclude each other, and the one in line is served")
+    @Test("A client with scripts and one without exclude each other, and the queued one is served")
     func mixed() async throws {
         try await inEachOrder { fleet in
             var configuration = fleet.configuration

@@ -30,7 +30,7 @@ struct Bench {
         handle(.voted(NodeID(node), vote, named ?? round), at: now)
     }
 
-    /// The same vote of several nodes, one after the other.
+    /// Delivers the same vote from several nodes in turn.
     @discardableResult
     mutating func votes(_ nodes: [Int], _ vote: Vote = .granted(), at now: Instant) -> [LeaseEffect] {
         nodes.flatMap { self.vote($0, vote, at: now) }
@@ -91,7 +91,7 @@ extension LockToken {
 func nodes(_ indices: Int...) -> NodeSet { NodeSet(indices.map { NodeID($0) }) }
 
 extension NodeAvailability {
-    /// These nodes cannot be reached by anything.
+    /// An availability in which these nodes are unreachable for every kind of request.
     static func without(_ nodes: NodeSet) -> NodeAvailability {
         NodeAvailability(.all(NodeSet.capacity).subtracting(nodes))
     }

@@ -1,12 +1,12 @@
 import RedlockCore
 
-/// Watches a machine from outside. It sees every event and effect, keeps its own record, and complains.
+/// Checks a `LeaseMachine` from outside: records every event and effect, and reports violations.
 ///
-/// It knows the promises of Protocol.md, but not how the machine keeps them.
+/// The ledger knows the guarantees of Protocol.md, but not how the machine implements them.
 final class Ledger {
     let terms: LeaseParameters
     private(set) var complaints: [String] = []
-    private(set) var stands = 0, grants = 0, raises = 0, extensions = 0, losses = 0, retries = 0, expiries = 0, failures = 0
+    private(set) var enqueues = 0, grants = 0, raises = 0, extensions = 0, losses = 0, retries = 0, expiries = 0, failures = 0
 
     private struct Round {
         let request: NodeRequest
@@ -19,7 +19,7 @@ final class Ledger {
 
     private struct Key {
         var asked = NodeSet.empty
-        /// Nodes that were told to give it back.
+        /// The nodes that were sent a release for this token.
         var released = NodeSet.empty
     }
 
@@ -43,7 +43,7 @@ final class Ledger {
         if !condition, complaints.count < 3 { complaints.append(what()) }
     }
 
-    /// Before the machine handles it.
+    /// Records an event before the machine handles it.
     func note(_ event: LeaseEvent, whileIdle: Bool) {
         switch event {
         case .started(let token, _):
@@ -54,7 +54,7 @@ final class Ledger {
         case .promotedToHead(let token): given.insert(token)
         case .voted(let node, let vote, let id):
             if validUntil != nil, vote == .refused || vote == .restored { hasLostKey = true }
-            // The first answer of a node that was asked is the one that counts. Who stands in line may be served later.
+            // Only the first answer of a node that was asked counts. A queued client may still get a handover later.
             guard let round = rounds[id], round.asked.contains(node) else { return }
             if case .enqueue = round.request, round.votes[node] == .refused, case .granted = vote { rounds[id]?.votes[node] = vote }
             if round.votes[node] == nil { rounds[id]?.votes[node] = vote }
@@ -81,7 +81,7 @@ final class Ledger {
         if rounds[id]?.fence == nil, fences.count >= majority { rounds[id]?.fence = fences.max() }
     }
 
-    /// After the machine has handled it.
+    /// Checks the effects and the machine's state after it has handled an event.
     func check(_ effects: [LeaseEffect], _ machine: LeaseMachine, availability: NodeAvailability = .everyone, at now: Instant) {
         self.availability = availability
         let wasEnded = ended
@@ -108,12 +108,12 @@ final class Ledger {
             rounds[id] = Round(request: request, startedAt: now, asked: nodes)
             checkSent(request, to: nodes, round: id, at: now)
         case .release(let token, let nodes, let until):
-            // Others may have been told by the request for the next place.
+            // The next enqueue request may already have released the token on other nodes.
             let must = mayHold(token).subtracting(keys[token]?.released ?? .empty)
             demand(must.isSubset(of: nodes), "\(effect.text), but \(must.text) may hold it")
             demand(nodes.isSubset(of: keys[token]?.asked ?? .empty), "\(effect.text), which were never asked")
             demand(until > now, "\(effect.text) at \(now.text)")
-            giveBack(token, at: nodes)
+            noteRelease(token, at: nodes)
         case .granted:
             answered += 1
             grants += 1
@@ -161,18 +161,18 @@ final class Ledger {
             if newest["acquire"] != nil { retries += 1 }
             newest["acquire"] = round
         case .enqueue(let token, let ttl, let old, let fencing):
-            stands += 1
+            enqueues += 1
             demand(terms.queues && keys[token] == nil && given.contains(token), "\(request.text)")
-            // It may leave out nodes that it would keep from the holder.
+            // An enqueue request may skip nodes where it would displace the holder.
             demand(
                 nodes.isSubset(of: terms.quorum.everyone.intersection(availability.reachable).intersection(availability.voters))
                     && nodes.count >= majority
                     && ttl == terms.ttl && fencing == terms.fencing, "\(request.text) to \(nodes.text)")
-            demand(grants == 0 && validUntil == nil, "stands in line after the grant")
-            if let old { giveBack(old, at: nodes.intersection(keys[old]?.asked ?? .empty)) }
+            demand(grants == 0 && validUntil == nil, "enqueues after the grant")
+            if let old { noteRelease(old, at: nodes.intersection(keys[old]?.asked ?? .empty)) }
             newest["acquire"] = round
         case .raise(let token, let fence) where grants > 0:
-            // A number that the lease shares with others of its holder.
+            // A fencing token that the lease shares with other leases of its holder.
             demand(fence > grantedFence && !isToldToStop && keys[token]?.released.isEmpty == true, "\(request.text)")
             newest["common"] = round
         case .raise(let token, let fence):
@@ -193,7 +193,7 @@ final class Ledger {
         keys[token, default: Key()].asked = keys[token, default: Key()].asked.union(nodes)
     }
 
-    private func giveBack(_ token: LockToken, at nodes: NodeSet) {
+    private func noteRelease(_ token: LockToken, at nodes: NodeSet) {
         demand(keys[token]?.released.isDisjoint(with: nodes) == true, "\(token.letter) released twice")
         let released = keys[token]?.released ?? .empty
         keys[token]?.released = released.union(nodes)
@@ -270,7 +270,7 @@ final class Ledger {
         }
     }
 
-    /// When the machine has ended.
+    /// Runs the final checks after the machine has ended.
     func close() {
         demand(ended, "never ended")
         demand(answered == started, "\(started) asked, \(answered) answered")

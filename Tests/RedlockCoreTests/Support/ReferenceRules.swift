@@ -1,9 +1,9 @@
 import RedlockCore
 
-/// What a test lets happen to one node in a round.
+/// The outcome that a test chooses for one node in a round.
 enum Fate: Hashable {
     case granted(UInt64), refused, failed, unknown
-    /// It could not be reached when the round began.
+    /// The node was unreachable when the round began.
     case down
 
     static let plain: [Fate] = [.granted(0), .refused, .failed, .unknown]

@@ -13,8 +13,8 @@ import RedlockCore
 ///     at wake woke B                                  when the machine asked to be woken, or that and more: wake+3ms
 ///     down 1,2                                        from here on these nodes cannot be reached; `down` alone: all can
 ///
-///     deaf 1,2                                        these nodes cannot say that they hand the lock over
-///     placeless 1,2                                   these nodes let nobody stand in line
+///     deaf 1,2                                        these nodes have no handover subscription
+///     placeless 1,2                                   these nodes refuse enqueue requests
 ///
 /// Events: `start T [seed n]`, `queue`, `call up T`, `hand n T [fence f]`, `vote n granted [fence f]|restored|refused|ignored|failed|unknown|taken [in rN]`, `woke
 /// T`, `extend to D`, `release`, `cancel`. Tokens are single letters, nodes count from 0, rounds are r0, r1, ….
@@ -26,7 +26,7 @@ struct Scenario {
         let description: String
     }
 
-    /// Every scenario of the repository this file stands in.
+    /// All scenarios in this repository's `Fixtures/scenarios`.
     static let all: [Scenario] = {
         let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../../Fixtures/scenarios").standardized
         let names = (try? FileManager.default.contentsOfDirectory(atPath: root.path)) ?? []
