@@ -28,7 +28,7 @@ struct RandomWalkTests {
         }
         // A walk that never gets anywhere proves nothing.
         let seen =
-            "places \(enqueues), grants \(grants), raises \(raises), extensions \(extensions), losses \(losses), retries \(retries), expiries \(expiries)"
+            "enqueues \(enqueues), grants \(grants), raises \(raises), extensions \(extensions), losses \(losses), retries \(retries), expiries \(expiries)"
         #expect(
             enqueues > 40 && grants > 40 && raises > 10 && extensions > 30 && losses > 15 && retries > 40 && expiries > 0 && failures > 40,
             "\(seen)")

@@ -119,7 +119,10 @@ extension Stage {
     /// The first server dies while a client holds the lock. A replica has copied the lock, and takes over.
     func letServerDie() async throws -> Observation? {
         try await handOver {
-            guard let replica = self.replica else { return await self.kill(1) }
+            guard let replica = self.replica else {
+                await self.kill(1)
+                return
+            }
             try await self.wait(for: "the replica to get the lock") { try await replica.cli("EXISTS", "tickets") == "1" }
             try await self.failOver()
         }

@@ -52,6 +52,7 @@ struct Nightly: AsyncParsableCommand {
     /// simulation or exploration, a harness failure, and an unknown result of a suite.
     static func worst(_ codes: [(code: Int32, isOfSuite: Bool)]) -> Int32? {
         func rank(_ code: Int32, _ isOfSuite: Bool) -> Int {
+            // For a suite, the placeholders -1 rank its codes 2 and 3 behind the other commands' codes 3 and 4.
             let order: [Int32] = isOfSuite ? [1, -1, -1, 2, 3] : [1, 3, 4]
             // An unlisted code is a crash, and ranks with safety violations.
             return order.firstIndex(of: code) ?? 0

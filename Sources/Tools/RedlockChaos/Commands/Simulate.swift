@@ -52,7 +52,8 @@ struct Simulate: AsyncParsableCommand {
 
     func run() async throws {
         if mutants || mutant != nil {
-            return try await MutantTable.print(mutant.map { [$0] } ?? Mutant.simulated, workers: workers, json: json)
+            try await MutantTable.print(mutant.map { [$0] } ?? Mutant.simulated, workers: workers, json: json)
+            return
         }
         let count = minutes == nil ? seeds : nil
         let options = (breaking.map { " --mutant \($0.rawValue)" } ?? "") + (focus.map { " --focus \($0.rawValue)" } ?? "")

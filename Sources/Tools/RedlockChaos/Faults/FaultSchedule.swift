@@ -14,6 +14,8 @@ struct FaultSchedule: Sendable {
 
     let faults: [Fault]
 
+    private static let maxOverlappingFaults = 3
+
     /// Draws a schedule in which every kind occurs once before any occurs twice. At most three faults overlap, never
     /// two of the same kind, and all end within `milliseconds`.
     ///
@@ -22,23 +24,24 @@ struct FaultSchedule: Sendable {
         var random = PRNG(seed: seed)
         var faults: [Fault] = []
         var deck: [Int] = []
-        /// The earliest time at which each kind may occur again.
-        var free = Array(repeating: Int64(0), count: kinds.count)
+        // The earliest time at which each kind may occur again.
+        var earliestStart = Array(repeating: Int64(0), count: kinds.count)
         var at = random.between(200, 800)
         while at < milliseconds, !kinds.isEmpty {
             if deck.isEmpty { deck = kinds.indices.shuffled(using: &random) }
             // Take the next kind that may start now, or else the one that may start soonest.
-            let index = deck.lastIndex { free[$0] <= at } ?? deck.indices.min { free[deck[$0]] < free[deck[$1]] } ?? 0
+            let index =
+                deck.lastIndex { earliestStart[$0] <= at } ?? deck.indices.min { earliestStart[deck[$0]] < earliestStart[deck[$1]] } ?? 0
             let choice = deck.remove(at: index)
             let span = kinds[choice].span
             let duration = random.between(ttl * span.lowerBound / 100, ttl * span.upperBound / 100)
-            at = max(at, free[choice])
-            let inForce = faults.filter { $0.at + $0.duration > at }
-            if inForce.count >= 3, let first = inForce.map({ $0.at + $0.duration }).min() { at = max(at, first) }
+            at = max(at, earliestStart[choice])
+            let active = faults.filter { $0.at + $0.duration > at }
+            if active.count >= Self.maxOverlappingFaults, let first = active.map({ $0.at + $0.duration }).min() { at = max(at, first) }
             guard at < milliseconds else { break }
             let fault = Fault(at: at, duration: min(duration, milliseconds - at), kind: choice, seed: random.next())
             faults.append(fault)
-            free[choice] = at + fault.duration + (kinds[choice].emptiesMajority ? quarantine + 1_500 : 100)
+            earliestStart[choice] = at + fault.duration + (kinds[choice].emptiesMajority ? quarantine + 1_500 : 100)
             // Leave a longer gap after a quarter of the faults, so that the cluster recovers.
             at += random.chance(1, in: 4) ? random.between(2_000, 5_000) : random.between(200, 1_500)
         }

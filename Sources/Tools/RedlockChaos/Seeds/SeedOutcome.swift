@@ -47,7 +47,8 @@ struct SeedOutcome: Sendable {
         // The first batch always runs, so that there is a result.
         repeat {
             // Batches grow, so that workers spend little time waiting for the last seed of a batch.
-            let batch = Array(next..<min(next + UInt64(min(max(seeds, workers), workers * 64)), end))
+            let batchSize = min(max(seeds, workers), workers * 64)
+            let batch = Array(next..<min(next + UInt64(batchSize), end))
             let results = await concurrently(batch, atMost: workers) { seed in
                 let result = CrashNote.during("redlock-chaos replay \(seed)\(options); ") { run(seed) }
                 return (result.statistics, digest: result.digest &* 0x9E37_79B9_7F4A_7C15, failure: Failure(result))

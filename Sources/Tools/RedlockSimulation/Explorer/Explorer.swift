@@ -27,6 +27,9 @@ package struct Explorer {
 
     static let key = LockKey("r")
 
+    /// The number of new states between two calls of `progress`.
+    private static let progressInterval = 65_536
+
     /// Converts a tick to an instant. One tick is one second.
     static func instant(_ tick: Int) -> Instant { Instant(nanoseconds: Int64(tick) * 1_000_000_000) }
 
@@ -60,7 +63,7 @@ package struct Explorer {
         let fingerprint = tables.fingerprint(state)
         guard seen.insert(fingerprint.bits).inserted else { return }
         outcome.allStates += fingerprint.alike
-        if seen.count & 0xFFFF == 0 { progress(0x1_0000) }
+        if seen.count % Self.progressInterval == 0 { progress(Self.progressInterval) }
         guard seen.count < limit else {
             outcome.isComplete = false
             return

@@ -17,6 +17,8 @@ struct ExplorerClient {
     /// The value is 0 without such an intrusion, 1 after it, and one more for each extension begun since. The first of
     /// these extensions may succeed before all votes have arrived. The success of the second is a violation.
     var intrusion = 0
+    /// The value of `intrusion` from which a successful extension is a violation.
+    private static let intrusionLimit = 3
     /// The tick at which the current round was sent, for mutants that use a stale clock reading.
     var sentAt = 0
 
@@ -129,7 +131,7 @@ extension ExplorerClient {
             switch effect {
             case .send(let request, let nodes, let round):
                 sentAt = tick
-                if intrusion > 0 { intrusion = min(intrusion + 1, 3) }
+                if intrusion > 0 { intrusion = min(intrusion + 1, Self.intrusionLimit) }
                 if scope.mutant == .singlePhaseFencing, case .raise = request {
                     for node in nodes { handle(.voted(node, .granted(), round), at: tick, scope, &step) }
                 } else {
@@ -145,7 +147,7 @@ extension ExplorerClient {
                 if scope.mutant == nil, now >= holding.validUntil { step.violation = "granted after the end of validity" }
             case .extended:
                 if shares { writes = false }
-                if intrusion == 3 { step.violation = "a holder went on although another client had held the lock" }
+                if intrusion == Self.intrusionLimit { step.violation = "a holder went on although another client had held the lock" }
                 if let before, now >= before.validUntil { step.violation = "an extension was accepted after the old validity" }
             case .extensionFailed(.refused, _):
                 // A holder in doubt may be told to stop needlessly, because a key also disappears when it expires. Only
