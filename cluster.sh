@@ -8,7 +8,7 @@
 
 set -euo pipefail
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# Without this, bash goes on after Ctrl-C if the command of that moment ended well.
+# Without this trap, bash continues after Ctrl-C if the interrupted command exits successfully.
 trap 'exit 130' HUP INT TERM
 NODES=5 PORT=7101 APPENDONLY=no TLS=no PASSWORD=''
 
@@ -65,14 +65,15 @@ have() { command -v "$1" >/dev/null; }
 need() { have "$1" || fail "$1 is missing; run: $ROOT/cluster.sh setup"; }
 need_swift() { have swift || fail "swift is missing: https://www.swift.org/install"; }
 fail() { echo "cluster.sh: $*" >&2; exit 1; }
-wrong() { printf 'cluster.sh: %s\nsee: ./cluster.sh help\n' "$*" >&2; exit 2; }
+usage_error() { printf 'cluster.sh: %s\nsee: ./cluster.sh help\n' "$*" >&2; exit 2; }
 
 # --- settings --------------------------------------------------------------------------------------------------------
 
 is_number() { [[ $1 =~ ^[1-9][0-9]{0,4}$ ]]; }
 
-# What is wrong with the settings; nothing if they are fine. Before any calculation: bash runs what stands in one.
-fault() {
+# Prints what is wrong with the settings, or nothing if they are valid. Call this before any arithmetic on them, because
+# bash executes command substitutions that it finds in an arithmetic expression.
+settings_error() {
     if ! is_number "$NODES" || [ "$NODES" -gt 100 ]; then
         echo "--nodes is 1 to 100, not '$NODES'"
     elif ! is_number "$PORT" || [ $((PORT + NODES - 1)) -gt 65535 ]; then
@@ -82,7 +83,7 @@ fault() {
     fi
 }
 
-# A redis.conf can run programs, so nobody else may write one here.
+# A redis.conf can run programs, so no other user may be able to write to the state directory.
 check_directory() {
     [ -z "$(find "$DIR/." -prune ! -user "$(id -u)")" ] || fail "$DIR belongs to another user: choose another --dir"
     [ -z "$(find "$DIR/." -prune \( -perm -020 -o -perm -002 \))" ] ||
@@ -101,17 +102,17 @@ load() {
             tls) TLS=$value ;;
         esac
     done <"$DIR/settings"
-    [ -z "$(fault)" ] || fail "$DIR/settings is damaged: $(fault); delete it, and stop its redis-servers by hand"
+    [ -z "$(settings_error)" ] || fail "$DIR/settings is damaged: $(settings_error); delete it, and stop its redis-servers by hand"
     PASSWORD=$(cat "$DIR/password" 2>/dev/null || true)
 }
 
 # --- nodes -----------------------------------------------------------------------------------------------------------
 
 port() { echo $((PORT + $1 - 1)); }
-each() { seq 1 "$NODES"; }
+node_numbers() { seq 1 "$NODES"; }
 described() { echo "$NODES node(s) on 127.0.0.1, from port $PORT on"; }
 
-# up, paused or dead. The pid may be another program's by now, but not with this title.
+# Prints a node's state: up, paused or dead. A reused pid is recognized by its process title, which lacks our address.
 state() {
     local title=127.0.0.1:$((PORT + $1 - 1))
     case $(ps -o state= -o args= -p "$(cat "$DIR/node-$1/pid" 2>/dev/null)" 2>/dev/null || true) in
@@ -121,8 +122,8 @@ state() {
     esac
 }
 
-# Tries a command for ten seconds.
-within_time() {
+# Retries a command until it succeeds, for up to ten seconds.
+wait_until() {
     local tick
     for ((tick = 0; tick < 200; tick++)); do
         ! "$@" || return 0
@@ -131,11 +132,12 @@ within_time() {
     return 1
 }
 
-is() { [ "$(state "$1")" = "$2" ]; }
-# Only to a process that is our server: a pid file may be old.
-send() { is "$2" dead || kill -s "$1" "$(cat "$DIR/node-$2/pid")"; }
+has_state() { [ "$(state "$1")" = "$2" ]; }
+# Sends a signal to a node, unless it is dead: its pid file may name another process by then.
+send() { has_state "$2" dead || kill -s "$1" "$(cat "$DIR/node-$2/pid")"; }
 
-# TEXT with every unusual byte as PREFIX and two hex digits: `%` for URLs, `\x` for redis.conf.
+# escaped PREFIX TEXT: prints TEXT with each special byte as PREFIX and two hex digits: `%` for URLs, `\x` for
+# redis.conf.
 escaped() {
     local byte
     for byte in $(printf %s "$2" | od -An -v -tx1); do
@@ -162,7 +164,7 @@ configure() {
         if [ -n "$PASSWORD" ]; then
             echo "requirepass \"$(escaped '\x' "$PASSWORD")\""
         elif [[ $(redis-server --version) = *v=[2-6].* ]]; then
-            # Before version 7, every local user could have this server write any file of ours, or load a module.
+            # Before Redis 7, any local user could make this server overwrite our files or load a module.
             echo "user default on nopass ~* +@all -acl +acl|whoami -config +config|get -module -debug -replicaof -slaveof"
         fi
     } >"$home/redis.conf"
@@ -177,16 +179,17 @@ cli() {
     redis-cli "${options[@]}" "$@" 2>&1
 }
 
-# Each start of a server adds one of these lines to its log. Nothing is asked through the port, which another program may have.
+# Each start of a server adds one of these lines to its log. The log is used instead of a PING, because another program
+# may own the port.
 starts() { grep -E 'Ready to accept connections|Address already in use' "$DIR/node-$1/log" 2>/dev/null || true; }
 has_started() { [ "$(starts "$1")" != "$2" ]; }
 
-# The server leaves this terminal by itself, so Ctrl-C is not meant for it. From 7.2 on it needs a locale that exists.
+# Starts a node as a daemon, which Ctrl-C does not reach. Redis 7.2 and later need a locale that exists.
 launch() {
     local before port
     before=$(starts "$1") port=$(port "$1")
     LC_ALL=C redis-server "$DIR/node-$1/redis.conf" >/dev/null
-    within_time has_started "$1" "$before" ||
+    wait_until has_started "$1" "$before" ||
         fail "node $1 does not start; its log ends with: $(tail -n 20 "$DIR/node-$1/log")"
     [[ $(starts "$1" | tail -n 1) != *'in use'* ]] ||
         fail "port $port is taken (by whom: lsof -nP -iTCP:$port -sTCP:LISTEN); stop that program, or: $ME up --port PORT"
@@ -195,11 +198,11 @@ launch() {
 stop_all() {
     local i
     trap '' HUP INT TERM # A second Ctrl-C must not cut this short.
-    for i in $(each); do
+    for i in $(node_numbers); do
         send CONT "$i"
         send TERM "$i"
     done
-    for i in $(each); do within_time is "$i" dead || send KILL "$i"; done
+    for i in $(node_numbers); do wait_until has_state "$i" dead || send KILL "$i"; done
     rm -rf "$DIR"/node-[0-9]* "$DIR/tls" "$DIR/password" "$DIR/settings"
     rmdir "$DIR" 2>/dev/null || true
 }
@@ -209,20 +212,20 @@ stop_all() {
 cmd_up() {
     local i wanted
     while [ $# -gt 0 ]; do
-        [ "$1" = --tls ] || [ $# -ge 2 ] || wrong "up: there is no option $1, or it needs a value"
+        [ "$1" = --tls ] || [ $# -ge 2 ] || usage_error "up: there is no option $1, or it needs a value"
         case $1 in
             --tls) TLS=yes ;;
             --nodes) NODES=$2 ;;
             --port) PORT=$2 ;;
             --appendonly) APPENDONLY=$2 ;;
             --password) PASSWORD=$2 ;;
-            *) wrong "up: unknown option '$1'" ;;
+            *) usage_error "up: unknown option '$1'" ;;
         esac
         [ "$1" = --tls ] || shift
         shift
     done
     [ "$PASSWORD" != - ] || IFS= read -r PASSWORD || true
-    [ -z "$(fault)" ] || wrong "up: $(fault)"
+    [ -z "$(settings_error)" ] || usage_error "up: $(settings_error)"
     need redis-server && need redis-cli && need ps
     [ "$TLS" = no ] || need openssl
 
@@ -234,8 +237,8 @@ cmd_up() {
         load
         [ "$wanted" = "$NODES $PORT $APPENDONLY $TLS $PASSWORD" ] ||
             fail "there is a cluster with other options in $DIR; first run: $ME down"
-        for i in $(each); do
-            within_time is "$i" up || fail "the cluster is up, but node $i is $(state "$i"); see: $ME help"
+        for i in $(node_numbers); do
+            wait_until has_state "$i" up || fail "the cluster is up, but node $i is $(state "$i"); see: $ME help"
         done
         echo "already up: $(described)"
         return
@@ -243,7 +246,7 @@ cmd_up() {
     [ -z "$(ls -d "$DIR"/{node-*,tls,password} 2>/dev/null)" ] || fail "$DIR has files of another program; choose another --dir"
 
     printf 'nodes=%s\nport=%s\nappendonly=%s\ntls=%s\n' "$NODES" "$PORT" "$APPENDONLY" "$TLS" >"$DIR/settings"
-    # Nothing half-made stays, also after Ctrl-C. A server needs a moment to write its pid.
+    # Removes a half-started cluster after an error or Ctrl-C. A server needs a moment to write its pid file.
     trap 'sleep 0.3; stop_all' EXIT
     [ -z "$PASSWORD" ] || printf %s "$PASSWORD" >"$DIR/password"
     if [ "$TLS" = yes ]; then
@@ -252,10 +255,11 @@ cmd_up() {
             -addext 'subjectAltName=IP:127.0.0.1,DNS:localhost' -keyout "$DIR/tls/server.key" -out "$DIR/tls/ca.crt" \
             2>"$DIR/tls/log" || fail "openssl cannot make a certificate: $(cat "$DIR/tls/log")"
     fi
-    for i in $(each); do
+    for i in $(node_numbers); do
         configure "$i"
         launch "$i"
-        # Its votes count at once, as after `redlock admit`. The mark names the server's process and data, so it ends with a restart.
+        # Writes the admission marker, as `redlock admit` does, so that the node's votes count at once. The marker names
+        # the server's run ID and replication ID, so a restart invalidates it. It expires after two days.
         [ "$(cli "$i" EVAL "local info = redis.call('INFO')
             local mark = info:match('run_id:(%x+)') .. ' ' .. info:match('master_replid:(%x+)') .. ' 172800000'
             return redis.call('SET', KEYS[1], mark, 'EX', 172800)" 1 redlock.admitted)" = OK ] || fail "node $i could not be admitted"
@@ -276,9 +280,9 @@ cmd_status() {
     local i pid
     load
     row node port pid state uptime
-    for i in $(each); do
+    for i in $(node_numbers); do
         pid=-
-        is "$i" dead || pid=$(cat "$DIR/node-$i/pid")
+        has_state "$i" dead || pid=$(cat "$DIR/node-$i/pid")
         row "$i" "$(port "$i")" "$pid" "$(state "$i")" "$(ps -o etime= -p "$pid" 2>/dev/null || echo -)"
     done
 }
@@ -287,7 +291,7 @@ cmd_env() {
     local i urls='' user=''
     load
     [ -z "$PASSWORD" ] || user=":$(escaped % "$PASSWORD")@"
-    for i in $(each); do
+    for i in $(node_numbers); do
         if [ "$TLS" = yes ]; then
             urls+=",rediss://${user}localhost:$(port "$i")?ca=$(escaped % "$DIR/tls/ca.crt")"
         else
@@ -297,21 +301,21 @@ cmd_env() {
     echo "export REDLOCK_NODES='${urls#,}'"
 }
 
-# kill, start, wipe, pause and resume.
+# Implements the verbs kill, start, wipe, pause and resume.
 change_node() {
     local verb=$1 node=${2:-} now
-    { [ $# -eq 2 ] && is_number "$node"; } || wrong "$verb takes the number of one node, as in: $verb 2"
+    { [ $# -eq 2 ] && is_number "$node"; } || usage_error "$verb takes the number of one node, as in: $verb 2"
     load
     [ "$node" -le "$NODES" ] || fail "no such node: $node (there are 1..$NODES)"
     now=$(state "$node")
     case $verb:$now in
         kill:up | kill:paused | wipe:up | wipe:paused)
             send KILL "$node"
-            within_time is "$node" dead
+            wait_until has_state "$node" dead
             ;;
         pause:up)
             send STOP "$node"
-            within_time is "$node" paused
+            wait_until has_state "$node" paused
             ;;
         resume:paused) send CONT "$node" ;;
         start:dead | wipe:dead) ;;
@@ -330,7 +334,7 @@ change_node() {
 }
 
 cmd_logs() {
-    { is_number "${1:-}" && [ "${2:--f}" = -f ]; } || wrong "logs takes the number of one node, and perhaps -f"
+    { is_number "${1:-}" && [ "${2:--f}" = -f ]; } || usage_error "logs takes the number of one node, and perhaps -f"
     load
     exec tail -n 50 ${2:+-f} "$DIR/node-$1/log"
 }
@@ -376,8 +380,14 @@ cmd_docs() { need_swift && swift build --package-path "$ROOT" --target Redlock &
 
 cmd_test() { cmd_setup && need_swift && "$ROOT/.ci/test" "$@"; }
 
-# The sale has servers of its own, which end with it.
-cmd_demo() { cmd_setup && need_swift && exec "$ROOT/.ci/demo" "$@"; }
+# The demo starts servers of its own, which end with it. It is an ordinary debug build, so `test` reuses its objects.
+cmd_demo() {
+    cmd_setup
+    need_swift
+    [ -x "$ROOT/.build/debug/FlashSale" ] || echo "building the demo, which takes several minutes the first time"
+    swift build --package-path "$ROOT" --product FlashSale
+    exec "$ROOT/.build/debug/FlashSale" demo "$@"
+}
 
 # --- the command line ------------------------------------------------------------------------------------------------
 
@@ -385,12 +395,12 @@ DIR=$ROOT/.cluster ME=$0 words=()
 while [ $# -gt 0 ]; do
     case $1 in
         --dir)
-            [ -n "${2:-}" ] || wrong "--dir needs a directory"
+            [ -n "${2:-}" ] || usage_error "--dir needs a directory"
             DIR=$2 ME="$0 --dir $(printf %q "$2")"
             shift
             ;;
         --dir=*)
-            [ -n "${1#*=}" ] || wrong "--dir needs a directory"
+            [ -n "${1#*=}" ] || usage_error "--dir needs a directory"
             DIR=${1#*=} ME="$0 --dir $(printf %q "$DIR")"
             ;;
         -h | --help)
@@ -407,7 +417,7 @@ while [ $# -gt 0 ]; do
     shift
 done
 case $DIR in
-    *[\"\\]*) wrong "--dir cannot have quotes or backslashes in it" ;;
+    *[\"\\]*) usage_error "--dir cannot have quotes or backslashes in it" ;;
     /*) ;;
     *) DIR=$PWD/$DIR ;;
 esac
@@ -416,5 +426,5 @@ case ${1:-help} in
     help) usage ;;
     kill | start | wipe | pause | resume) change_node "$@" ;;
     setup | up | down | status | env | logs | demo | docs | package | test) "cmd_$1" "${@:2}" ;;
-    *) wrong "unknown verb '$1'" ;;
+    *) usage_error "unknown verb '$1'" ;;
 esac
