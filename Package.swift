@@ -33,16 +33,16 @@ let histogram: Target.Dependency = .product(name: "Histogram", package: "hdrhist
 let argumentParser: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 
-// For hiredis' RESP reader.
+// hiredis is a system library. The client uses its RESP parser.
 #if os(macOS)
-// Only pkg-config knows where Homebrew's headers are. Xcode finds it there on Apple silicon if it gets the whole path.
+// Only pkg-config knows where Homebrew's headers are. On Apple silicon, Xcode needs the full path of the .pc file.
 let homebrew = "/opt/homebrew/lib/pkgconfig/hiredis.pc"
 let hiredis: Target = .systemLibrary(
     name: "CHiredis", pkgConfig: FileManager.default.fileExists(atPath: homebrew) ? homebrew : "hiredis", providers: [.brew(["hiredis"])])
 let linkHiredis: LinkerSetting = .linkedLibrary("hiredis")
 #else
 let hiredis: Target = .systemLibrary(name: "CHiredis", providers: [.apt(["libhiredis-dev"]), .yum(["hiredis-devel"])])
-// Debian and Ubuntu have a static library, so a service needs nothing where it runs. Fedora has only a shared one.
+// Debian and Ubuntu have a static library, so a deployed service does not need hiredis. Fedora has only a shared one.
 let linkHiredis: LinkerSetting = .linkedLibrary(
     FileManager.default.fileExists(atPath: "/etc/debian_version") ? ":libhiredis.a" : "hiredis")
 #endif
@@ -57,9 +57,9 @@ let package = Package(
         .executable(name: "redlock-chaos", targets: ["RedlockChaos"]),
         .executable(name: "redlock-bench", targets: ["RedlockBench"]),
     ],
-    // What a service uses beside locks. A package that turns `Services` off gets neither these dependencies nor their code, and can
-    // turn on the parts that it wants. The default is one trait, because SwiftPM 6.3 passes several to the compiler in a random order, and
-    // then builds everything again.
+    // Optional integrations with other server packages. A package that turns `Services` off gets neither these
+    // dependencies nor their code, and can turn on single traits. The default is one umbrella trait, because SwiftPM
+    // 6.3 passes several traits to the compiler in a random order, and then rebuilds everything.
     traits: [
         .default(enabledTraits: ["Services"]),
         .trait(name: "Services", description: "All of the following."),
@@ -68,7 +68,7 @@ let package = Package(
         .trait(name: "ServiceLifecycle", description: "Redlock is a Service of swift-service-lifecycle."),
         .trait(name: "Tracing", description: "Reports to the tracer of swift-distributed-tracing."),
     ],
-    // Each lower limit is the oldest version that has what this code uses, so that a service can keep the versions it has.
+    // Each lower bound is the oldest version with the API named beside it, so that a service can keep its versions.
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio.git", from: "2.89.0"),  // NIOLoopBoundBox.withValue
         .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.31.0"),  // NIOSSLHandler.peerCertificate
@@ -77,9 +77,10 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-metrics.git", from: "2.4.1"),  // Meter.decrement
         .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.0.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.6.2"),  // isolation of its handlers
-        // Its traits are for files; a service that reads some turns them on itself.
+        // The traits of swift-configuration add file formats. A service that reads such files enables them itself.
         .package(url: "https://github.com/apple/swift-configuration.git", from: "1.0.0", traits: []),
-        // Only the commands need these. A trait cannot keep them out, because `swift run redlock` works in every package that uses locks.
+        // Only the commands need the following packages. No trait can exclude them, because `swift run redlock` must
+        // work in every package that depends on this one.
         .package(url: "https://github.com/apple/swift-argument-parser.git", from: "1.3.1"),  // Sendable
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift.git", from: "0.2.0"),  // Sendable
         .package(url: "https://github.com/jpsim/Yams.git", "5.0.1"..<"7.0.0"),
@@ -87,13 +88,15 @@ let package = Package(
     targets: [
         hiredis,
 
-        // The rules, pure: imports nothing at all.
+        // The Redlock algorithm as pure state machines: quorum, validity, drift, rollback. It has no imports and no
+        // I/O.
         .target(name: "RedlockCore", swiftSettings: settings),
-        // One Redis node over SwiftNIO; the only importer of C.
+        // The client for one Redis node, on SwiftNIO: connection, scripts, restart quarantine. The only library target
+        // that imports C.
         .target(
             name: "RedlockNode", dependencies: ["RedlockCore", "CHiredis", nioCore, nioPosix, nioTLS, nioSSL, deque],
             swiftSettings: settings, linkerSettings: [linkHiredis]),
-        // The public API and the lanes.
+        // The public API, and the quorum coordinators that drive the node clients.
         .target(
             name: "Redlock",
             dependencies: [
@@ -101,21 +104,21 @@ let package = Package(
             ],
             swiftSettings: settings),
 
-        // A Redis node without a network: a value that answers commands.
+        // An in-memory model of a Redis node: a value that executes commands.
         .target(name: "RedlockNodeModel", dependencies: ["RedlockCore", "RedlockNode"], swiftSettings: settings),
-        // Clocks that can be moved: an event loop, and all tasks of a thread in one order.
+        // Virtual time: an event loop with a manual clock, and deterministic scheduling of tasks on one thread.
         .target(name: "VirtualTime", dependencies: [nioCore, deque, heap], swiftSettings: settings),
-        // Such nodes inside the process, for the tests of services.
+        // In-process nodes for the tests of services that use locks.
         .target(
             name: "RedlockTesting",
             dependencies: ["Redlock", "RedlockCore", "RedlockNode", "RedlockNodeModel", "VirtualTime", nioCore, nioPosix, deque],
             swiftSettings: settings),
 
-        // What all commands read and print with.
+        // Argument parsing and output formatting that all commands share.
         .target(
             name: "CommandOutput", dependencies: ["RedlockCore", argumentParser], path: "Sources/Command/CommandOutput",
             swiftSettings: settings),
-        // What `redlock run` does between fork and exec.
+        // The C code that `redlock run` executes between fork and exec.
         .target(name: "CChild", path: "Sources/Command/CChild"),
         .executableTarget(
             name: "RedlockCLI",
@@ -124,9 +127,9 @@ let package = Package(
                 yams,
             ], path: "Sources/Command/RedlockCLI", swiftSettings: settings),
 
-        // Everything below tests, measures or shows the product.
+        // The targets below test, measure or demonstrate the product.
 
-        // What happened, and whether it was right; and the same rules in virtual time. Pure.
+        // Recorded histories with their safety checker, and the deterministic simulator. Neither needs servers.
         .tool("RedlockHistory", dependencies: ["RedlockCore"]),
         .tool(
             "RedlockSimulation",
@@ -134,7 +137,7 @@ let package = Package(
                 "Redlock", "RedlockCore", "RedlockHistory", "RedlockNode", "RedlockNodeModel", "VirtualTime", nioCore, nioSSL, logging,
                 deque,
             ]),
-        // Real redis-servers on loopback, and links with faults to them.
+        // Real redis-servers on loopback, the runner for child processes, and a TCP proxy that injects network faults.
         .tool("RedisServers", dependencies: ["CHiredis", "RedlockNode"]),
         .tool("FaultyLinks", dependencies: [nioCore, nioPosix]),
 
@@ -147,7 +150,7 @@ let package = Package(
                 "CommandOutput", "FaultyLinks", "RedisServers", "Redlock", "RedlockCore", "RedlockHistory", "RedlockNode",
                 "RedlockSimulation", nioCore, nioPosix, logging, argumentParser,
             ]),
-        // The benchmark, and a count of the process' heap allocations for it.
+        // The benchmark, and its counter of heap allocations.
         .target(name: "CMallocCount", path: "Sources/Tools/CMallocCount"),
         .command(
             "RedlockBench",
@@ -156,22 +159,25 @@ let package = Package(
                 nioCore, logging, argumentParser,
             ]),
 
-        // What several targets of tests need.
-        .target(name: "TestSupport", path: "Tests/Support", swiftSettings: settings),
-        // The rules, the code that talks to a node, and everything around the product: no servers.
+        // Helpers that several test targets share.
+        .target(name: "TestSupport", dependencies: ["RedisServers"], path: "Tests/Support", swiftSettings: settings),
+        // Tests without servers: of the algorithm, of the node client, and of the tools.
         .testTarget(name: "RedlockCoreTests", dependencies: ["RedlockCore"], swiftSettings: settings),
         .testTarget(
             name: "RedlockNodeTests",
-            dependencies: ["RedlockCore", "RedlockNode", nioCore, nioSSL, .product(name: "NIOEmbedded", package: "swift-nio")],
+            dependencies: [
+                "RedisServers", "RedlockCore", "RedlockNode", nioCore, nioSSL, .product(name: "NIOEmbedded", package: "swift-nio"),
+            ],
             swiftSettings: settings),
         .testTarget(
             name: "ToolsTests",
             dependencies: [
-                "CommandOutput", "FlashSale", "RedlockBench", "RedlockCLI", "RedlockChaos", "RedlockCore", "RedlockHistory", "RedlockNode",
+                "CommandOutput", "FlashSale", "RedisServers", "RedlockBench", "RedlockCLI", "RedlockChaos", "RedlockCore", "RedlockHistory",
+                "RedlockNode",
                 "RedlockNodeModel", "RedlockSimulation", "TestSupport", argumentParser,
             ],
             swiftSettings: settings),
-        // The library with nodes inside the process. SQLite is for the SQL in the article on fencing.
+        // Tests of the library with in-process nodes. SQLite runs the SQL of the article on fencing.
         .systemLibrary(name: "CSQLite", path: "Tests/CSQLite", providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite"])]),
         .testTarget(
             name: "RedlockTests",
@@ -180,14 +186,14 @@ let package = Package(
                 metrics, metricsTestKit, nioCore, nioPosix, tracing, inMemoryTracing,
             ],
             swiftSettings: settings),
-        // Real servers.
+        // Tests with real servers.
         .testTarget(
             name: "RedlockNodeIntegrationTests",
             dependencies: [
                 "RedisServers", "RedlockCore", "RedlockNode", "RedlockNodeModel", "RedlockSimulation", "TestSupport", nioCore, nioPosix,
             ],
             swiftSettings: settings),
-        // A process for the tests to stop.
+        // A lock holder in a process of its own, which tests pause and kill.
         .executableTarget(
             name: "Holder", dependencies: ["Redlock", "RedlockCore", "RedlockNode"], path: "Tests/Holder", swiftSettings: settings),
         .testTarget(

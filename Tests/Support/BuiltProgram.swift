@@ -1,6 +1,6 @@
 import Foundation
 
-/// The path of a program that was built with the tests, or of another one that a variable names.
+/// The path of an executable that was built with the tests. The environment variable `variable` overrides it.
 package func builtProgram(_ name: String, unless variable: String) -> String {
     if let path = ProcessInfo.processInfo.environment[variable] { return path }
     // SwiftPM puts executables next to the test bundle.

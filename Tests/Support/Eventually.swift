@@ -1,4 +1,4 @@
-/// Waits until `condition` is true. The limit only matters if it never is.
+/// Polls until `condition` is true. The timeout `limit` is generous, because only a failing test reaches it.
 ///
 /// - Throws: ``TimedOut``, which names what was waited for.
 package func eventually(
@@ -12,6 +12,7 @@ package func eventually(
     }
 }
 
+/// The error of a test that has waited in vain for a condition.
 package struct TimedOut: Error {
     private let what: String
 

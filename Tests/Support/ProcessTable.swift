@@ -1,27 +1,28 @@
 import Foundation
+import RedisServers
 
-/// What the operating system says about processes, asked without the code under test.
+/// Queries the process table with `ps`, `pgrep` and `kill`, independently of the code under test.
 package enum ProcessTable {
     private struct Entry {
         let pid, parent, group: Int32
         let state: Character
     }
 
-    /// Whether there is such a process, be it a zombie.
+    /// Whether a process with this ID exists. Zombies count.
     package static func contains(_ pid: Int32) -> Bool { kill(pid, 0) == 0 || errno == EPERM }
 
-    /// Whether some process was started with this text among its arguments.
+    /// Whether the command line of any process matches `text`, which is a pattern for `pgrep -f`.
     package static func mentions(_ text: String) throws -> Bool { try output("pgrep", "-f", text) != "" }
 
-    /// The processes that have not ended yet.
+    /// The process IDs among `pids` whose processes exist and are not zombies.
     package static func alive(among pids: some Collection<Int32>) throws -> [Int32] {
         try entries().filter { pids.contains($0.pid) && $0.state != "Z" }.map(\.pid)
     }
 
-    /// Whether a process of this group has not ended yet.
+    /// Whether the process group has a member that is not a zombie.
     package static func hasGroup(_ group: Int32) throws -> Bool { try entries().contains { $0.group == group && $0.state != "Z" } }
 
-    /// Its children and theirs, with their states: T for one that is stopped.
+    /// All descendants of a process, each with its state letter from `ps`. `T` means stopped.
     package static func descendants(of pid: Int32) throws -> [Int32: Character] {
         let entries = try entries()
         var found: [Int32: Character] = [:]
@@ -45,13 +46,6 @@ package enum ProcessTable {
     }
 
     private static func output(_ command: String...) throws -> String {
-        let (process, pipe) = (Process(), Pipe())
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = command
-        process.standardOutput = pipe
-        try process.run()
-        let output = String(decoding: pipe.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
-        return output
+        try CapturedProcess.run("/usr/bin/env", command).output
     }
 }

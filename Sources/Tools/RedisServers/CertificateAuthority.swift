@@ -1,47 +1,50 @@
 import Synchronization
 
-/// A certificate with its key and the certificate of its authority, as PEM files.
+/// The PEM files of a certificate, its private key and the certificate of its authority.
 ///
-/// The files exist while a certificate or the authority is in use, and never longer than this process.
+/// The files exist as long as the authority or one of its certificates is in use, and never longer than this process.
 package struct Certificate: Sendable {
     package let certificatePath: String
-    /// Its private key, which only this user can read.
+    /// The path of the private key, which only this user can read.
     package let keyPath: String
-    /// The authority's certificate: what the other side is to trust.
+    /// The path of the authority's certificate, which the other side of a connection must trust.
     package let authorityPath: String
     fileprivate let directory: TemporaryDirectory
 }
 
-/// A certificate authority for one test, made by the openssl command.
+/// A throw-away certificate authority for one test, made with the `openssl` command.
 ///
-/// Certificates of two authorities do not trust each other.
+/// Each authority is its own trust root, so its certificates are invalid for those who trust another one.
 package final class CertificateAuthority: Sendable {
-    /// The authority's own certificate, for clients that should trust it.
+    /// The path of the authority's own certificate, for clients that should trust it.
     package var certificatePath: String { directory.file("ca.pem") }
 
     private let openssl: Program
     private let directory: TemporaryDirectory
     private let issued = Atomic(0)
 
-    /// Valid for 30 days.
+    /// Creates an authority that is valid for 30 days.
     package init() async throws {
-        (openssl, directory) = (try Program("openssl"), try TemporaryDirectory())
+        openssl = try Program("openssl")
+        directory = try TemporaryDirectory()
         try await request("swift-redlock throw-away authority", key: "ca.key", ["-x509", "-days", "30", "-out", certificatePath])
     }
 
-    /// Makes a server's certificate for these names and IPv4 addresses. With 0 days, it has expired.
+    /// Issues a server certificate for these host names and IPv4 addresses. `days: 0` gives an expired certificate.
     package func certificate(hosts: [String] = ["localhost", "127.0.0.1"], days: Int = 30) async throws -> Certificate {
         let names = hosts.map { ($0.allSatisfy { $0.isNumber || $0 == "." } ? "IP:" : "DNS:") + $0 }.joined(separator: ", ")
         return try await issue(hosts.first ?? "nobody", "extendedKeyUsage = serverAuth\nsubjectAltName = \(names)", days)
     }
 
+    /// Issues a client certificate for mutual TLS. `days: 0` gives an expired certificate.
     package func clientCertificate(days: Int = 30) async throws -> Certificate {
         try await issue("client", "extendedKeyUsage = clientAuth", days)
     }
 
     private func issue(_ name: String, _ extensions: String, _ days: Int) async throws -> Certificate {
         let number = issued.add(1, ordering: .relaxed).newValue
-        let (certificate, request) = (directory.file("\(number).pem"), directory.file("\(number).csr"))
+        let certificate = directory.file("\(number).pem")
+        let request = directory.file("\(number).csr")
         try directory.save(
             "basicConstraints = critical, CA:FALSE\nkeyUsage = critical, digitalSignature\n\(extensions)\n", as: "\(number).conf")
         try await self.request(name, key: "\(number).key", ["-out", request])
@@ -52,7 +55,7 @@ package final class CertificateAuthority: Sendable {
             certificatePath: certificate, keyPath: directory.file("\(number).key"), authorityPath: certificatePath, directory: directory)
     }
 
-    /// Makes a key, and what is to be signed.
+    /// Generates a key and a signing request, or a self-signed certificate if `options` has `-x509`.
     private func request(_ name: String, key: String, _ options: [String]) async throws {
         let newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", directory.file(key)]
         _ = try await openssl.run(["req", "-subj", "/CN=\(name)"] + newKey + options)

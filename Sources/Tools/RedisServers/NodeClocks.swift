@@ -1,14 +1,21 @@
 import Foundation
 
-/// The wall clocks of servers, which a test can set. Their monotonic clocks stay correct.
+/// Wall clocks of Redis servers that a test can step or speed up. The servers' monotonic clocks stay correct.
+///
+/// Each server preloads a small library (Fixtures/clock/steppable-clock.c) that maps one control file. The file has
+/// three 64-bit integers: the offset in nanoseconds, the rate error in per mille, and the time from which that error
+/// applies.
 package struct NodeClocks: Sendable {
     private let folder: String
     private let nodes: Int
 
-    /// Lies in the clone in which this program was built.
+    private static let controlFileSize = 3 * MemoryLayout<Int64>.size
+    private static let millisecondsPerHour: Int64 = 3_600_000
+
+    /// The C source of the preloaded library, in the checkout in which this program was built.
     private static let source = URL(filePath: #filePath).appending(path: "../../../../Fixtures/clock/steppable-clock.c").standardized.path
 
-    /// Why there are none; nil if nothing is missing.
+    /// The reason why this machine cannot fake the servers' clocks, or nil if it can.
     package static let missing: String? = {
         #if os(Linux)
         if !FileManager.default.fileExists(atPath: source) { return "\(source) is gone" }
@@ -18,33 +25,37 @@ package struct NodeClocks: Sendable {
         #endif
     }()
 
-    /// Without a folder, its files are deleted with this process.
+    /// Compiles the library and creates a control file for each node, in `folder` or else in a temporary directory.
     package init(folder: String? = nil, nodes: Int) async throws {
-        (self.folder, self.nodes) = (try folder ?? ProcessGuard.shared.get().newPath(), nodes)
+        self.folder = try folder ?? ProcessGuard.shared.get().newPath()
+        self.nodes = nodes
         let folder = self.folder
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        for node in 0..<nodes { try Data(count: 24).write(to: file(node)) }
+        for node in 0..<nodes { try Data(count: Self.controlFileSize).write(to: file(node)) }
         _ = try await Program("cc").run(["-shared", "-fPIC", "-O1", "-o", "\(folder)/clock.so", Self.source], seconds: 60)
     }
 
-    /// What the server with this number must be started with.
+    /// The environment variables with which the server at index `node` must be started.
     package func variables(_ node: Int) -> [String: String] { ["LD_PRELOAD": "\(folder)/clock.so", "STEPPABLE_CLOCK": file(node).path] }
 
-    /// Sets clocks to the true time and this distance, from where they run too fast by this much.
+    /// Steps the clocks of `nodes` to the true time plus `milliseconds`, and lets them run `permille` too fast.
     package func set(_ nodes: [Int], milliseconds: Int64 = 0, permille: Int64 = 0) throws {
         for node in nodes {
             let now = Int64(Date().timeIntervalSince1970 * 1e9)
-            // In place, because the server has mapped the file.
+            // The file is overwritten in place, because the server has mapped it.
             let handle = try FileHandle(forWritingTo: file(node))
             defer { try? handle.close() }
             try handle.write(contentsOf: [milliseconds * 1_000_000, permille, now].withUnsafeBytes { Data($0) })
         }
     }
 
-    /// Sets clocks an hour later than any of them has been.
+    /// Steps the clocks of `nodes` to an offset that is one hour beyond the largest current offset of any node.
     package func setForward(_ nodes: [Int]) throws {
-        let latest = try (0..<self.nodes).map { try Data(contentsOf: file($0)).withUnsafeBytes { $0.loadUnaligned(as: Int64.self) } }.max()
-        try set(nodes, milliseconds: (latest ?? 0) / 1_000_000 + 3_600_000)
+        let offsets = try (0..<self.nodes).map { node in
+            try Data(contentsOf: file(node)).withUnsafeBytes { $0.loadUnaligned(as: Int64.self) }
+        }
+        let largestMilliseconds = (offsets.max() ?? 0) / 1_000_000
+        try set(nodes, milliseconds: largestMilliseconds + Self.millisecondsPerHour)
     }
 
     private func file(_ node: Int) -> URL { URL(filePath: "\(folder)/clock-\(node + 1)") }

@@ -1,20 +1,23 @@
 import Foundation
 import Synchronization
 
-/// Makes sure that nothing outlives this process: no child, not even a frozen one, and no temporary file.
+/// A watchdog that kills the registered children of this process and deletes its temporary files when it ends.
 ///
-/// The guard is a shell in a session of its own. It reads from a pipe whose other end only this process has, so the kernel tells it
-/// when this process ends, for whatever reason.
+/// The watchdog is a shell in a session of its own. It reads from a pipe whose write end only this process has. However
+/// this process ends, even by SIGKILL, the kernel closes the pipe, and the shell cleans up. Paused children are killed,
+/// too.
 final class ProcessGuard: Sendable {
-    /// One is enough for the whole process.
+    /// The single watchdog of this process, started on first use.
     static let shared = Result { try ProcessGuard() }
 
     private let folder: String
-    private let names = Atomic(0)
+    private let pathCount = Atomic(0)
     private let pipe = Pipe.closedOnExec()
 
-    /// It reads `+ PID` and `- PID` for each process group. It ignores the signals that a test runner may send to all its children.
-    /// The loop around rm is for a killed process whose last system call still adds a file.
+    /// The watchdog's script. It reads `+ PID` and `- PID` lines that register and unregister process groups.
+    ///
+    /// The script ignores the signals that a test runner may send to all its children. It retries `rm`, because the
+    /// last system call of a killed process may still add a file.
     private static let script = """
         trap '' HUP INT TERM PIPE
         groups=' '
@@ -30,60 +33,35 @@ final class ProcessGuard: Sendable {
         """
 
     private init() throws {
-        // Writing to a child that has ended is then an error, and does not end this process.
+        // Writing to a child that has ended must be an error, and not end this process.
         signal(SIGPIPE, SIG_IGN)
         let base = NSTemporaryDirectory().hasSuffix("/") ? NSTemporaryDirectory() : NSTemporaryDirectory() + "/"
         // The whole path of a Unix socket must fit into 104 bytes on Darwin.
-        folder = (base.utf8.count < 60 ? base : "/tmp/") + "redlock-\(String(UInt64.random(in: .min ... .max), radix: 36))"
-        // The guard is there before the folder, so the folder is never unguarded.
-        _ = try spawn("/bin/sh", ["-c", Self.script, folder], Program.environment, input: pipe.fileHandleForReading, log: "/dev/null")
-        try pipe.fileHandleForReading.close()
-        try makePrivate(folder)
+        let parent = base.utf8.count < 60 ? base : "/tmp/"
+        folder = parent + "redlock-\(String(UInt64.random(in: .min ... .max), radix: 36))"
+        // The watchdog starts before the folder is created, so the folder is never unguarded.
+        _ = try ChildProcess(
+            "/bin/sh", ["-c", Self.script, folder], environment: Program.environment,
+            input: .pipe(pipe), output: .null, errors: .null, startsSession: true)
+        try makePrivateDirectory(folder)
     }
 
-    /// A path that is deleted with this process.
-    func newPath() -> String { "\(folder)/\(names.add(1, ordering: .relaxed).newValue)" }
+    /// Returns an unused path in the folder that is deleted when this process ends.
+    func newPath() -> String { "\(folder)/\(pathCount.add(1, ordering: .relaxed).newValue)" }
 
-    /// From now on, the guard kills this process and its group when our process ends.
+    /// Registers a child, whose process group the watchdog kills when this process ends.
     ///
-    /// - Throws: if the guard itself was killed, because nothing would be guarded then.
-    func adopt(_ pid: Int32) throws {
-        guard tell("+", pid) else { throw RedisServerError.system(call: "the guard of this process' servers", code: EPIPE) }
+    /// - Throws: if the watchdog itself was killed, because the child would be unguarded.
+    func register(_ pid: Int32) throws {
+        guard send("+", pid) else {
+            throw RedisServerError.system(call: "the guard of this process' servers", code: EPIPE)
+        }
     }
 
-    /// The process has ended. Call this while no other process can have its id.
-    func disown(_ pid: Int32) { _ = tell("-", pid) }
+    /// Unregisters a child that has ended. Call this before reaping the child, while its process ID cannot be reused.
+    func unregister(_ pid: Int32) { _ = send("-", pid) }
 
-    private func tell(_ sign: String, _ pid: Int32) -> Bool {
+    private func send(_ sign: String, _ pid: Int32) -> Bool {
         (try? pipe.fileHandleForWriting.write(contentsOf: Data("\(sign) \(pid)\n".utf8))) != nil
     }
-}
-
-/// A private folder that is deleted with its last reference, and at the latest with this process.
-final class TemporaryDirectory: Sendable {
-    let path: String
-
-    init() throws {
-        path = try ProcessGuard.shared.get().newPath()
-        try makePrivate(path)
-    }
-
-    deinit { delete() }
-
-    func file(_ name: String) -> String { "\(path)/\(name)" }
-
-    /// What a file contains; nothing if there is none.
-    func text(of name: String) -> String { String(decoding: FileManager.default.contents(atPath: file(name)) ?? Data(), as: UTF8.self) }
-
-    /// Writes a file that only this user can read.
-    func save(_ text: String, as name: String) throws {
-        let isSaved = FileManager.default.createFile(atPath: file(name), contents: Data(text.utf8), attributes: [.posixPermissions: 0o600])
-        guard isSaved else { throw RedisServerError.system(call: "write \(file(name))", code: errno) }
-    }
-
-    func delete() { try? FileManager.default.removeItem(atPath: path) }
-}
-
-private func makePrivate(_ folder: String) throws {
-    guard mkdir(folder, 0o700) == 0 else { throw RedisServerError.system(call: "mkdir \(folder)", code: errno) }
 }

@@ -1,18 +1,20 @@
-/// Several servers that are started and stopped together: the independent nodes of a Redlock.
+/// A group of Redis servers that are started and stopped together: the independent nodes of a Redlock.
 package final class RedisFleet: Sendable {
     package let servers: [RedisServer]
 
     private init(_ servers: [RedisServer]) { self.servers = servers }
 
-    /// Starts that many servers at once and answers when all serve. If one cannot start, the others are stopped.
+    /// Starts `count` servers concurrently, and waits until all are ready. If one cannot start, the others are stopped.
     package static func start(_ count: Int = 5, _ options: RedisServer.Options = .init()) async throws -> RedisFleet {
         try await start(Array(repeating: options, count: count))
     }
 
+    /// Starts one server for each element of `options`, concurrently. If one cannot start, the others are stopped.
     package static func start(_ options: [RedisServer.Options]) async throws -> RedisFleet {
         try Task.checkCancellation()
         let starts = options.map { own in Task { try await RedisServer.start(own) } }
-        var (servers, failures): ([RedisServer], [any Error]) = ([], [])
+        var servers: [RedisServer] = []
+        var failures: [any Error] = []
         for start in starts {
             do { servers.append(try await start.value) } catch { failures.append(error) }
         }
@@ -26,7 +28,7 @@ package final class RedisFleet: Sendable {
 
     package var urls: [String] { servers.map(\.url) }
 
-    /// Stops all servers at once; returns when nothing is left of them. May be called again.
+    /// Stops all servers concurrently, and waits until their processes and files are gone. A second call does nothing.
     package func stop() async {
         await withTaskGroup { group in
             for server in servers { group.addTask { await server.stop() } }
@@ -34,21 +36,21 @@ package final class RedisFleet: Sendable {
     }
 }
 
-/// Starts a server for the time that the body runs.
-///
-/// The server is stopped at the end, even if the body throws or the task is cancelled.
+/// Runs `body` with a new server, and stops the server afterwards, even after an error or cancellation.
 package func withRedisServer<Value>(
     _ options: RedisServer.Options = .init(), _ body: (RedisServer) async throws -> Value
 ) async throws -> Value {
     try await withRedisFleet([options]) { try await body($0[0]) }
 }
 
+/// Runs `body` with `count` new servers, and stops them afterwards, even after an error or cancellation.
 package func withRedisFleet<Value>(
     _ count: Int = 5, _ options: RedisServer.Options = .init(), _ body: (RedisFleet) async throws -> Value
 ) async throws -> Value {
     try await withRedisFleet(Array(repeating: options, count: count), body)
 }
 
+/// Runs `body` with one new server for each element of `options`, and stops the servers afterwards.
 package func withRedisFleet<Value>(
     _ options: [RedisServer.Options], _ body: (RedisFleet) async throws -> Value
 ) async throws -> Value {
@@ -56,7 +58,7 @@ package func withRedisFleet<Value>(
     return try await ending(with: { await fleet.stop() }) { try await body(fleet) }
 }
 
-/// Runs `body`, and then `end`, whatever comes of it.
+/// An asynchronous `defer`: runs `body`, and then `end`, whether `body` returns or throws.
 package func ending<Value>(with end: () async -> Void, _ body: () async throws -> Value) async throws -> Value {
     let result: Result<Value, any Error>
     do { result = .success(try await body()) } catch { result = .failure(error) }

@@ -1,16 +1,16 @@
 import Foundation
 
-/// Why a server, a certificate or a command for a test failed.
+/// An error in starting or controlling a test server or another child process.
 package enum RedisServerError: Error, Sendable, CustomStringConvertible {
     case missingProgram(String)
     case portTaken(Int)
-    /// The server did not become ready; with the end of its log.
+    /// The server did not become ready. `log` has the last lines of its log.
     case notReady(port: Int, reason: String, log: String)
     case stopped
     case commandFailed(command: String, reason: String, output: String)
     case system(call: String, code: Int32)
 
-    /// One line that says what to do where that is known, with the log or output below it.
+    /// One line with the problem and, where it is known, the remedy. The log or output follows below.
     package var description: String {
         switch self {
         case .missingProgram(let name): "\(name) was not found: run ./cluster.sh setup"

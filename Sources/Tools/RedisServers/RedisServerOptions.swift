@@ -1,15 +1,17 @@
 extension RedisServer {
-    /// The settings of a server. By default, it saves nothing and needs no login.
+    /// The settings of a test server. By default, the server persists nothing and needs no authentication.
     package struct Options: Sendable {
         /// The password of ``username``, or of the default user.
         package var password: String?
-        /// A user with all rights, who replaces the default user; nil for the default user.
+        /// An ACL user with all permissions that replaces the default user, or nil to keep the default user.
         package var username: String?
         /// The server's certificate. With one, the server accepts only TLS on its port.
         package var tls: Certificate?
-        /// Whether a killed server comes back with everything it has confirmed. Losing everything is the harder case for a lock.
+        /// Whether the server syncs every write to an append-only file, and so keeps its data when it is killed.
+        ///
+        /// The default is false, because losing all data is the harder case for a lock.
         package var appendonly: Bool
-        /// More lines for the end of the configuration file, so that they win.
+        /// Additional lines for redis.conf. They come last, so they override the other settings.
         package var extra: [String]
         /// Environment variables for the server, for example to load a library that fakes the time.
         package var variables: [String: String]
@@ -18,19 +20,30 @@ extension RedisServer {
             password: String? = nil, username: String? = nil, tls: Certificate? = nil, appendonly: Bool = false, extra: [String] = [],
             variables: [String: String] = [:]
         ) {
-            (self.password, self.username, self.tls) = (password, username, tls)
-            (self.appendonly, self.extra, self.variables) = (appendonly, extra, variables)
+            self.password = password
+            self.username = username
+            self.tls = tls
+            self.appendonly = appendonly
+            self.extra = extra
+            self.variables = variables
         }
     }
 }
 
 extension RedisServer.Options {
-    /// The text of a redis.conf. Passwords are written only here, because every user can see a command line.
+    /// The arguments of the `AUTH` command for this server, or none if the server has no password.
+    var authArguments: [String] {
+        guard let password else { return [] }
+        guard let username else { return [password] }
+        return [username, password]
+    }
+
+    /// The text of the server's redis.conf. Passwords go into this file, because every user can see a command line.
     func configuration(port: Int, in directory: TemporaryDirectory) -> String {
         var lines = [
             "bind 127.0.0.1", "daemonize no", "supervised no", "save \"\"", "dir \(quoted(directory.file("data")))",
             "unixsocket \(quoted(directory.file("redis.sock")))", "unixsocketperm 700", "port \(tls == nil ? port : 0)",
-            // Sends replicas everything at once. By default, a server waits 5 s before it does.
+            // Starts the synchronization of a replica immediately, instead of after the default 5 s.
             "repl-diskless-sync-delay 0",
         ]
         if let tls {
@@ -48,11 +61,12 @@ extension RedisServer.Options {
         return (lines + extra).map { $0 + "\n" }.joined()
     }
 
-    /// Escapes unusual bytes, so that any password and path works.
+    /// Quotes a value for redis.conf, with `\xNN` escapes, so that any password and path works.
     private func quoted(_ value: String) -> String {
         let bytes = value.utf8.map { byte in
-            (0x20...0x7e).contains(byte) && byte != UInt8(ascii: "\"") && byte != UInt8(ascii: "\\")
-                ? String(UnicodeScalar(byte)) : "\\x" + (byte < 16 ? "0" : "") + String(byte, radix: 16)
+            let isPrintable = (0x20...0x7e).contains(byte)
+            if isPrintable, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\") { return String(UnicodeScalar(byte)) }
+            return (byte < 16 ? "\\x0" : "\\x") + String(byte, radix: 16)
         }
         return "\"\(bytes.joined())\""
     }

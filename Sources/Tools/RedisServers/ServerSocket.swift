@@ -1,13 +1,15 @@
 import CHiredis
 import Foundation
 
-/// A connection to a server through its Unix socket, for one command.
+/// A blocking hiredis connection to a server's Unix socket, used for one command.
 ///
-/// redis-cli would do the same, but starting it for each of a thousand commands took a fourth of the tests' CPU time.
+/// The alternative, starting redis-cli for each of a thousand commands, costs a quarter of the tests' CPU time.
 final class ServerSocket {
     private let context: UnsafeMutablePointer<redisContext>
 
-    /// - Parameter login: the arguments of AUTH; none if the server wants no password.
+    /// Connects and authenticates, with a timeout of `seconds` for each step.
+    ///
+    /// - Parameter login: the arguments of `AUTH`, or none if the server has no password.
     init(_ path: String, login: [String], seconds: Int) throws(RedisServerError) {
         let limit = timeval(tv_sec: seconds, tv_usec: 0)
         guard let context = redisConnectUnixWithTimeout(path, limit) else { throw .system(call: "redisConnectUnix", code: errno) }
@@ -18,7 +20,8 @@ final class ServerSocket {
 
     deinit { redisFree(context) }
 
-    /// The answer as redis-cli prints it when nobody reads along, trimmed. Errors are answers, too.
+    /// Sends a command, and returns the reply in the raw format of redis-cli, trimmed. Error replies are returned as
+    /// text.
     func answer(to command: [String]) throws(RedisServerError) -> String {
         let copies = command.map { strdup($0) }
         defer { copies.forEach { free($0) } }

@@ -1,29 +1,40 @@
 import Foundation
 
-#if !canImport(Darwin)
-/// Swift reads the headers without _GNU_SOURCE and so without this constant, which is the same in glibc and musl.
+#if canImport(Darwin)
+private typealias FileActions = posix_spawn_file_actions_t?
+private typealias SpawnAttributes = posix_spawnattr_t?
+#else
+private typealias FileActions = posix_spawn_file_actions_t
+private typealias SpawnAttributes = posix_spawnattr_t
+
+/// Swift imports the C headers without `_GNU_SOURCE`, which hides this constant. glibc and musl agree on its value.
 private let POSIX_SPAWN_SETSID: Int32 = 0x80
 
-private typealias AddCloseFrom = @convention(c) @Sendable (UnsafeMutablePointer<posix_spawn_file_actions_t>, Int32) -> Int32
+private typealias AddCloseFrom = @convention(c) @Sendable (UnsafeMutablePointer<FileActions>, Int32) -> Int32
 
-/// Hidden for the same reason, and only there since glibc 2.34.
-private let addCloseFrom = dlsym(nil, "posix_spawn_file_actions_addclosefrom_np").map { unsafeBitCast($0, to: AddCloseFrom.self) }
+/// `posix_spawn_file_actions_addclosefrom_np`, looked up at run time: it needs `_GNU_SOURCE` and glibc 2.34.
+private let addCloseFrom = dlsym(nil, "posix_spawn_file_actions_addclosefrom_np")
+    .map { unsafeBitCast($0, to: AddCloseFrom.self) }
 #endif
 
-/// Starts a program in a session of its own. The result is also the id of its process group.
+/// Starts a program with `posix_spawn`, and returns its process ID, which is also the ID of its new process group.
 ///
-/// The child has only standard input, output and error, because it could keep an inherited socket open.
+/// The child gets no file descriptor but the three standard streams, because it could keep an inherited socket open.
 ///
-/// - Parameter log: the file to whose end output and errors go. If it's new, only this user can read it.
-func spawn(_ path: String, _ arguments: [String], _ environment: [String: String], input: FileHandle, log: String) throws -> Int32 {
+/// - Parameter streams: standard input, output and error, in that order.
+func spawn(
+    _ path: String, _ arguments: [String], environment: [String: String], streams: [ChildProcess.Stream],
+    startsSession: Bool
+) throws -> Int32 {
+    var flags = startsSession ? Int32(POSIX_SPAWN_SETSID) : Int32(POSIX_SPAWN_SETPGROUP)
+    flags |= Int32(POSIX_SPAWN_SETSIGDEF) | Int32(POSIX_SPAWN_SETSIGMASK)
     #if canImport(Darwin)
-    var actions: posix_spawn_file_actions_t?
-    var attributes: posix_spawnattr_t?
-    let flags = POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_CLOEXEC_DEFAULT
+    var actions: FileActions = nil
+    var attributes: SpawnAttributes = nil
+    flags |= POSIX_SPAWN_CLOEXEC_DEFAULT
     #else
-    var actions = posix_spawn_file_actions_t()
-    var attributes = posix_spawnattr_t()
-    let flags = POSIX_SPAWN_SETSID | Int32(POSIX_SPAWN_SETSIGDEF) | Int32(POSIX_SPAWN_SETSIGMASK)
+    var actions = FileActions()
+    var attributes = SpawnAttributes()
     #endif
     posix_spawn_file_actions_init(&actions)
     posix_spawnattr_init(&attributes)
@@ -31,19 +42,8 @@ func spawn(_ path: String, _ arguments: [String], _ environment: [String: String
         posix_spawn_file_actions_destroy(&actions)
         posix_spawnattr_destroy(&attributes)
     }
-    posix_spawn_file_actions_adddup2(&actions, input.fileDescriptor, 0)
-    posix_spawn_file_actions_addopen(&actions, 1, log, O_WRONLY | O_CREAT | O_APPEND, 0o600)
-    posix_spawn_file_actions_adddup2(&actions, 1, 2)
-    #if !canImport(Darwin)
-    _ = addCloseFrom?(&actions, 3)
-    #endif
-
-    // This process may ignore or block signals. A child must not inherit that.
-    var signals = sigset_t()
-    sigemptyset(&signals)
-    posix_spawnattr_setsigmask(&attributes, &signals)
-    for signal in [SIGHUP, SIGINT, SIGQUIT, SIGPIPE, SIGALRM, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD] { sigaddset(&signals, signal) }
-    posix_spawnattr_setsigdefault(&attributes, &signals)
+    connect(streams, with: &actions)
+    resetSignals(in: &attributes)
     posix_spawnattr_setflags(&attributes, Int16(truncatingIfNeeded: flags))
 
     var argv = ([path] + arguments).map { strdup($0) } + [nil]
@@ -55,11 +55,49 @@ func spawn(_ path: String, _ arguments: [String], _ environment: [String: String
     return pid
 }
 
+/// Connects the child's standard streams, and closes all its other file descriptors.
+private func connect(_ streams: [ChildProcess.Stream], with actions: inout FileActions) {
+    for (descriptor, stream) in zip([STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO], streams) {
+        let isInput = descriptor == STDIN_FILENO
+        switch stream {
+        case .null:
+            posix_spawn_file_actions_addopen(&actions, descriptor, "/dev/null", isInput ? O_RDONLY : O_WRONLY, 0)
+        case .inherited:
+            #if canImport(Darwin)
+            posix_spawn_file_actions_addinherit_np(&actions, descriptor)
+            #else
+            break
+            #endif
+        case .pipe(let pipe):
+            let end = isInput ? pipe.fileHandleForReading : pipe.fileHandleForWriting
+            posix_spawn_file_actions_adddup2(&actions, end.fileDescriptor, descriptor)
+        case .log(let path):
+            posix_spawn_file_actions_addopen(&actions, descriptor, path, O_WRONLY | O_CREAT | O_APPEND, 0o600)
+        }
+    }
+    #if !canImport(Darwin)
+    _ = addCloseFrom?(&actions, STDERR_FILENO + 1)
+    #endif
+}
+
+/// Gives the child an empty signal mask and default handlers, whatever this process blocks or ignores.
+private func resetSignals(in attributes: inout SpawnAttributes) {
+    var signals = sigset_t()
+    sigemptyset(&signals)
+    posix_spawnattr_setsigmask(&attributes, &signals)
+    for signal in [SIGHUP, SIGINT, SIGQUIT, SIGPIPE, SIGALRM, SIGTERM, SIGUSR1, SIGUSR2, SIGCHLD] {
+        sigaddset(&signals, signal)
+    }
+    posix_spawnattr_setsigdefault(&attributes, &signals)
+}
+
 extension Pipe {
-    /// A pipe that no child inherits by accident.
+    /// Makes a pipe whose ends are close-on-exec, so that no unrelated child keeps it open.
     static func closedOnExec() -> Pipe {
         let pipe = Pipe()
-        for end in [pipe.fileHandleForReading, pipe.fileHandleForWriting] { _ = fcntl(end.fileDescriptor, F_SETFD, FD_CLOEXEC) }
+        for end in [pipe.fileHandleForReading, pipe.fileHandleForWriting] {
+            _ = fcntl(end.fileDescriptor, F_SETFD, FD_CLOEXEC)
+        }
         return pipe
     }
 }

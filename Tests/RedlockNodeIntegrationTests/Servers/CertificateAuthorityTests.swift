@@ -7,7 +7,7 @@ import Testing
 /// Certificates, checked by openssl and redis-cli on running servers.
 @Suite(.timeLimit(.minutes(2)))
 struct CertificateAuthorityTests {
-    /// What openssl finds wrong with a server's certificate; "ok" when nothing.
+    /// The result of openssl's verification of a server's certificate: "ok", or the reason for the failure.
     private func verdict(_ server: RedisServer, authority: String, host: String = "-verify_hostname localhost") async throws -> String {
         let arguments =
             ["s_client", "-connect", "127.0.0.1:\(server.port)", "-CAfile", authority, "-no-CApath", "-no-CAstore"]
@@ -53,12 +53,12 @@ struct CertificateAuthorityTests {
             try await verdict(fleet[1], authority: authority.certificatePath, host: "-verify_ip 127.0.0.1") == "IP address mismatch")
         #expect(try await verdict(fleet[1], authority: authority.certificatePath, host: "-verify_hostname elsewhere.example") == "ok")
         #expect(try await verdict(fleet[1], authority: stranger.certificatePath) != "ok")
-        // For assertions about data both can be asked all the same.
+        // `cli` uses the Unix socket, so it works despite the invalid certificate.
         #expect(try await fleet[0].cli("PING") == "PONG")
         await fleet.stop()
     }
 
-    @Test("a server that wants client certificates takes only those of its authority that are valid")
+    @Test("a server that requires client certificates accepts only valid ones from its own authority")
     func clientCertificates() async throws {
         let authority = try await CertificateAuthority()
         let stranger = try await CertificateAuthority()

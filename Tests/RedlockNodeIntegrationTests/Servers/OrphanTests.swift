@@ -3,10 +3,10 @@ import RedisServers
 import TestSupport
 import Testing
 
-/// What remains if nobody calls stop. The processes that end here are real.
+/// No server, directory or watchdog is left behind when a real process ends without calling `stop()`.
 @Suite(.timeLimit(.minutes(2)))
 struct OrphanTests {
-    /// Says, for the test that started this process, what is to be gone soon.
+    /// Prints the process ID and directory of each server, for the parent test to check with `expectGone`.
     private static func announce(_ servers: [RedisServer]) {
         for server in servers {
             print("server \(server.pid ?? 0) \(server.directoryPath)")
@@ -50,7 +50,7 @@ struct OrphanTests {
         try await Self.expectGone(result?.standardOutputContent, count: 1)
     }
 
-    @Test("a process that exits without a stop leaves nothing, also of a server that is down")
+    @Test("a process that exits without a stop leaves nothing, not even the directory of a server that is down")
     func exited() async throws {
         let result = await #expect(processExitsWith: .success, observing: [\.standardOutputContent]) {
             let fleet = try await RedisFleet.start(2)
@@ -83,7 +83,7 @@ struct OrphanTests {
         }
     }
 
-    @Test("a server that is forgotten ends with its last reference")
+    @Test("a server that is never stopped ends when its last reference is released")
     func forgotten() async throws {
         let (pid, directory) = try await Self.forget()
         try await eventually("the end of the server") { !ProcessTable.contains(pid) }

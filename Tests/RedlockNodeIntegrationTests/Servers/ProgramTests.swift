@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedisServers
 
-/// Running programs, and what guards their files and ports.
+/// Child processes: their output, their exit status, what they inherit, and the watchdog that ends them.
 @Suite(.timeLimit(.minutes(2)))
 struct ProgramTests {
     @Test("a missing program is an error that says what to do")
@@ -12,7 +12,7 @@ struct ProgramTests {
         #expect(error?.description == "redis-no-such-server was not found: run ./cluster.sh setup")
     }
 
-    @Test("what a program prints is answered, also much of it, errors included")
+    @Test("a program's output and errors are returned, also if they are large")
     func output() async throws {
         let shell = try Program("sh")
         #expect(try await shell.run(["-c", "echo ' one'; echo two >&2"]) == "one\ntwo")
@@ -33,7 +33,7 @@ struct ProgramTests {
         #expect(error?.description.hasSuffix("took more than 0.3 s:\nwhy") == true)
     }
 
-    @Test("a child inherits no descriptor, also one that is not close-on-exec")
+    @Test("a child inherits no file descriptor, not even one without close-on-exec")
     func inheritance() async throws {
         let path = NSTemporaryDirectory() + "redlock-open-\(UInt64.random(in: 0 ... .max))"
         let leaky = open(path, O_CREAT | O_RDWR, 0o600)
@@ -43,7 +43,34 @@ struct ProgramTests {
         #expect(try await Program("sh").run(["-c", "if (: <&\(leaky)) 2>/dev/null; then echo open; fi"]).isEmpty)
     }
 
-    @Test("without its guard a process starts nothing")
+    @Test("a captured process has separate output and errors, and reports its status as a shell does")
+    func captured() async throws {
+        let failed = try await CapturedProcess("/bin/sh", ["-c", "echo one; echo two >&2; exit 3"]).result
+        #expect(failed.status == 3 && failed.output == "one\n" && failed.errors == "two\n")
+        let killed = try await CapturedProcess("/bin/sh", ["-c", "kill -TERM $$"]).result
+        #expect(killed.status == 128 + SIGTERM)
+    }
+
+    @Test("a captured process reads its input, and is not blocked by writing more than a pipe holds")
+    func capturedPipes() async throws {
+        let input = Pipe()
+        let script = "head -c 200000 /dev/zero >&2; cat"
+        let process = try CapturedProcess("/bin/sh", ["-c", script], input: .pipe(input))
+        try input.fileHandleForWriting.write(contentsOf: Data("text".utf8))
+        try input.fileHandleForWriting.close()
+        let result = await process.result
+        #expect(result.output == "text" && result.errors.utf8.count == 200_000)
+    }
+
+    @Test("cancelling the wait for a captured process kills it")
+    func capturedCancellation() async throws {
+        let process = try CapturedProcess("/bin/sh", ["-c", "exec sleep 600"])
+        let waiting = Task { await process.result }
+        waiting.cancel()
+        #expect(await waiting.value.status == 128 + SIGKILL)
+    }
+
+    @Test("no child is started after the watchdog has been killed")
     func lostGuard() async throws {
         await #expect(processExitsWith: .success) {
             let server = try await RedisServer.start()

@@ -3,12 +3,12 @@ import RedisServers
 import TestSupport
 import Testing
 
-/// Several servers, and the scopes that stop them.
+/// Groups of servers, and the scoped functions that stop them.
 @Suite(.timeLimit(.minutes(2)))
 struct RedisFleetTests {
     private struct Failure: Error {}
 
-    @Test("two fleets at once are ten different servers")
+    @Test("two groups that start concurrently are ten different servers")
     func twoFleets() async throws {
         async let first = RedisFleet.start()
         async let second = RedisFleet.start(5, .init(password: "secret"))
@@ -31,7 +31,7 @@ struct RedisFleetTests {
         #expect(!pids.contains(where: ProcessTable.contains))
     }
 
-    @Test("a fleet can differ from server to server, and be killed and revived at once")
+    @Test("the servers of a group can have different options, and be killed and restarted concurrently")
     func differing() async throws {
         let fleet = try await RedisFleet.start([.init(), .init(password: "a"), .init(appendonly: true)])
         #expect(try await fleet[1].cli("AUTH", "a") == "OK")
@@ -46,7 +46,7 @@ struct RedisFleetTests {
         await fleet.stop()
     }
 
-    @Test("a fleet of which one cannot start leaves none")
+    @Test("if one server cannot start, the others are stopped")
     func failingStart() async throws {
         let name = "redlock-failing-\(getpid())"
         let title = "proc-title-template \(name)"
@@ -56,7 +56,7 @@ struct RedisFleetTests {
         #expect(try !ProcessTable.mentions(name))
     }
 
-    @Test("a body that throws leaves nothing")
+    @Test("the servers are stopped if the body throws")
     func throwing() async throws {
         var pids: [Int32] = []
         await #expect(throws: Failure.self) {
@@ -69,7 +69,7 @@ struct RedisFleetTests {
         #expect(!pids.contains(where: ProcessTable.contains))
     }
 
-    @Test("a cancelled body leaves nothing")
+    @Test("the server is stopped if the body is cancelled")
     func cancelled() async throws {
         let (started, continuation) = AsyncStream<Int32>.makeStream()
         let task = Task {

@@ -3,10 +3,10 @@ import RedisServers
 import TestSupport
 import Testing
 
-/// Passwords and further configuration.
+/// Authentication and additional configuration of a test server.
 @Suite(.timeLimit(.minutes(2)))
 struct RedisServerAccessTests {
-    @Test("a password is wanted, whatever is in it, and stands in the URL", arguments: ["secret", "a b\"c\\d#é:@/?%\t'"])
+    @Test("a password with any characters is required by the server and encoded in its URL", arguments: ["secret", "a b\"c\\d#é:@/?%\t'"])
     func password(password: String) async throws {
         try await withRedisServer(.init(password: password)) { server in
             #expect(try await server.cli("PING") == "PONG")
@@ -31,7 +31,7 @@ struct RedisServerAccessTests {
         }
     }
 
-    @Test("the password is in no list of arguments and in no file that others can read")
+    @Test("the password is in no command line and in no file that others can read")
     func secrecy() async throws {
         let password = "secret-\(UInt64.random(in: 0 ... .max))"
         try await withRedisServer(.init(password: password)) { server in
@@ -43,7 +43,7 @@ struct RedisServerAccessTests {
         }
     }
 
-    @Test("further lines arrive, and win")
+    @Test("extra configuration lines override the other settings")
     func configuration() async throws {
         let options = RedisServer.Options(
             appendonly: true, extra: ["appendfsync no", "databases 3", "maxmemory 2mb", "maxmemory-policy allkeys-lru"])
@@ -55,7 +55,7 @@ struct RedisServerAccessTests {
         }
     }
 
-    @Test("a configuration that redis-server refuses is an error with its own words")
+    @Test("a configuration that redis-server refuses is an error that quotes the server's log")
     func refusedConfiguration() async throws {
         let error = await #expect(throws: RedisServerError.self) { try await RedisServer.start(.init(extra: ["no-such-option yes"])) }
         #expect(error?.description.contains("no-such-option yes") == true)

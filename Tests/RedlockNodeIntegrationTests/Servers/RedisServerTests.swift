@@ -3,7 +3,7 @@ import RedisServers
 import TestSupport
 import Testing
 
-/// The life of one server.
+/// The life cycle of one test server: start, kill, pause, restart and stop.
 @Suite(.timeLimit(.minutes(2)))
 struct RedisServerTests {
     @Test("a started server answers on its port, is empty and keeps its files in a private directory")
@@ -88,7 +88,7 @@ struct RedisServerTests {
         }
     }
 
-    @Test("stop ends also a paused server, deletes its directory, keeps its log and may be repeated")
+    @Test("stop ends even a paused server, deletes its directory, keeps its log and may be repeated")
     func stop() async throws {
         let server = try await RedisServer.start()
         let pid = try #require(server.pid)

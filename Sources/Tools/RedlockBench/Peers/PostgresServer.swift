@@ -1,11 +1,13 @@
 import CommandOutput
 import Foundation
+import RedisServers
 
-/// A PostgreSQL in a temporary directory, for advisory locks. It ends with this process, whatever ends that.
+/// A PostgreSQL server in a temporary directory, for advisory locks. It stops when this process ends, for any reason.
 final class PostgresServer: Sendable {
-    /// Where its socket is. It has no port.
+    /// The directory of the server's Unix socket. The server has no TCP port.
     let directory: String
-    private let shell: Process
+    private let shell: ChildProcess
+    /// The write end of the shell's standard input. Closing it stops the server.
     private let lifeline: FileHandle
 
     /// The shell stops the server when its input ends. PostgreSQL refuses to run as root, so root starts it as `nobody`.
@@ -27,23 +29,19 @@ final class PostgresServer: Sendable {
         cd / && rm -rf "$directory"
         """
 
-    /// Blocks until it serves. Nothing else is to be done then.
+    /// Starts the server, and blocks until it is ready. Blocking is harmless, because no measurement runs meanwhile.
     init() throws {
-        let (input, output) = (Pipe(), Pipe())
-        shell = Process()
-        shell.executableURL = URL(fileURLWithPath: "/bin/sh")
-        shell.arguments = ["-c", Self.script]
-        shell.standardInput = input
-        shell.standardOutput = output
-        try shell.run()
+        let input = Pipe()
+        let output = Pipe()
+        shell = try ChildProcess("/bin/sh", ["-c", Self.script], input: .pipe(input), output: .pipe(output))
         lifeline = input.fileHandleForWriting
         directory = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self).trimmingCharacters(in: .newlines)
         guard !directory.isEmpty else { throw ToolFailure("no PostgreSQL is installed, or it did not start") }
     }
 
-    /// Returns when nothing is left of it.
+    /// Stops the server, and blocks until its directory is deleted.
     func stop() {
         try? lifeline.close()
-        shell.waitUntilExit()
+        shell.wait()
     }
 }
