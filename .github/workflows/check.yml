@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-      # The tests that need no servers, and then the servers themselves.
+      # The tests that need no servers, and then a smoke test of the local cluster.
       - run: ./cluster.sh test --filter '^(Tools|RedlockCore|RedlockNode)Tests\.'
       - run: ./cluster.sh test --no-parallel --filter '^RedlockTests\.'
       - run: ./cluster.sh up && ./cluster.sh status && ./cluster.sh down

@@ -12,16 +12,27 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with: {fetch-depth: 0}
       - run: ./cluster.sh setup
-      # Other seeds every night.
+      # The date selects new seeds every night.
       - run: swift run -c release redlock-chaos nightly --suite full --from "$(date +%s)000"
       - run: |
           for seed in $(seq 300); do .build/release/redlock-chaos replay "$seed" --steps ".build/steps-$seed" >.build/replay.log; done
           Fixtures/proof/run check.py "$PWD"/.build/steps-*
       - run: swift run -c release redlock-bench --quick
       - run: git config --global --add safe.directory "$PWD" && Fixtures/promises/run
-      - run: apt-get install -y --no-install-recommends python3-pip && Fixtures/servers/run
       - run: Fixtures/mutants/run
       - run: swift test --package-path Fixtures/service --disable-xctest
+  # Other versions of Redis and Valkey from conda-forge, and the lock libraries of Python.
+  compatibility:
+    runs-on: ubuntu-latest
+    container: swift:6.3-bookworm
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: {init-shell: none}
+      - run: ./cluster.sh setup && apt-get install -y --no-install-recommends python3-venv
+      - run: .ci/other-libraries
+      - run: Fixtures/servers/run
   # Debian 12 has hiredis 0.14. Ubuntu 24.04 has 1.2, whose reader also parses RESP3.
   hiredis-1:
     runs-on: ubuntu-latest

@@ -25,22 +25,41 @@ extension EndToEnd {
             #expect(try await program("run", "x", "--no-fencing", "--try", "--", "true").status == 75)
         }
 
-        @Test("watch counts the votes of servers that let nobody run scripts")
+        @Test(
+            "watch counts the votes of servers whose ACL forbids scripts",
+            .enabled("needs Valkey 8.1 or Redis 8.4; Fixtures/servers/run runs it") { try await RedisServer.supportsConditionalSet() })
         func watch() async throws {
-            try await withRedisServer { server in
-                _ = try await server.cli("ACL", "SETUSER", "default", "-@scripting")
-                let knowsComparing = try await server.cli("SET", "a", "x", "IFEQ", "x", "PXAT", "1").isEmpty
-                let result = try await program([server.url])("watch", "--json", "--count", "1")
-                #expect(result.output.contains(knowsComparing ? "\"voting\":1" : "IFEQ"), "\(result)")
-            }
+            let result = try await watchServerWithoutScripting()
+            #expect(result.output.contains("\"voting\":1"), "\(result)")
         }
 
-        @Test("doctor says that a server is too old for it")
+        @Test(
+            "watch and doctor report a server that lacks SET with IFEQ",
+            .enabled("needs a server older than Valkey 8.1 or Redis 8.4") { try await !RedisServer.supportsConditionalSet() })
+        func oldServer() async throws {
+            let watch = try await watchServerWithoutScripting()
+            #expect(watch.output.contains("IFEQ"), "\(watch)")
+            let doctor = try await examineServer()
+            #expect(doctor.status == 2 && doctor.output.contains("IFEQ"), "\(doctor)")
+        }
+
+        @Test(
+            "doctor accepts a server that has SET with IFEQ",
+            .enabled("needs Valkey 8.1 or Redis 8.4; Fixtures/servers/run runs it") { try await RedisServer.supportsConditionalSet() })
         func doctor() async throws {
+            let result = try await examineServer()
+            #expect(result.status == 0 && !result.output.contains("IFEQ"), "\(result)")
+        }
+
+        /// Runs `doctor` on a server that syncs every write. Without that, turning off the quarantine is an error itself.
+        private func examineServer() async throws -> Program.Result {
+            try await withRedisServer(.init(appendonly: true)) { server in try await program([server.url])("doctor") }
+        }
+
+        private func watchServerWithoutScripting() async throws -> Program.Result {
             try await withRedisServer { server in
-                let result = try await program([server.url])("doctor")
-                let knowsComparing = try await server.cli("SET", "a", "x", "IFEQ", "x", "PXAT", "1").isEmpty
-                #expect(knowsComparing || result.status == 2 && result.output.contains("IFEQ"), "\(result)")
+                _ = try await server.cli("ACL", "SETUSER", "default", "-@scripting")
+                return try await program([server.url])("watch", "--json", "--count", "1")
             }
         }
     }

@@ -2,7 +2,9 @@ import RedisServers
 import Redlock
 import Testing
 
-/// Clients of this library and of others exclude each other on the same servers, in both directions.
+/// Clients of this library and of Python's lock libraries exclude each other on the same servers, in both directions.
+///
+/// `.ci/other-libraries` installs the libraries and runs this suite.
 @Suite(.timeLimit(.minutes(2))) struct OtherLibrariesTests {
     private func expectExclusion(
         _ module: PythonPeer.Library, keyPrefix: String = "", servers: Int = 3
@@ -13,14 +15,14 @@ import Testing
                 #expect(try await python.take("r") == "taken")
                 let refused = try await redlock.tryAcquire("r", ttl: .seconds(30))
                 #expect(refused == nil)
-                // Our failed attempt has not removed their lock from any node.
+                // The rollback of our failed attempt has left Python's lock in place.
                 #expect(try await python.take("r") == "refused")
 
                 let waiting = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(30)) }
                 #expect(try await python.release("r") == "released")
                 let lease = try await waiting.value
                 #expect(try await python.take("r") == "refused")
-                // Its failed attempt has not removed our lock from any node.
+                // Python's failed attempt has left our lock in place.
                 try await lease.extend()
                 await lease.release()
                 #expect(try await python.take("r") == "taken")

@@ -3,14 +3,14 @@ import RedisServers
 import TestSupport
 import Testing
 
-/// A Python process that takes and releases locks with one of Python's libraries.
+/// A Python process that acquires and releases locks with one of Python's lock libraries.
 final class PythonPeer {
-    /// The name of a library's module.
+    /// A lock library. The raw value is the name of its Python module.
     enum Library: String { case redlock, pottery, redis }
 
     private let process: GuardedProcess
     private let log = FileManager.default.temporaryDirectory.appending(path: "redlock-python-\(UUID().uuidString)")
-    private var answers = 0
+    private var requestCount = 0
 
     private static let script = """
         import sys, redis
@@ -48,19 +48,20 @@ final class PythonPeer {
 
     deinit { try? FileManager.default.removeItem(at: log) }
 
-    func take(_ name: String) async throws -> String { try await ask("take \(name)") }
-    func release(_ name: String) async throws -> String { try await ask("release \(name)") }
+    func take(_ name: String) async throws -> String { try await request("take \(name)") }
+    func release(_ name: String) async throws -> String { try await request("release \(name)") }
 
-    private func ask(_ line: String) async throws -> String {
+    /// Sends one line to the Python process, and waits for the reply to appear in its log.
+    private func request(_ line: String) async throws -> String {
         process.tell(line)
-        answers += 1
+        requestCount += 1
         var answer = ""
         try await eventually("Python answers to \(line)") {
             let text = try String(contentsOf: log, encoding: .utf8)
             let lines = text.split(separator: "\n").filter { $0.hasPrefix("answer: ") }
             if !process.isRunning { Issue.record("Python has ended: \(text)") }
-            guard lines.count == answers, text.hasSuffix("\n") else { return !process.isRunning }
-            answer = String(lines[answers - 1].dropFirst("answer: ".count))
+            guard lines.count == requestCount, text.hasSuffix("\n") else { return !process.isRunning }
+            answer = String(lines[requestCount - 1].dropFirst("answer: ".count))
             return true
         }
         return answer
@@ -71,7 +72,7 @@ extension Trait where Self == ConditionTrait {
     /// Skips a test on machines whose `python3` does not have the library.
     static func needs(_ library: PythonPeer.Library) -> Self {
         let package = library == .redlock ? "redlock-py" : library.rawValue
-        return .enabled("python3 has no \(package) here; `pip install \(package)` runs this test") {
+        return .enabled("python3 has no \(package); .ci/other-libraries installs it and runs this test") {
             (try? await Program("python3").run(["-c", "import redis, \(library.rawValue)"])) != nil
         }
     }

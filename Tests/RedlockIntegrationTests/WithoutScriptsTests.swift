@@ -2,34 +2,49 @@ import RedisServers
 import Redlock
 import Testing
 
-/// A client without scripts on real servers, whichever are installed: it locks on those that can compare, and refuses the others.
+/// A client without scripts on real servers. It needs `SET … IFEQ`, so the installed redis-server decides which of
+/// the two tests runs. Fixtures/servers/run runs this suite on both kinds of server.
 @Suite(.timeLimit(.minutes(1))) struct WithoutScriptsTests {
-    @Test func `a server that can compare is used, and one that cannot is refused for that`() async throws {
+    /// Runs `body` with three servers whose ACL allows no scripts, and a client that uses none.
+    private func withClientWithoutScripts(_ body: (RedisFleet, Redlock) async throws -> Void) async throws {
         try await withRedisFleet(3) { fleet in
+            let permissions = ["reset", "on", "nopass", "~locks:*", "-@all", "+set", "+info", "+acl"]
+            for server in fleet.servers { _ = try await server.command(["ACL", "SETUSER", "default"] + permissions) }
+            func configure(_ configuration: inout RedlockConfiguration) {
+                configuration.usesScripts = false
+                configuration.fencing = false
+                configuration.keyPrefix = "locks:"
+            }
+            try await withRedlock(fleet.urls, configure) { redlock in try await body(fleet, redlock) }
+        }
+    }
+
+    @Test(.enabled("needs Valkey 8.1 or Redis 8.4; Fixtures/servers/run runs it") { try await RedisServer.supportsConditionalSet() })
+    func `a lock is acquired, extended and released with SET alone`() async throws {
+        try await withClientWithoutScripts { fleet, redlock in
+            let lease = try await redlock.acquire("a", ttl: .seconds(10))
+            #expect(try await redlock.tryAcquire("a", ttl: .seconds(10)) == nil)
+            try await lease.extend()
+            await lease.release()
+            let next = try #require(try await redlock.tryAcquire("a", ttl: .seconds(10)), "a released lock is free at once")
+
+            // Neither an extension nor a release touches the key of another holder.
+            for server in fleet.servers { _ = try await server.cli("SET", "locks:a", "somebody else") }
+            await #expect(throws: RedlockError.self) { try await next.extend() }
+            await next.release()
             for server in fleet.servers {
-                _ = try await server.cli("ACL", "SETUSER", "default", "reset", "on", "nopass", "~locks:*", "-@all", "+set", "+info", "+acl")
+                _ = try await server.cli("ACL", "SETUSER", "default", "+get")
+                #expect(try await server.cli("GET", "locks:a") == "somebody else")
             }
-            let canCompare = try await fleet[0].cli("SET", "locks:a", "x", "IFEQ", "x", "PXAT", "1").isEmpty
-            try await withRedlock(fleet.urls, { ($0.usesScripts, $0.fencing, $0.keyPrefix) = (false, false, "locks:") }) { redlock in
-                guard canCompare else {
-                    let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("a", ttl: .seconds(10)) }
-                    #expect(error?.code == .unreachable)
-                    #expect(error?.nodes.allSatisfy { $0.reason?.contains("does not know SET with IFEQ") == true } == true)
-                    return
-                }
-                let lease = try await redlock.acquire("a", ttl: .seconds(10))
-                #expect(try await redlock.tryAcquire("a", ttl: .seconds(10)) == nil)
-                try await lease.extend()
-                await lease.release()
-                let next = try #require(try await redlock.tryAcquire("a", ttl: .seconds(10)), "it is free at once")
-                for server in fleet.servers { _ = try await server.cli("SET", "locks:a", "somebody else") }
-                await #expect(throws: RedlockError.self) { try await next.extend() }
-                await next.release()
-                for server in fleet.servers {
-                    _ = try await server.cli("ACL", "SETUSER", "default", "+get")
-                    #expect(try await server.cli("GET", "locks:a") == "somebody else")
-                }
-            }
+        }
+    }
+
+    @Test(.enabled("needs a server older than Valkey 8.1 or Redis 8.4") { try await !RedisServer.supportsConditionalSet() })
+    func `a server without IFEQ is refused, and the error says so`() async throws {
+        try await withClientWithoutScripts { _, redlock in
+            let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("a", ttl: .seconds(10)) }
+            #expect(error?.code == .unreachable)
+            #expect(error?.nodes.allSatisfy { $0.reason?.contains("does not know SET with IFEQ") == true } == true)
         }
     }
 }
