@@ -114,7 +114,7 @@ struct SemaphoreTests {
         }
     }
 
-    @Test("clients that stand in line for every permit by themselves take turns with the others")
+    @Test("clients that queue for each permit's lock by name take turns with clients of the semaphore")
     func withLinesForAll() async throws {
         try await withTwoVirtualClients { fleet, one, other in
             let slotsInUse = Shared<Set<Int>>([])

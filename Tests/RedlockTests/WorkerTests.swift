@@ -6,12 +6,12 @@ import RedlockTesting
 import ServiceLifecycle
 import Testing
 
-/// The worker of Family.md, which must survive all that happens in some months.
+/// The example worker of LockTypes.md finishes every job despite a lost lock, an outage, an error and a deployment.
 @Suite(.timeLimit(.minutes(5)), .namesSeed) struct WorkerTests {
-    /// What goes wrong when a job is first tried. Each case is one job.
+    /// The jobs, each named after what goes wrong during its first attempt.
     private enum Job: CaseIterable { case plain, lost, outage, failure, deployment }
 
-    /// The jobs that are left. The worker shuffles them by the seed of the test, so that a run can be repeated.
+    /// The unfinished jobs. `shuffled()` uses the seed of the test, so that a run can be repeated.
     private struct OpenJobs {
         let jobs: [Job]
 
@@ -29,8 +29,8 @@ import Testing
         /// The fencing token of each attempt at each job.
         private(set) var attempts: [Job: [UInt64]] = [:]
         private(set) var finished: [Job] = []
-        /// How many times the worker has looked for work since the nodes froze.
-        private var looks: Int?
+        /// How often the worker has polled for jobs since the nodes were paused, or nil outside an outage.
+        private var pollsDuringOutage: Int?
         /// Begins the graceful shutdown of the worker's process.
         private var deploy: @Sendable () async -> Void = {}
 
@@ -39,10 +39,10 @@ import Testing
         func onDeployment(_ deploy: @escaping @Sendable () async -> Void) { self.deploy = deploy }
 
         func open() async throws -> OpenJobs {
-            looks = looks.map { $0 + 1 }
-            // The worker has tried to take a lock during the outage.
-            if looks == 2 {
-                looks = nil
+            pollsDuringOutage = pollsDuringOutage.map { $0 + 1 }
+            // By the second poll, the worker has tried to acquire a lock during the outage, so the outage can end.
+            if pollsDuringOutage == 2 {
+                pollsDuringOutage = nil
                 for node in 1...2 { await fleet.resume(node: node) }
             }
             return OpenJobs(jobs: Job.allCases.filter { !finished.contains($0) })
@@ -51,20 +51,20 @@ import Testing
         func finish(_ job: Job, fencingToken: UInt64) async throws {
             let isFirstAttempt = attempts[job] == nil
             attempts[job, default: []].append(fencingToken)
-            if isFirstAttempt { try await makeTrouble(job) }
+            if isFirstAttempt { try await injectFault(job) }
             finished.append(job)
         }
 
-        private func makeTrouble(_ job: Job) async throws {
+        private func injectFault(_ job: Job) async throws {
             switch job {
             case .plain: break
             case .lost:
                 await fleet.take("jobs/\(job)")
-                // Until the worker is told of the loss.
+                // Sleeps until the loss of the lease cancels this task.
                 do { try await fleet.clock.sleep(for: .seconds(100)) } catch { await fleet.free("jobs/\(job)") }
                 throw CancellationError()
             case .outage:
-                looks = 0
+                pollsDuringOutage = 0
                 for node in 1...2 { await fleet.pause(node: node) }
                 try await fleet.clock.sleep(for: .seconds(100))
             case .failure: throw Broken()
@@ -81,7 +81,7 @@ import Testing
         let logger: Logger
         let clock: any Clock<Duration>
 
-        // example: Family
+        // example: LockTypes
         func run() async throws {
             while !Task.isShuttingDownGracefully {
                 do {
@@ -95,7 +95,7 @@ import Testing
         // end
     }
 
-    @Test func `one process after the other does all jobs, whatever happens`() async throws {
+    @Test func `two successive processes finish each job once, and retry after every fault`() async throws {
         try await inEachOrder { fleet in
             let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
             let log = WarningTests.Log()

@@ -2,24 +2,28 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// The way from one client to one node: a local port that leads to the node, with faults in between.
+/// A TCP proxy between one client and one node, which injects network faults.
 ///
-/// Faults have names, and several can be active. The state belongs to the proxy's event loop.
+/// Each fault has an ID, and several faults can be active at once. All mutable state is confined to the proxy's event
+/// loop, hence `@unchecked Sendable`.
 package final class FaultLink: @unchecked Sendable {
     let eventLoop: any EventLoop
-    /// Where the client finds the node.
+    /// The loopback port that the client connects to instead of the node's port.
     package private(set) var port = 0
     private var listener: (any Channel)?
     private var nodePort: Int
     private var faults: [Int: LinkCondition] = [:]
+    /// The combined effect of all active faults.
     private(set) var condition = LinkCondition()
-    /// Each stays here until its receiver is gone. What a client sent before it went away is delivered when the link heals.
+    /// The streams of all connections. A stream is kept until its receiver closes, so that bytes from a client that has
+    /// disconnected are still delivered when the link heals.
     private var streams: [ObjectIdentifier: LinkStream] = [:]
     private let lost = Atomic<Int>(0)
 
     /// Listens on a free port of loopback.
     init(to nodePort: Int, on eventLoop: any EventLoop) async throws {
-        (self.nodePort, self.eventLoop) = (nodePort, eventLoop)
+        self.nodePort = nodePort
+        self.eventLoop = eventLoop
         let listener = try await ServerBootstrap(group: eventLoop)
             .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.accept(channel) } }
@@ -27,17 +31,18 @@ package final class FaultLink: @unchecked Sendable {
         try await eventLoop.submit { (self.listener, self.port) = (listener, listener.localAddress?.port ?? 0) }.get()
     }
 
+    /// The number of Pub/Sub messages that this link has dropped.
     package var lostMessages: Int { lost.load(ordering: .relaxed) }
 
-    func loseMessage() { lost.add(1, ordering: .relaxed) }
+    func countLostMessage() { lost.add(1, ordering: .relaxed) }
 
-    /// Begins a fault. What is sent after this returns is hit by it.
+    /// Activates a fault under the ID `fault`. The fault affects all bytes that are sent after this method returns.
     package func begin(_ fault: Int, _ condition: LinkCondition) async { await change { $0.faults[fault] = condition } }
 
-    /// Ends a fault: what was kept back is delivered now.
+    /// Ends the fault with this ID, and delivers the bytes that it held back.
     package func end(_ fault: Int) async { await change { $0.faults[fault] = nil } }
 
-    /// Leads to another port from now on; what is connected is reset.
+    /// Resets the current connections, and forwards new ones to another port, as after a failover.
     package func divert(to port: Int) async {
         await change { link in
             link.nodePort = port
@@ -46,26 +51,30 @@ package final class FaultLink: @unchecked Sendable {
     }
 
     private func change(_ change: @escaping @Sendable (FaultLink) -> Void) async {
-        // Fails only if the proxy has ended.
+        // `submit` fails only if the proxy has been stopped.
         try? await eventLoop.submit {
             change(self)
-            self.condition = self.faults.values.reduce(LinkCondition()) { $0.and($1) }
-            for stream in self.streams.values { stream.pump() }
+            self.condition = self.faults.values.reduce(LinkCondition()) { $0.combined(with: $1) }
+            for stream in self.streams.values { stream.deliverDueBytes() }
         }.get()
     }
 
+    /// Ends the current connections with a TCP reset.
     package func reset() { eventLoop.execute { for stream in self.streams.values { stream.reset() } } }
 
-    /// Drops all packets of the current connections. New connections work.
-    package func forget() { eventLoop.execute { for stream in self.streams.values { stream.forget() } } }
+    /// Silently drops all further bytes of the current connections, like a firewall that has lost its state. New
+    /// connections work.
+    package func forget() { eventLoop.execute { for stream in self.streams.values { stream.dropEverything() } } }
 
     func close() {
         eventLoop.execute { self.listener?.close(promise: nil) }
         reset()
     }
 
+    /// Connects to the node for a new client connection, with one stream for each direction.
     private func accept(_ client: any Channel) throws {
-        let (requests, replies) = (LinkStream(on: self, heldBy: \.holdsRequests), LinkStream(on: self, heldBy: \.holdsReplies))
+        let requests = LinkStream(on: self, heldBy: \.holdsRequests)
+        let replies = LinkStream(on: self, heldBy: \.holdsReplies)
         for stream in [requests, replies] { streams[ObjectIdentifier(stream)] = stream }
         replies.connect(to: client)
         try client.pipeline.syncOperations.addHandler(requests)
@@ -80,11 +89,11 @@ package final class FaultLink: @unchecked Sendable {
                 switch result {
                 case .success(let node): requests.connect(to: node)
                 case .failure:
-                    self.drop(requests)
+                    self.remove(requests)
                     replies.reset()
                 }
             }
     }
 
-    func drop(_ stream: LinkStream) { streams[ObjectIdentifier(stream)] = nil }
+    func remove(_ stream: LinkStream) { streams[ObjectIdentifier(stream)] = nil }
 }

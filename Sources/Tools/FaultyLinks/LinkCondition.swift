@@ -1,28 +1,34 @@
 package import NIOCore
 
-/// The faults of one link at the moment.
+/// The effect of one or more network faults on a link.
 package struct LinkCondition: Sendable, Hashable {
-    /// How much later everything arrives, in each direction.
+    /// The latency that is added in each direction.
     var delay: TimeAmount = .zero
-    /// The largest random part of the delay. Bytes never overtake each other.
+    /// The maximum of a random latency that is added to `delay`. Bytes stay in order.
     var jitter: TimeAmount = .zero
-    /// How many bytes arrive at a time; nil for all that there are.
+    /// The number of bytes that are delivered at a time, or nil to deliver each read in one piece.
     var slice: Int?
-    /// Keeps back what the client sends until the link heals, as TCP does.
+    /// Whether the client's bytes are held back until the link heals, as TCP does during a partition.
     var holdsRequests = false
+    /// Whether the node's bytes are held back until the link heals.
     var holdsReplies = false
-    /// Drops the messages of channels that the client listens to.
+    /// Whether the Pub/Sub messages of the node are dropped.
     var losesMessages = false
 
     package init(
         delay: TimeAmount = .zero, jitter: TimeAmount = .zero, slice: Int? = nil, holdsRequests: Bool = false, holdsReplies: Bool = false,
         losesMessages: Bool = false
     ) {
-        (self.delay, self.jitter, self.slice) = (delay, jitter, slice)
-        (self.holdsRequests, self.holdsReplies, self.losesMessages) = (holdsRequests, holdsReplies, losesMessages)
+        self.delay = delay
+        self.jitter = jitter
+        self.slice = slice
+        self.holdsRequests = holdsRequests
+        self.holdsReplies = holdsReplies
+        self.losesMessages = losesMessages
     }
 
-    func and(_ other: LinkCondition) -> LinkCondition {
+    /// The effect of two faults at once: delays add up, and the smaller slice applies.
+    func combined(with other: LinkCondition) -> LinkCondition {
         LinkCondition(
             delay: delay + other.delay, jitter: jitter + other.jitter, slice: [slice, other.slice].compactMap(\.self).min(),
             holdsRequests: holdsRequests || other.holdsRequests, holdsReplies: holdsReplies || other.holdsReplies,

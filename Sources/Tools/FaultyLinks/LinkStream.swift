@@ -1,11 +1,11 @@
 import Foundation
 import NIOCore
 
-/// One direction of a connection between a client and a node: reads one of the two channels, and writes to the other. Bytes wait here until
-/// the link lets them pass, in order.
+/// One direction of a proxied connection: reads from one channel, and writes to the other. Bytes wait in a FIFO queue
+/// until the link's faults let them pass.
 ///
-/// Belongs to the proxy's event loop. Bytes are delivered even if the sender is gone. So a node may execute a command long after
-/// the client gave up.
+/// Bytes are delivered even if their sender has disconnected, so a node may execute a command long after the client has
+/// given up. A stream is confined to the proxy's event loop.
 final class LinkStream: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
@@ -13,67 +13,76 @@ final class LinkStream: ChannelInboundHandler {
     private let isHeld: KeyPath<LinkCondition, Bool>
     private var queue: CircularBuffer<(bytes: ByteBuffer, due: NIODeadline)> = []
     private var target: (any Channel)?
-    private var isOver = false
-    private var isForgotten = false
-    private var isPumping = false
+    private var isSenderClosed = false
+    private var dropsEverything = false
+    private var isDeliveryScheduled = false
     private var lastDue = NIODeadline.uptimeNanoseconds(0)
 
-    /// How a message of a channel begins. Nodes write each one as a whole.
-    private static let message = Array("*3\r\n$7\r\nmessage\r\n".utf8)
+    /// The first bytes of a Pub/Sub message in RESP. A node writes each message in one piece.
+    private static let messagePrefix = Array("*3\r\n$7\r\nmessage\r\n".utf8)
+    /// The pause between two slices, so that the receiver reads them separately.
+    private static let sliceInterval = TimeAmount.microseconds(500)
 
-    init(on link: FaultLink, heldBy isHeld: KeyPath<LinkCondition, Bool>) { (self.link, self.isHeld) = (link, isHeld) }
+    init(on link: FaultLink, heldBy isHeld: KeyPath<LinkCondition, Bool>) {
+        self.link = link
+        self.isHeld = isHeld
+    }
 
     func connect(to channel: any Channel) {
         target = channel
-        channel.closeFuture.assumeIsolated().whenComplete { _ in self.link.drop(self) }
-        pump()
+        channel.closeFuture.assumeIsolated().whenComplete { _ in self.link.remove(self) }
+        deliverDueBytes()
     }
 
-    /// The receiver gets a reset instead of an orderly end.
+    /// Closes the receiver's connection with a TCP reset instead of an orderly shutdown.
     func reset() {
-        guard let target else { return }
-        (target as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in target.close(promise: nil) }
+        guard let target, let socket = target as? any SocketOptionProvider else { return }
+        socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in target.close(promise: nil) }
     }
 
-    /// Drops whatever is sent from now on.
-    func forget() {
-        isForgotten = true
+    /// Discards the queued bytes and all future ones, without closing the receiver's connection.
+    func dropEverything() {
+        dropsEverything = true
         queue.removeAll()
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard !isForgotten else { return }
-        let (bytes, condition) = (unwrapInboundIn(data), link.condition)
-        if condition.losesMessages, bytes.readableBytesView.starts(with: Self.message) { return link.loseMessage() }
+        guard !dropsEverything else { return }
+        let bytes = unwrapInboundIn(data)
+        let condition = link.condition
+        if condition.losesMessages, bytes.readableBytesView.starts(with: Self.messagePrefix) {
+            link.countLostMessage()
+            return
+        }
         let jitter = condition.jitter.nanoseconds > 0 ? Int64.random(in: 0...condition.jitter.nanoseconds) : 0
         var rest = bytes
         while rest.readableBytes > 0 {
             guard let part = rest.readSlice(length: min(condition.slice ?? rest.readableBytes, rest.readableBytes)) else { break }
-            let step: TimeAmount = condition.slice == nil ? .zero : .microseconds(500)
+            let step: TimeAmount = condition.slice == nil ? .zero : Self.sliceInterval
             lastDue = max(lastDue + step, .now() + condition.delay + .nanoseconds(jitter))
             queue.append((part, lastDue))
         }
-        pump()
+        deliverDueBytes()
     }
 
-    /// The sender is gone. The receiver learns that after it got all bytes.
+    /// Notes that the sender has closed. The receiver's connection is closed after all queued bytes are delivered.
     func channelInactive(context: ChannelHandlerContext) {
-        isOver = true
-        pump()
+        isSenderClosed = true
+        deliverDueBytes()
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 
-    /// Delivers what is due. Called again when the link changes.
-    func pump() {
-        guard let target, !link.condition[keyPath: isHeld], !isPumping else { return }
+    /// Writes the bytes that are due, and schedules the next delivery. Also called when the link's faults change.
+    func deliverDueBytes() {
+        guard let target, !link.condition[keyPath: isHeld], !isDeliveryScheduled else { return }
         var isWritten = false
         while let next = queue.first {
             if next.due > .now() {
-                isPumping = true
+                isDeliveryScheduled = true
                 link.eventLoop.assumeIsolated().scheduleTask(deadline: next.due) {
-                    self.isPumping = false
-                    self.pump()
+                    self.isDeliveryScheduled = false
+                    self.deliverDueBytes()
                 }
                 break
             }
@@ -82,8 +91,9 @@ final class LinkStream: ChannelInboundHandler {
             isWritten = true
         }
         if isWritten { target.flush() }
-        guard isOver, queue.isEmpty, !isForgotten else { return }
-        // A channel that closes drops what it has not sent yet, as in the moment in which it has connected.
+        guard isSenderClosed, queue.isEmpty, !dropsEverything else { return }
+        // Closing discards unsent bytes, which a channel that has just connected may have. The empty write waits for
+        // them.
         target.writeAndFlush(ByteBuffer()).whenComplete { _ in target.close(promise: nil) }
     }
 }

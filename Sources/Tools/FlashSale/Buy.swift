@@ -3,7 +3,7 @@ import CommandOutput
 import Foundation
 import Redlock
 
-/// One process of buyers. The demo starts five of them, like five servers of a real service.
+/// The hidden `buy` subcommand: one process with ten buyers. The demo starts five, like five instances of a service.
 struct Buy: AsyncParsableCommand {
     static let configuration = CommandConfiguration(abstract: "One process of buyers; started by demo.", shouldDisplay: false)
 
@@ -21,7 +21,7 @@ struct Buy: AsyncParsableCommand {
         let nodes = ProcessInfo.processInfo.environment["REDLOCK_NODES"]?.split(separator: ",").map(String.init) ?? []
         let redlock = locked ? try Redlock(configuration: Sale.lockConfiguration(nodes)) : nil
 
-        Sale.Outcome.ready.say()
+        Sale.Outcome.ready.report()
         _ = readLine()  // The conductor opens the shop for all processes at once.
         await withDiscardingTaskGroup { group in
             for _ in 0..<Sale.buyersPerProcess {

@@ -3,8 +3,8 @@ import Synchronization
 
 /// A customer who wants one ticket.
 ///
-/// To buy is to read, to pause and to write. If another buyer does the same in between, one ticket is sold twice. The lock prevents
-/// that.
+/// A purchase is a read-modify-write of the stock, with a pause for the payment. If two purchases overlap, one ticket
+/// is sold twice. The lock prevents that.
 final class Buyer: Sendable {
     /// The shop's own Redis server, separate from the lock's nodes.
     private let shop: RedisFencingGuard
@@ -20,23 +20,30 @@ final class Buyer: Sendable {
         try await redlock.withLock("tickets", ttl: Sale.ttl) { lease in try await self.buy(fencingToken: lease.fencingToken) }
     }
 
-    /// The same in the hope that nobody else is buying just now. Without a lock, all have the same token.
+    /// Buys without mutual exclusion. All buyers use the same fencing token, so the shop rejects none of their writes.
     func buyWithoutLock() async throws { try await buy(fencingToken: 1) }
 
     private func buy(fencingToken: UInt64) async throws {
         let stock = try await shop.get("stock", fencingToken: fencingToken).flatMap { Int($0) } ?? 0
-        guard stock > 0 else { return say(.turnedAway) }
-        // The bank takes its time. The shop collects the money only for sold tickets, so nobody pays for nothing.
+        guard stock > 0 else {
+            report(.turnedAway)
+            return
+        }
+        // Simulates the payment. The shop collects it only for a sold ticket, so a rejected write costs the buyer
+        // nothing.
         try await Task.sleep(for: .milliseconds(.random(in: 200...300)))
         try await shop.set("stock", to: "\(stock - 1)", fencingToken: fencingToken)
-        say(.sold)
+        report(.sold)
     }
 
-    /// If the lease was lost after the last write, the buyer was served all the same.
-    func fail(_ reason: String) { if !isServed.load(ordering: .relaxed) { say(.failed, " in \(reason)") } }
+    /// Reports a failure, unless the buyer was served: `withLock` also throws if the lease is lost after the last
+    /// write.
+    func fail(_ reason: String) {
+        if !isServed.load(ordering: .relaxed) { report(.failed, " in \(reason)") }
+    }
 
-    private func say(_ outcome: Sale.Outcome, _ detail: String = "") {
+    private func report(_ outcome: Sale.Outcome, _ detail: String = "") {
         isServed.store(true, ordering: .relaxed)
-        outcome.say(detail)
+        outcome.report(detail)
     }
 }

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Foundation
 
-/// The demo as a whole. Its servers and buyers end with this process, whatever ends it.
+/// The `demo` subcommand. The servers and buyer processes that it starts end with this process, however it ends.
 struct Demo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Sell ten tickets to fifty buyers, twice.",
@@ -11,7 +11,7 @@ struct Demo: AsyncParsableCommand {
             Exit codes: 0 exactly ten tickets were sold under the lock and forty buyers turned away; 1 anything else; 2 the demo failed.
             """)
 
-    // Older commands name servers. The demo starts its own.
+    // Accepted for compatibility, and ignored: the demo starts its own servers.
     @Option(help: .hidden) var cluster: String?
     @Option(help: .hidden) var dir: String?
     @Option(help: .hidden) var shop: String?

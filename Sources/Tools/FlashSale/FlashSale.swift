@@ -14,30 +14,31 @@ struct FlashSale: AsyncParsableCommand {
         subcommands: [Demo.self, Buy.self])
 }
 
-/// The numbers of the sale, which all its processes share.
+/// The parameters of the sale, which all its processes share.
 enum Sale {
     static let tickets = 10
     static let processes = 5
     static let buyersPerProcess = 10
     static let buyers = processes * buyersPerProcess
 
-    /// For how long the nodes keep the lock if its holder dies.
+    /// The TTL of the lock: how long the nodes keep it if its holder dies.
     static let ttl: Duration = .seconds(2)
 
-    /// What a process of buyers says, in a line each.
+    /// The events that a buyer process reports to the conductor, one per line of its standard output.
     enum Outcome: String {
         case ready, sold, failed
         case turnedAway = "turned away"
 
-        func say(_ detail: String = "") { try? FileHandle.standardOutput.write(contentsOf: Data("\(rawValue)\(detail)\n".utf8)) }
+        func report(_ detail: String = "") { try? FileHandle.standardOutput.write(contentsOf: Data("\(rawValue)\(detail)\n".utf8)) }
     }
 
-    /// The settings of the lock. All processes must use the same.
+    /// The configuration of the Redlock client, which must be the same in all processes.
     static func lockConfiguration(_ nodes: [String]) -> RedlockConfiguration {
         var configuration = RedlockConfiguration(nodes: nodes)
-        // Small, so that the demo does not have to wait long for restarted nodes. Real services need not care.
+        // The restart quarantine lasts about `maxTTL`, so a small value keeps the demo short. Services can keep the
+        // default.
         configuration.maxTTL = ttl
-        // Fifty buyers stand in one queue.
+        // Long enough for the last of fifty buyers in the wait queue.
         configuration.waiting = .seconds(60)
         return configuration
     }

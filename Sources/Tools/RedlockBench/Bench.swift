@@ -3,10 +3,15 @@ import Logging
 import RedisServers
 import Redlock
 
-/// What every workload gets: how long to measure, where to store results, and how to make a client.
+/// The shared context of all workloads: it makes clients, runs trials, and collects the results.
+///
+/// A workload compares contestants, such as this library and a bare hiredis client. They take turns, and each turn of a
+/// contestant gives one ``Trial``. A ``Metric`` reads a number from each trial, and the report shows the median of
+/// those numbers and of their turn-by-turn ratios to a reference.
 final class Bench {
-    /// At most a minute in all, with fewer and shorter turns.
+    /// Whether the whole run is limited to about a minute, with fewer and shorter turns.
     let isQuick: Bool
+    /// The name of the running workload, such as `W1`.
     var workload = ""
     var results = Results()
     let progress = ProgressLine()
@@ -14,22 +19,25 @@ final class Bench {
 
     init(isQuick: Bool) { self.isQuick = isQuick }
 
-    var turn: Double { isQuick ? 0.25 : 1.0 }
+    /// The default length of one turn, in seconds.
+    var turnSeconds: Double { isQuick ? 0.25 : 1.0 }
 
-    /// A client for these servers. They have just started and lose nothing, so their votes count at once.
+    /// Makes a client for these servers. The restart quarantine is off, because new servers cannot have forgotten a
+    /// lock.
     func client(_ urls: [String], fencing: Bool = false, lanes: Int = 1) throws -> Redlock {
         var configuration = RedlockConfiguration(nodes: urls)
         configuration.quarantinesRestartedNodes = false
         configuration.fencing = fencing
         configuration.lanes = lanes
         configuration.connection.clientName = "redlock-bench"
-        // Its warnings are about servers that live for a minute.
+        // The client's warnings are irrelevant for servers that live for a minute.
         let logger = Logger(label: "redlock-bench") { _ in SwiftLogNoOpLogHandler() }
-        clients.append(try Redlock(configuration: configuration, logger: logger))
-        return clients[clients.count - 1]
+        let client = try Redlock(configuration: configuration, logger: logger)
+        clients.append(client)
+        return client
     }
 
-    /// Ends the clients of what was measured. They could disturb what follows.
+    /// Shuts down all clients made so far, so that they cannot disturb the next measurement.
     func shutdownClients() async {
         for client in clients { await client.shutdown() }
         clients = []
@@ -39,10 +47,11 @@ final class Bench {
         Meter(servers: fleet.servers, countsAllocations: countsAllocations)
     }
 
-    /// Runs the contestants in turns, so that other work on the machine affects all of them, and returns the trials of each. Every second
-    /// turn has the reverse order.
+    /// Runs the contestants in alternating turns, and returns their trials, indexed by contestant and then by turn.
     ///
-    /// - Parameter warmUp: how long each runs first without being measured.
+    /// Alternating spreads other load on the machine over all contestants. Every second turn reverses their order.
+    ///
+    /// - Parameter warmUp: the seconds for which each contestant runs unmeasured before the first turn.
     func trials(
         of contestants: [any Contestant], _ circumstances: String = "", turns: Int? = nil, seconds: Double? = nil, warmUp: Double = 0.1
     ) async throws -> [[Trial]] {
@@ -52,20 +61,21 @@ final class Bench {
         for turn in 0..<turns {
             for index in turn.isMultiple(of: 2) ? Array(contestants.indices) : contestants.indices.reversed() {
                 show("\(circumstances): turn \(turn + 1) of \(turns): \(contestants[index].name)")
-                trials[index].append(try await contestants[index].run(seconds: seconds ?? self.turn))
+                trials[index].append(try await contestants[index].run(seconds: seconds ?? turnSeconds))
             }
         }
         return trials
     }
 
-    /// Reports metrics of a contestant, beside those of another in the same turns if there is one.
+    /// Reports several metrics of `trials`, each compared with the same metric of `others` from the same turns, if
+    /// given.
     func report(
         _ circumstances: String, _ metrics: [Metric], of trials: [Trial], to others: [Trial] = [], named reference: String? = nil
     ) {
         for metric in metrics { report(circumstances, metric, of: trials, to: others.map(metric.value), named: reference) }
     }
 
-    /// Reports a metric beside what follows from other trials.
+    /// Reports one metric of `trials`, compared with one reference value for each turn.
     func report(_ circumstances: String, _ metric: Metric, of trials: [Trial], to references: [Double], named reference: String?) {
         let values = trials.map(metric.value)
         guard let value = Spread(values) else { return }
@@ -75,7 +85,7 @@ final class Bench {
                 reference: reference, referenceValue: Spread(references)?.median, ratio: Spread(of: values, to: references)))
     }
 
-    /// Does what this machine may lack something for, or notes that it was skipped.
+    /// Runs work that needs optional software. If the work throws, adds a note to the report and returns nil.
     @discardableResult func ifPossible<Value>(_ what: String, _ work: () async throws -> Value) async -> Value? {
         do { return try await work() } catch {
             note("\(what) skipped, because \(error).")
@@ -85,6 +95,6 @@ final class Bench {
 
     func note(_ text: String) { results.notes.append("\(workload): \(text)") }
 
-    /// Says what happens now, in a line that changes. Only between trials, so that writing is not measured.
+    /// Updates the progress line. Call this only between trials, so that the output is not measured.
     func show(_ text: String) { progress.show("\(workload) \(text)") }
 }

@@ -3,6 +3,7 @@ import CommandOutput
 import Foundation
 import RedisServers
 
+/// The `redlock-bench` command. ``Workload/all`` lists what it measures, and ``Target/all`` the limits that it checks.
 @main
 struct RedlockBench: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -41,6 +42,7 @@ struct RedlockBench: AsyncParsableCommand {
         if chosen?.isEmpty == true { throw ValidationError("--only names no workload; write W1, for example") }
     }
 
+    /// The names of the workloads that `--only` selects, or nil for all workloads.
     private var chosen: [String]? { only?.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces).uppercased() } }
 
     func run() async throws {
@@ -53,7 +55,7 @@ struct RedlockBench: AsyncParsableCommand {
                 do {
                     try await workload.run(bench, fleet)
                 } catch {
-                    // What was measured before is not lost for it.
+                    // A failed workload keeps its results so far, and the other workloads still run.
                     bench.note("stopped, because \(error).")
                     bench.results.hasFailed = true
                     fleet.servers.forEach { $0.resume() }
@@ -85,6 +87,7 @@ struct RedlockBench: AsyncParsableCommand {
     }
 }
 
+/// The output of `--json`.
 struct JSONReport: Encodable {
     let machine: Machine
     let figures: [Figure]

@@ -2,7 +2,7 @@ import Testing
 
 @testable import RedlockBench
 
-/// What was not measured is absent, and meets no target.
+/// A quantity that was not measured is absent from the report, and meets no target.
 struct MetricTests {
     @Test("A trial that measured nothing has no value but its rate")
     func absent() {
@@ -14,7 +14,7 @@ struct MetricTests {
         #expect(Metric.rate.value(Trial(cycles: 0, seconds: 1)) == 0)
     }
 
-    @Test("A target whose figure is not there fails, because it may have another name by now. Quick runs leave some out")
+    @Test("A target whose figure is missing fails, except in a quick run")
     func missing() {
         for target in Target.all {
             let verdict = target.verdict(in: Results())
@@ -22,7 +22,7 @@ struct MetricTests {
         }
     }
 
-    @Test("Other processes do not measure the servers")
+    @Test("CPU time is per cycle, and that of the servers is absent if a trial did not measure it")
     func processes() {
         #expect(Spread([Metric.serverCPU.value(Trial(cycles: 10, clientCPU: 20))])?.median == nil)
         #expect(Metric.serverCPU.value(Trial(cycles: 10, serverCPU: 20)) == 2)

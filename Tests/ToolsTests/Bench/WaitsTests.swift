@@ -3,13 +3,13 @@ import Testing
 
 @testable import RedlockBench
 
-/// What the picture of waits says.
+/// The chart of waiting times, and the data that it is drawn from.
 struct WaitsTests {
     private func waits(_ name: String, seconds: [Double]) -> Waits {
         Waits(name: name, holds: 0...260, seconds: seconds)
     }
 
-    @Test("A long wait is seen as often as it lasts: one of 3 s as often as three of 1 s")
+    @Test("A snapshot weights waits by duration: one of 3 s counts as much as three of 1 s")
     func snapshot() {
         let tasks = waits("", seconds: [1, 3, 1, 1]).snapshot(of: 10)
         #expect(tasks.map { $0.rounded() } == [1, 1, 1, 1, 1, 3, 3, 3, 3, 3])
@@ -29,7 +29,7 @@ struct WaitsTests {
         }
     }
 
-    @Test("The answer of a Python library becomes a trial")
+    @Test("The JSON output of the Python script is decoded as a trial")
     func answer() throws {
         let samples = #"[{"acquire": 1000000, "cycle": 2000000}, {"acquire": 5000000000, "cycle": 6000000000}]"#
         let answer = #"{"cycles": 2, "seconds": 2, "clientCPU": 30, "holds": [2, 0, 4], "samples": \#(samples)}"#

@@ -2,15 +2,17 @@ import Redlock
 import RedlockCore
 import RedlockNode
 
-/// Tasks that take a lock of the library and release it, again and again.
+/// The contestant for this library: concurrent tasks that acquire and release a lock in a loop.
 struct CycleContestant: Contestant {
-    /// Takes a lock and releases it, and returns when it was held. It may move the begin.
+    /// Acquires and releases a lock once, and returns the time at which the lock was acquired.
+    ///
+    /// Latencies are measured from `begun`. A cycle may set it to a later time, to exclude its own preparation.
     typealias Cycle = @Sendable (_ task: Int, _ round: Int, _ begun: inout Instant) async throws -> Instant
 
     let name: String
     let meter: Meter
     var tasks = 1
-    /// Where the tasks run, if not on Swift's threads.
+    /// The executor that the tasks prefer, or nil for Swift's global executor.
     var executor: (any TaskExecutor)?
     let cycle: Cycle
 
@@ -30,10 +32,11 @@ struct CycleContestant: Contestant {
         return trial
     }
 
-    /// Also returns how often it got the lock before the time was over.
+    /// Runs the loop of one task. Returns a sample for each cycle, and the number of acquisitions before the deadline.
     private func work(_ task: Int, until deadline: Instant) async throws -> (samples: [Trial.Sample], holds: Int) {
-        var (samples, holds) = ([Trial.Sample](), 0)
-        // So that its growth is not measured.
+        var samples = [Trial.Sample]()
+        var holds = 0
+        // Reserved in advance, so that the growth of the array is not measured.
         samples.reserveCapacity(1_000)
         var begun = BootClock.now()
         while begun < deadline {
@@ -48,22 +51,24 @@ struct CycleContestant: Contestant {
 }
 
 extension CycleContestant {
-    /// Any kind of lock.
+    /// Makes a contestant with one task, which calls `acquire` and releases the lease immediately.
     init(_ name: String, _ meter: Meter, acquire: @escaping @Sendable () async throws -> Lease) {
         self.init(name: name, meter: meter) { _, _, _ in try await acquire().released() }
     }
 
-    /// Tasks that each have names of their own, as in a service.
+    /// Makes a contestant without contention: each task cycles through `resourcesEach` resources of its own.
+    ///
+    /// - Parameter onCoordinator: whether the tasks run on the client's executor, which avoids thread hops.
     init(
-        _ redlock: Redlock, concurrency: Int, name: String = "redlock", resourcesEach: Int = 1, onLane: Bool = false, meter: Meter
+        _ redlock: Redlock, concurrency: Int, name: String = "redlock", resourcesEach: Int = 1, onCoordinator: Bool = false, meter: Meter
     ) {
         let names = (0..<concurrency).map { task in (0..<resourcesEach).map { "bench/\(name)/\(task)/\($0)" } }
-        self.init(name: name, meter: meter, tasks: concurrency, executor: onLane ? redlock.executor : nil) { task, round, _ in
+        self.init(name: name, meter: meter, tasks: concurrency, executor: onCoordinator ? redlock.executor : nil) { task, round, _ in
             try await redlock.acquire(names[task][round % resourcesEach], ttl: .seconds(10), waiting: .seconds(60)).released()
         }
     }
 
-    /// The same with `withLock`.
+    /// Makes a contestant without contention whose tasks use `withLock`, each on a resource of its own.
     static func scoped(
         _ redlock: Redlock, concurrency: Int, name: String = "withLock", waitsForRelease: Bool = true, meter: Meter
     ) -> CycleContestant {
@@ -76,7 +81,8 @@ extension CycleContestant {
 }
 
 extension Lease {
-    /// Releases it, and returns since when the caller has had it.
+    /// Releases the lease, after `hold` if given. Returns the time of this call, which stands for the time of the
+    /// grant.
     func released(after hold: Duration? = nil) async throws -> Instant {
         let held = BootClock.now()
         if let hold { try await Task.sleep(for: hold) }

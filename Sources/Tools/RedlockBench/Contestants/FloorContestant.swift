@@ -4,14 +4,15 @@ import Foundation
 import RedlockCore
 import RedlockNode
 
-/// hiredis on a thread of its own: the floor, or only its round trips.
+/// The reference contestant: a bare hiredis client on its own thread, whose cost is the floor for any Redlock client.
 final class FloorContestant: Contestant {
     let name: String
     private let meter: Meter
     nonisolated(unsafe) private var floor: Floor
 
     init(_ name: String = "floor", locks: Bool = true, ports: [Int], concurrency: Int, meter: Meter) throws {
-        (self.name, self.meter) = (name, meter)
+        self.name = name
+        self.meter = meter
         floor = try Floor(ports: ports, tasks: concurrency, locks: locks)
     }
 
@@ -26,27 +27,35 @@ final class FloorContestant: Contestant {
     }
 }
 
-/// The smallest possible client: hiredis on one thread, without timeouts, cancellation or checks.
+/// The smallest possible Redlock client: hiredis on one thread, without timeouts, cancellation or safety checks.
 ///
-/// It sends the requests of all tasks to every node, waits for a majority of answers for each, and then sends the releases. Late answers
-/// are read along the way. Batches are larger than those of a service, which favors the floor.
+/// Each cycle has two rounds. The acquire round pipelines the commands of all simulated tasks to every node, and waits
+/// for a quorum of replies to each. The release round does likewise. Late replies are read during later rounds. These
+/// batches are larger than those of a real service, which favors the floor.
 private struct Floor {
     private typealias Arguments = [UnsafePointer<CChar>?]
+    private enum Phase: Int, CaseIterable { case acquire, release }
+
+    private static let replyTimeoutMilliseconds: Int32 = 5_000
 
     private let nodes: [UnsafeMutablePointer<redisContext>]
     private var polls: [pollfd]
-    /// How many replies each node has sent. All get the same commands, so this tells which one is next.
+    /// The number of replies from each node so far. All nodes get the same commands, so the count identifies the next
+    /// reply.
     private var replies: [Int]
-    /// Of each task, for the first half of a cycle and for the second.
+    /// The commands, indexed by `Phase` and then by task.
     private var commands: [[Arguments]]
     private let tasks: Int
-    /// Two for each cycle.
+    /// The number of rounds that have started.
     private var rounds = 0
+    /// For each task, the number of successful replies in the current round.
     private var votes: [Int] = []
-    /// When a majority had answered each task.
-    private var settled: [Instant] = []
+    /// For each task, the time at which it reached a quorum in the current round.
+    private var quorumTimes: [Instant] = []
 
-    /// - Parameter locks: whether it takes and releases locks, or only makes the same round trips.
+    /// Connects to the nodes, and loads the release script.
+    ///
+    /// - Parameter locks: whether the client acquires and releases locks, or makes the same round trips with `PING`.
     init(ports: [Int], tasks: Int, locks: Bool) throws {
         self.tasks = tasks
         var load = Self.arguments(["SCRIPT", "LOAD", LockScripts.release.source])
@@ -56,7 +65,7 @@ private struct Floor {
                 throw ToolFailure("hiredis cannot connect to port \(port)")
             }
             freeReplyObject(redisCommandArgv(node, Int32(load.count), &load, nil))
-            // Only connecting blocks.
+            // The connection is non-blocking from here on.
             node.pointee.flags &= ~REDIS_BLOCK
             _ = fcntl(node.pointee.fd, F_SETFL, O_NONBLOCK)
             return node
@@ -70,7 +79,7 @@ private struct Floor {
                 ? [["SET", key, token, "NX", "PX", "10000"], ["EVALSHA", LockScripts.release.digest, "1", key, token]]
                 : [["PING"], ["PING"]]
         }
-        commands = [0, 1].map { half in cycles.map { Self.arguments($0[half]) } }
+        commands = Phase.allCases.map { phase in cycles.map { Self.arguments($0[phase.rawValue]) } }
     }
 
     private static func arguments(_ words: [String]) -> Arguments { words.map { UnsafePointer(strdup($0)) } }
@@ -85,30 +94,32 @@ private struct Floor {
         var begun = BootClock.now()
         let deadline = begun + Nanoseconds(Int64(seconds * 1e9))
         while begun < deadline {
-            let (held, released) = (try play(0), try play(1))
+            let held = try runRound(.acquire)
+            let released = try runRound(.release)
             for task in 0..<tasks {
                 samples.append(Trial.Sample(acquire: (held[task] - begun).count, cycle: (released[task] - begun).count))
             }
             begun = BootClock.now()
         }
-        // Reads the late answers, so that the next run begins with nothing on its way.
+        // Drains the late replies, so that the next run begins with none in flight.
         while replies.contains(where: { $0 < rounds * tasks }) { try receive() }
         return samples
     }
 
-    private mutating func play(_ half: Int) throws -> [Instant] {
+    /// Sends one command for each task to every node, and returns when each task reached its quorum.
+    private mutating func runRound(_ phase: Phase) throws -> [Instant] {
         for task in 0..<tasks {
             var bytes: UnsafeMutablePointer<CChar>?
-            let length = redisFormatCommandArgv(&bytes, Int32(commands[half][task].count), &commands[half][task], nil)
+            let length = redisFormatCommandArgv(&bytes, Int32(commands[phase.rawValue][task].count), &commands[phase.rawValue][task], nil)
             for node in nodes { redisAppendFormattedCommand(node, bytes, Int(length)) }
             redisFreeCommand(bytes)
         }
         rounds += 1
         votes = Array(repeating: 0, count: tasks)
-        settled = Array(repeating: .distantFuture, count: tasks)
+        quorumTimes = Array(repeating: .distantFuture, count: tasks)
         for node in nodes.indices { try send(to: node) }
-        while settled.contains(.distantFuture) { try receive() }
-        return settled
+        while quorumTimes.contains(.distantFuture) { try receive() }
+        return quorumTimes
     }
 
     private mutating func send(to node: Int) throws {
@@ -117,24 +128,26 @@ private struct Floor {
         polls[node].events = Int16(isDone == 1 ? POLLIN : POLLIN | POLLOUT)
     }
 
-    /// Waits for answers, and counts the votes of this round.
+    /// Waits for replies, and counts those that belong to the current round.
     private mutating func receive() throws {
-        guard poll(&polls, nfds_t(polls.count), 5_000) > 0 else { throw ToolFailure("the servers do not answer hiredis") }
+        guard poll(&polls, nfds_t(polls.count), Self.replyTimeoutMilliseconds) > 0 else {
+            throw ToolFailure("the servers do not answer hiredis")
+        }
         for node in nodes.indices where polls[node].revents != 0 {
             if polls[node].revents & Int16(POLLOUT) != 0 { try send(to: node) }
             guard polls[node].revents & ~Int16(POLLOUT) != 0 else { continue }
             guard redisBufferRead(nodes[node]) == REDIS_OK else { throw ToolFailure("hiredis cannot read") }
             var next: UnsafeMutableRawPointer?
             while redisGetReplyFromReader(nodes[node], &next) == REDIS_OK, let reply = next?.assumingMemoryBound(to: redisReply.self) {
-                let isGood =
+                let isSuccess =
                     reply.pointee.type == REDIS_REPLY_STATUS || reply.pointee.type == REDIS_REPLY_INTEGER && reply.pointee.integer > 0
                 freeReplyObject(reply)
                 let task = replies[node] - (rounds - 1) * tasks
                 replies[node] += 1
                 if task < 0 { continue }  // a late answer of an earlier round
-                guard isGood else { throw ToolFailure("a server did not grant the floor its lock") }
+                guard isSuccess else { throw ToolFailure("a server did not grant the floor its lock") }
                 votes[task] += 1
-                if votes[task] == nodes.count / 2 + 1 { settled[task] = BootClock.now() }
+                if votes[task] == nodes.count / 2 + 1 { quorumTimes[task] = BootClock.now() }
             }
         }
     }

@@ -1,6 +1,6 @@
-/// Something that acquires and releases locks, again and again.
+/// A lock implementation under measurement, which acquires and releases locks in a loop.
 protocol Contestant: Sendable {
     var name: String { get }
-    /// Cycles for about that long.
+    /// Runs acquire-release cycles for about `seconds`, and returns the measurements.
     func run(seconds: Double) async throws -> Trial
 }

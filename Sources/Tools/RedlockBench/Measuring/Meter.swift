@@ -4,19 +4,23 @@ import RedisServers
 import RedlockCore
 import RedlockNode
 
-/// Measures one trial from outside: time, CPU of this process and of the servers, allocations and latencies.
+/// Measures one trial: elapsed time, CPU time of this process and of the servers, and heap allocations.
 struct Meter: Sendable {
     let servers: [RedisServer]
     let countsAllocations: Bool
 
     /// Runs `work` and returns what it cost. The work returns a sample for each of its cycles.
     func measure(_ work: () async throws -> [Trial.Sample]) async rethrows -> Trial {
-        // Read first, because reading /proc takes longer than a cycle. `clock` counts the CPU of this process in microseconds.
+        // The servers' CPU time is read outside the timed section, because reading /proc takes longer than a cycle.
+        // `clock()` returns the CPU time of this process in microseconds.
         let serverCPU = serverCPU
-        let (begin, clientCPU, allocations) = (BootClock.now(), Double(clock()), malloc_count(countsAllocations))
+        let begin = BootClock.now()
+        let clientCPU = Double(clock())
+        let allocations = malloc_count(countsAllocations)
         let samples = try await work()
         let allocated = malloc_count(false) - allocations
-        let (end, endCPU) = (BootClock.now(), Double(clock()))
+        let end = BootClock.now()
+        let endCPU = Double(clock())
         var trial = Trial(
             cycles: samples.count, seconds: Double((end - begin).count) / 1e9, clientCPU: endCPU - clientCPU,
             allocations: allocated > 0 ? Int(allocated) : nil, samples: samples)
@@ -24,7 +28,7 @@ struct Meter: Sendable {
         return trial
     }
 
-    /// Nil if it is not known of all.
+    /// The total CPU time of the running servers in microseconds, or nil if it is unknown for one of them.
     private var serverCPU: Double? {
         let times = servers.compactMap(\.pid).map { ProcessStatistics.cpu(ofServer: $0) }
         return times.isEmpty || times.contains(nil) ? nil : times.compactMap(\.self).reduce(0, +)

@@ -1,12 +1,14 @@
-/// What is read off a trial.
+/// A quantity that is computed from a trial, such as a latency percentile.
 struct Metric: Sendable {
     let name: String
     let unit: Quantity.Unit
-    /// Not a number if it was not measured. The report leaves it out then.
+    /// Computes the metric. The result is NaN if the trial did not measure it, and the report then leaves it out.
     let value: @Sendable (Trial) -> Double
 
     init(_ name: String, _ unit: Quantity.Unit, _ value: @escaping @Sendable (Trial) -> Double) {
-        (self.name, self.unit, self.value) = (name, unit, value)
+        self.name = name
+        self.unit = unit
+        self.value = value
     }
 
     static let acquireP50 = Metric("acquire p50", .microseconds) { $0.microseconds(\.acquire, at: 50) }
@@ -18,12 +20,14 @@ struct Metric: Sendable {
     static let clientCPU = Metric("client CPU/cycle", .microseconds) { $0.perCycle($0.clientCPU) }
     static let serverCPU = Metric("servers' CPU/cycle", .microseconds) { $0.perCycle($0.serverCPU) }
     static let allocations = Metric("allocations/cycle", .count) { $0.perCycle($0.allocations.map(Double.init)) }
-    /// How often the unluckiest of the tasks that want the same lock got it, and the luckiest.
+    /// The smallest number of acquisitions among the tasks that contend for one lock.
     static let fewestHolds = Metric("fewest holds of a task", .count) { $0.holds.min().map(Double.init) ?? .nan }
+    /// The largest number of acquisitions among the tasks that contend for one lock.
     static let mostHolds = Metric("most holds of a task", .count) { $0.holds.max().map(Double.init) ?? .nan }
+    /// Fairness under contention: 1 if all tasks got the lock equally often, 0 if one task starved.
     static let share = Metric("fewest to most holds", .count) { fewestHolds.value($0) / max(mostHolds.value($0), 1) }
 
-    // Of leases that extend themselves, and of the memory that a silent node costs.
+    // Metrics of self-extending leases, and of the memory that an unresponsive node costs.
     static let extensions = Metric("extensions", .perSecond, rate.value)
     static let extensionClientCPU = Metric("client CPU/extension", .microseconds, clientCPU.value)
     static let extensionServerCPU = Metric("servers' CPU/extension", .microseconds, serverCPU.value)

@@ -1,14 +1,16 @@
 import CMallocCount
 import Foundation
 
-/// What the system says about processes.
+/// CPU and memory statistics of processes, read from /proc.
 enum ProcessStatistics {
     /// CPU time of a redis-server so far, in microseconds; nil where there is no /proc.
     ///
     /// `schedstat` counts nanoseconds of the main thread, where redis-server works. `stat` counts only ticks of 10 ms.
     static func cpu(ofServer pid: Int32) -> Double? {
         if let nanoseconds = number(0, in: "/proc/\(pid)/schedstat"), nanoseconds > 0 { return nanoseconds / 1_000 }
-        let ticks = [13, 14].compactMap { number($0, in: "/proc/\(pid)/stat") }
+        let userTimeField = 13
+        let systemTimeField = 14
+        let ticks = [userTimeField, systemTimeField].compactMap { number($0, in: "/proc/\(pid)/stat") }
         return ticks.count < 2 ? nil : ticks.reduce(0, +) * 1e6 / Double(sysconf(Int32(_SC_CLK_TCK)))
     }
 
@@ -20,7 +22,7 @@ enum ProcessStatistics {
         return number(1, in: "/proc/self/statm").map { Int($0) * Int(sysconf(Int32(_SC_PAGESIZE))) }
     }
 
-    /// How much more memory there is in use than before, if it is known.
+    /// The growth of resident memory since an earlier result of ``residentBytes()``, in bytes, or nil if it is unknown.
     static func growth(since before: Int?) -> Int? {
         guard let before, let now = residentBytes() else { return nil }
         return max(now - before, 0)
@@ -38,7 +40,7 @@ enum ProcessStatistics {
         String(decoding: FileManager.default.contents(atPath: path) ?? Data(), as: UTF8.self)
     }
 
-    /// One of the numbers in a file, counted from 0.
+    /// The whitespace-separated field at `index` in a file, as a number.
     private static func number(_ index: Int, in path: String) -> Double? {
         let words = text(path).split { $0 == " " || $0 == "\n" }
         return words.indices.contains(index) ? Double(words[index]) : nil

@@ -1,6 +1,6 @@
-/// What one contestant did in one stretch of time.
+/// The measurements of one contestant in one turn.
 struct Trial: Sendable, Decodable {
-    /// Whole cycles of acquire and release.
+    /// The number of completed acquire-release cycles.
     var cycles = 0
     var seconds = 0.0
     /// CPU of this process, in microseconds.
@@ -8,17 +8,17 @@ struct Trial: Sendable, Decodable {
     /// CPU of all servers, in microseconds, if it was measured.
     var serverCPU: Double?
     var allocations: Int?
-    /// Memory that stayed in use for it, in bytes, if that was measured.
+    /// The growth of resident memory in bytes, if it was measured.
     var memory: Int?
-    /// How often each of the tasks that want the same lock got it.
+    /// The number of acquisitions of each task.
     var holds: [Int] = []
     var samples: [Sample] = []
 
-    /// One cycle, in nanoseconds.
+    /// The latencies of one acquire-release cycle.
     struct Sample: Sendable, Decodable {
-        /// From asking for the lock until it was held.
+        /// Nanoseconds from the request until the lock was acquired.
         let acquire: Int64
-        /// From asking for the lock until it was given back.
+        /// Nanoseconds from the request until the lock was released.
         let cycle: Int64
     }
 }

@@ -2,7 +2,7 @@ import Foundation
 import RedisServers
 import RedlockNode
 
-/// The machine of these measurements. Absolute values mean nothing without it.
+/// A description of the machine that ran the benchmark, without which absolute values mean nothing.
 struct Machine: Sendable, Encodable, CustomStringConvertible {
     let processor: String
     let cores: Int

@@ -1,16 +1,23 @@
 import CommandOutput
 import Foundation
 
-/// A picture of how long clients wait for the same lock: a row of dots for each kind of lock. The first row is coloured. Light and dark.
+/// An SVG chart of how long clients wait for a contended lock, with one row of dots for each lock implementation.
+///
+/// The first row is highlighted. The chart follows the viewer's light or dark color scheme.
 struct Plot: Sendable {
     private let rows: [Waits]
+    /// The range of the time axis, from one power of ten to another.
     private let seconds: ClosedRange<Double>
 
-    private static let (width, left, right, top, row) = (720.0, 200.0, 530.0, 84.0, 58.0)
-    /// One of the 64 contenders has the lock.
+    private static let width = 720.0
+    private static let axisLeft = 200.0
+    private static let axisRight = 530.0
+    private static let top = 84.0
+    private static let rowHeight = 58.0
+    /// The number of clients that wait at any moment: 64 contenders, less the holder.
     private static let waiting = 63
 
-    /// Nil if nobody waited.
+    /// Makes a chart of the waits in `results`. Returns nil if no waits were recorded.
     init?(_ results: Results) {
         rows = results.waits
         let waits = rows.flatMap { $0.snapshot(of: Self.waiting) }.filter { $0 > 0 }
@@ -18,10 +25,10 @@ struct Plot: Sendable {
         seconds = pow(10, log10(shortest).rounded(.down))...pow(10, log10(longest).rounded(.up))
     }
 
-    private var bottom: Double { Self.top + Double(rows.count) * Self.row }
+    private var bottom: Double { Self.top + Double(rows.count) * Self.rowHeight }
 
     var svg: String {
-        let heads = [
+        let headings = [
             text("How long clients wait for a lock that 64 clients want", 20, 28, "title"),
             text("At any moment, \(Self.waiting) clients wait. Each dot is one of them, and shows how long it waits in total.", 20, 46),
             text("longest", 600, Self.top - 8, anchor: "end"), text("locks per client", 700, Self.top - 8, anchor: "end"),
@@ -29,8 +36,8 @@ struct Plot: Sendable {
         let decades = stride(from: log10(seconds.lowerBound).rounded(), through: log10(seconds.upperBound).rounded(), by: 1)
         let grid = decades.map { pow(10, $0) }.flatMap { time in
             [
-                "<path d=\"M\(place(time)) \(Self.top)V\(bottom)\"/>",
-                text(Self.words(time), place(time), bottom + 15, anchor: "middle"),
+                "<path d=\"M\(xPosition(time)) \(Self.top)V\(bottom)\"/>",
+                text(Self.durationLabel(time), xPosition(time), bottom + 15, anchor: "middle"),
             ]
         }
         return """
@@ -45,37 +52,38 @@ struct Plot: Sendable {
             }
             </style>
             <rect class="paper" width="100%" height="100%"/>
-            \((heads + grid + rows.enumerated().flatMap { draw($1, $0) }).joined(separator: "\n"))
+            \((headings + grid + rows.enumerated().flatMap { draw($1, $0) }).joined(separator: "\n"))
             </svg>
 
             """
     }
 
     private func draw(_ waits: Waits, _ index: Int) -> [String] {
-        let middle = Self.top + (Double(index) + 0.5) * Self.row
-        // Each dot has another height, so that equal waits stay visible as many.
+        let middle = Self.top + (Double(index) + 0.5) * Self.rowHeight
+        // Steps of the golden ratio spread the dots vertically, so that equal waits do not hide each other.
         let dots = waits.snapshot(of: Self.waiting).enumerated().map { number, wait in
             let height = (Double(number) * 0.618).truncatingRemainder(dividingBy: 1) - 0.5
-            return "<circle cx=\"\(place(wait))\" cy=\"\(Quantity.fixed(middle + height * (Self.row - 18), places: 1))\" r=\"3\"/>"
+            return
+                "<circle cx=\"\(xPosition(wait))\" cy=\"\(Quantity.fixed(middle + height * (Self.rowHeight - 18), places: 1))\" r=\"3\"/>"
         }
         return [
             text(waits.name, 20, middle + 4), "<g class=\"dot\(index == 0 ? " ours" : "")\">\(dots.joined())</g>",
-            text(Self.words(waits.seconds.max() ?? 0), 600, middle + 4, anchor: "end"),
+            text(Self.durationLabel(waits.seconds.max() ?? 0), 600, middle + 4, anchor: "end"),
             text("\(waits.holds.lowerBound)–\(waits.holds.upperBound)", 700, middle + 4, anchor: "end"),
         ]
     }
 
-    /// On a logarithmic scale.
-    private func place(_ wait: Double) -> Double {
+    /// The x coordinate of a wait in seconds, on the logarithmic axis.
+    private func xPosition(_ wait: Double) -> Double {
         let part = log10(max(wait, seconds.lowerBound) / seconds.lowerBound) / log10(seconds.upperBound / seconds.lowerBound)
-        return ((Self.left + part * (Self.right - Self.left)) * 10).rounded() / 10
+        return ((Self.axisLeft + part * (Self.axisRight - Self.axisLeft)) * 10).rounded() / 10
     }
 
     private func text(_ text: String, _ x: Double, _ y: Double, _ style: String = "", anchor: String = "start") -> String {
         "<text class=\"\(style)\" text-anchor=\"\(anchor)\" x=\"\(x)\" y=\"\(y)\">\(Escaping.markup(text))</text>"
     }
 
-    private static func words(_ seconds: Double) -> String {
+    private static func durationLabel(_ seconds: Double) -> String {
         seconds < 0.9995 ? "\(Int((seconds * 1_000).rounded())) ms" : "\(Quantity.fixed(seconds, places: 1).replacing(".0", with: "")) s"
     }
 }

@@ -1,6 +1,6 @@
 import Foundation
 
-/// A number with its unit, as people read it.
+/// A number with its unit, formatted for people.
 struct Quantity: Sendable, CustomStringConvertible {
     enum Unit: String, Sendable, Encodable {
         case microseconds = "µs"
@@ -14,7 +14,10 @@ struct Quantity: Sendable, CustomStringConvertible {
     let value: Double
     let unit: Unit
 
-    init(_ value: Double, _ unit: Unit) { (self.value, self.unit) = (value, unit) }
+    init(_ value: Double, _ unit: Unit) {
+        self.value = value
+        self.unit = unit
+    }
 
     var description: String {
         switch unit {
@@ -27,12 +30,17 @@ struct Quantity: Sendable, CustomStringConvertible {
         }
     }
 
-    /// About three digits.
+    /// Formats a value with about three significant digits.
     static func digits(_ value: Double) -> String {
-        abs(value) >= 1_000 ? grouped(value) : fixed(value, places: abs(value) >= 100 ? 0 : abs(value) >= 10 ? 1 : 2)
+        switch abs(value) {
+        case 1_000...: grouped(value)
+        case 100...: fixed(value, places: 0)
+        case 10...: fixed(value, places: 1)
+        default: fixed(value, places: 2)
+        }
     }
 
-    /// Whole, in groups of three.
+    /// Formats a value as an integer with thousands separators.
     static func grouped(_ value: Double) -> String {
         value.formatted(.number.precision(.fractionLength(0)).locale(Locale(identifier: "en_US")))
     }

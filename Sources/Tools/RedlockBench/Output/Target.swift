@@ -1,5 +1,6 @@
 import CommandOutput
 
+/// A performance target: limits for one figure of the report.
 struct Target: Sendable {
     let workload: String
     private let circumstances: String
@@ -7,20 +8,24 @@ struct Target: Sendable {
     private let reference: String?
     private let limits: ClosedRange<Double>
 
-    /// Workload, circumstances and reference are as in the report. The limits are those of the ratio to the reference or, without one, of
-    /// the value.
+    /// Makes a target for the figure with this workload, circumstances, metric and reference.
+    ///
+    /// The limits apply to the ratio to the reference or, if there is no reference, to the value itself.
     private init(
         _ workload: String, _ circumstances: String, _ metric: Metric, to reference: String? = nil, atLeast least: Double = 0,
         atMost most: Double = .infinity
     ) {
-        (self.workload, self.circumstances, self.metric) = (workload, circumstances, metric)
-        (self.reference, limits) = (reference, least...most)
+        self.workload = workload
+        self.circumstances = circumstances
+        self.metric = metric
+        self.reference = reference
+        limits = least...most
     }
 
-    /// What the library has reached and must keep.
+    /// The performance that the library has reached and must keep.
     static let all: [Target] =
         [
-            // One task or many, each with a lock of its own.
+            // Uncontended locks.
             Target("W1", "concurrency 1", .acquireP50, to: "floor", atMost: 2),
             Target("W1", "concurrency 1, on the lane", .acquireP50, to: "floor", atMost: 1.8),
             Target("W1", "concurrency 64", .clientCPU, to: "floor", atMost: 4.5),
@@ -30,7 +35,7 @@ struct Target: Sendable {
             Target("W10", "release written", .cycleP50, to: "round trip", atMost: 1.2),
             Target("W2", "fencing, concurrency 1", .acquireP50, to: "without", atMost: 1.4),
             Target("W2", "fencing, concurrency 1024", .rate, to: "without", atLeast: 0.4),
-            // Nodes in trouble.
+            // Paused and dead nodes.
             Target("W3", "one paused, concurrency 1", .acquireP99, to: "healthy", atMost: 1.2),
             Target("W3", "one paused, concurrency 64", .acquireP99, to: "healthy", atMost: 1.2),
             Target("W3", "two dead, concurrency 1", .acquireP99, to: "healthy", atMost: 1.2),
@@ -41,10 +46,10 @@ struct Target: Sendable {
             // Many leases.
             Target("W6", "100,000 leases", .memoryPerLease, atMost: 1_000),
             Target("W6", "100,000 leases", .extensionClientCPU, atMost: 10),
-            // The next in line.
+            // Handover to the next waiter.
             Target("W5", "held for 20 ms, one waits", .acquireP50, to: "acquire alone, as rarely", atMost: 2),
             Target("W5", "held for 20 ms, one waits", .acquireP99, to: "acquire alone, as rarely", atMost: 3),
-            // Others.
+            // Other libraries.
             Target("PEERS", "redlock-py, 64 callers", .clientCPU, to: "redlock", atLeast: 10),
             Target("PEERS", "pottery, one caller", .clientCPU, to: "redlock", atLeast: 10),
             Target("PEERS", "pottery, 64 callers", .clientCPU, to: "redlock", atLeast: 10),
@@ -59,13 +64,15 @@ struct Target: Sendable {
             ]
         }
 
+    /// A target compared with its measurement. `measured` and `isMet` are nil if the figure is missing.
     struct Verdict: Sendable, Encodable {
         let target: String
         let wanted: String
         let measured: String?
         let isMet: Bool?
 
-        /// A figure that got another name is missed, too. Quick runs leave some out.
+        /// Whether the verdict passes `--strict`. A missing figure fails, because it may have been renamed, except in a
+        /// quick run, which leaves some figures out.
         func passes(isQuick: Bool) -> Bool { isMet ?? isQuick }
     }
 
@@ -73,7 +80,8 @@ struct Target: Sendable {
         let figure = results.figures.first {
             ($0.workload, $0.circumstances, $0.quantity, $0.reference) == (workload, circumstances, metric.name, reference)
         }
-        let (value, unit) = reference == nil ? (figure?.value.median, metric.unit) : (figure?.ratio?.median, .ratio)
+        let value = reference == nil ? figure?.value.median : figure?.ratio?.median
+        let unit = reference == nil ? metric.unit : .ratio
         let limit = limits.upperBound.isFinite ? "≤ \(Quantity(limits.upperBound, unit))" : "≥ \(Quantity(limits.lowerBound, unit))"
         return Verdict(
             target: "\(workload), \(circumstances): \(metric.name)" + (reference.map { ", to \($0)" } ?? ""), wanted: limit,

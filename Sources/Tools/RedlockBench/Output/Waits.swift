@@ -1,14 +1,15 @@
-/// How long clients waited for a lock that all of them wanted.
+/// The waiting times of clients that contended for one lock, for one lock implementation.
 struct Waits: Sendable {
     let name: String
-    /// How often the unluckiest and the luckiest client got it.
+    /// The smallest and the largest number of acquisitions of any client.
     let holds: ClosedRange<Int>
-    /// From asking to holding.
+    /// The time from each request to its grant, in seconds.
     let seconds: [Double]
 
-    /// The total waits of `count` clients that wait at the same moment, from the shortest to the longest.
+    /// The total waiting times of `count` clients that are waiting at a typical moment, in ascending order.
     ///
-    /// A wait of 2 s is seen at twice as many moments as one of 1 s.
+    /// The result has evenly spaced quantiles of the waits, weighted by duration: a wait of 2 s is in progress at twice
+    /// as many moments as a wait of 1 s.
     func snapshot(of count: Int) -> [Double] {
         let total = seconds.reduce(0, +)
         var clients: [Double] = []

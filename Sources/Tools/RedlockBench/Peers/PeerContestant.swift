@@ -2,14 +2,14 @@ import CommandOutput
 import Foundation
 import RedisServers
 
-/// A Python library, in a process of its own for each turn.
+/// The contestant for a Python lock library, which runs in a new process for each turn.
 struct PeerContestant: Contestant {
     let name: String
     let concurrency: Int
-    /// For how many seconds each thread holds the one lock that all want; 0 if each has a lock of its own.
+    /// The seconds for which each thread holds a contended lock, or 0 if each thread has a lock of its own.
     var hold = 0.0
     let environment: PythonEnvironment
-    /// Ports of Redis, or where the socket of PostgreSQL is.
+    /// The ports of the Redis servers, or the socket directory of PostgreSQL.
     let servers: [String]
 
     func run(seconds: Double) async throws -> Trial {

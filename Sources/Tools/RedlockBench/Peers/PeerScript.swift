@@ -1,7 +1,8 @@
-/// The program that runs the Python libraries, and prints one line of JSON.
+/// The Python program that benchmarks one lock library, and prints a ``Trial`` as one line of JSON.
 ///
-/// It gets the library's name, the number of threads, the seconds that they hold the one lock that all want, or 0 if each has its own,
-/// the seconds that all take, and the servers. It measures itself, without the start of Python.
+/// Its arguments are the library's name, the number of threads, the hold time in seconds (0 gives each thread its own
+/// lock), the length of the trial in seconds, and the servers. The program times itself, which excludes the startup of
+/// Python.
 enum PeerScript {
     static let source = """
         import json, sys, threading, time

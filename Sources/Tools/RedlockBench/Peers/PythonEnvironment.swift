@@ -2,13 +2,13 @@ import CommandOutput
 import Foundation
 import RedisServers
 
-/// A Python with these libraries, installed once in the user's cache directory.
+/// A Python virtual environment with the peer libraries, installed once in the user's cache directory.
 struct PythonEnvironment: Sendable {
     let python: String
 
     private static let packages = ["redlock-py==1.0.8", "pottery==3.0.1", "redis==8.2.1", "psycopg[binary]==3.3.10"]
 
-    /// Installs it, unless it is there. Throws the reason if that fails.
+    /// Creates the environment unless it exists. Throws an error with the reason if that fails.
     init() async throws {
         let variables = ProcessInfo.processInfo.environment
         let home = FileManager.default.homeDirectoryForCurrentUser

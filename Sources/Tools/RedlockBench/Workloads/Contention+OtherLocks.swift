@@ -1,11 +1,13 @@
 import RedisServers
 
 extension Bench {
-    /// The same 64 contenders with the locks that people would use instead, and with clients that may not stand in line.
+    /// Compares 64 contenders on this library's wait queue with random retries, PostgreSQL's advisory locks and
+    /// redis-py.
     ///
-    /// Each has a client of its own, because tasks of one client wait in order even without a line.
+    /// Each contender has its own client, because the tasks of one client are served in order even without a wait
+    /// queue.
     func compareOtherLocks(on fleet: RedisFleet) async throws {
-        // A user who may not stand in line tries again after random times, as with other Redlock libraries.
+        // An ACL user without ZADD cannot enqueue. Its clients retry after random delays, like other Redlock libraries.
         for server in fleet.servers {
             _ = try await server.command(["ACL", "SETUSER", "impatient", "on", ">x", "~*", "&*", "+@all", "-zadd"])
         }
@@ -23,7 +25,7 @@ extension Bench {
         ]
         let contestants = possible.compactMap(\.self)
 
-        // Some wait for many seconds.
+        // Long turns, because some contenders wait for many seconds.
         let trials = try await longTrials(of: contestants, "other locks", turns: 3, seconds: 10)
         for (contestant, own) in zip(contestants, trials) {
             report(contestant.name, [.rate, .acquireP50, .acquireP99, .acquireMax, .fewestHolds, .mostHolds], of: own)

@@ -1,34 +1,36 @@
 import RedisServers
 import Redlock
 
-/// Many tasks that want one lock.
 extension Bench {
-    /// How long each has it.
+    /// How long each contender holds a contended lock.
     static let hold = Duration.milliseconds(1)
 
-    /// At best, one hold follows the other after one round trip.
+    /// W4: many tasks contend for one lock. In the ideal case, each hold follows the previous one after one round trip.
     func contention(on fleet: RedisFleet) async throws {
         for (contenders, clients) in isQuick ? [(2, 2), (64, 4)] : [(2, 2), (64, 1), (64, 4), (64, 64)] {
             try await compareToOneTask(contenders, clients: clients, fleet)
         }
-        try await withRedisFleet { suffering in
+        try await withRedisFleet { degraded in
             if !isQuick {
-                suffering[0].pause()
-                try await compare("one node paused", suffering, healthy: fleet)
-                suffering[0].resume()
+                degraded[0].pause()
+                try await compare("one node paused", degraded, healthy: fleet)
+                degraded[0].resume()
             }
-            for node in [0, 1] { await suffering[node].kill() }
-            try await compare("two nodes dead", suffering, healthy: fleet)
+            for node in [0, 1] { await degraded[node].kill() }
+            try await compare("two nodes dead", degraded, healthy: fleet)
             if !isQuick {
-                try await suffering[0].restart()
-                try await compare("one node dead, one back and empty", suffering, healthy: fleet)
+                try await degraded[0].restart()
+                try await compare("one node dead, one back and empty", degraded, healthy: fleet)
             }
         }
         try await compareOtherLocks(on: fleet)
     }
 
-    /// Tasks that want the same lock, hold it for a moment, and want it again at once. They are divided among new clients, which are as many
-    /// as there are processes in real life.
+    /// Makes a contestant whose tasks acquire one lock, hold it briefly, and request it again immediately.
+    ///
+    /// The tasks are divided among `count` new clients, each of which stands for one process of a service.
+    ///
+    /// - Parameter user: the credentials for the URLs, as `name:password@`.
     func contestant(
         _ name: String, _ fleet: RedisFleet, contenders: Int = 64, clients count: Int, as user: String = ""
     ) throws -> CycleContestant {
@@ -40,15 +42,17 @@ extension Bench {
         }
     }
 
-    /// Everybody should have his turn several times. Clients that all begin at once need a second to learn the nodes' clocks.
+    /// Runs trials that are long enough for every contender to get the lock several times.
+    ///
+    /// The warm-up is long, too: clients that all start at once need a second to learn the nodes' clocks.
     func longTrials(
         of contestants: [any Contestant], _ circumstances: String, turns: Int = 5, seconds: Double = 3
     ) async throws -> [[Trial]] {
-        let (turns, seconds) = isQuick ? (2, 0.5) : (turns, seconds)
-        return try await trials(of: contestants, circumstances, turns: turns, seconds: seconds, warmUp: 1.2)
+        try await trials(
+            of: contestants, circumstances, turns: isQuick ? 2 : turns, seconds: isQuick ? 0.5 : seconds, warmUp: 1.2)
     }
 
-    /// A task that is alone needs a hold and a round trip, and so would each contender at best.
+    /// Compares contenders with the ideal that a single task shows: one hold and one round trip for each acquisition.
     private func compareToOneTask(_ contenders: Int, clients: Int, _ fleet: RedisFleet) async throws {
         let circumstances = "\(contenders) contenders in \(clients) client\(clients == 1 ? "" : "s"), 1 ms holds"
         let together = try contestant("contenders", fleet, contenders: contenders, clients: clients)
@@ -63,11 +67,11 @@ extension Bench {
         await shutdownClients()
     }
 
-    /// 64 contenders in 4 clients, with nodes in trouble and without.
-    private func compare(_ trouble: String, _ suffering: RedisFleet, healthy: RedisFleet) async throws {
-        let contestants = [try contestant(trouble, suffering, clients: 4), try contestant("healthy", healthy, clients: 4)]
-        let trials = try await longTrials(of: contestants, trouble)
-        report("the same with \(trouble)", [.rate, .acquireP99, .acquireMax, .share], of: trials[0], to: trials[1], named: "healthy")
+    /// Compares 64 contenders in 4 clients on degraded nodes with the same load on healthy nodes.
+    private func compare(_ outage: String, _ degraded: RedisFleet, healthy: RedisFleet) async throws {
+        let contestants = [try contestant(outage, degraded, clients: 4), try contestant("healthy", healthy, clients: 4)]
+        let trials = try await longTrials(of: contestants, outage)
+        report("the same with \(outage)", [.rate, .acquireP99, .acquireMax, .share], of: trials[0], to: trials[1], named: "healthy")
         await shutdownClients()
     }
 }

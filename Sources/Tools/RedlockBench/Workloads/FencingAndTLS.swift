@@ -2,11 +2,12 @@ import RedisServers
 import Redlock
 
 extension Bench {
-    /// Reference: the same client without fencing tokens and TLS.
+    /// W2: the cost of fencing tokens and of TLS. Reference: a client with neither.
     func fencingAndTLS(on fleet: RedisFleet) async throws {
         let certificate = try await CertificateAuthority().certificate()
         try await withRedisFleet(5, RedisServer.Options(tls: certificate)) { secured in
-            let (plain, fenced) = (try client(fleet.urls), try client(fleet.urls, fencing: true))
+            let plain = try client(fleet.urls)
+            let fenced = try client(fleet.urls, fencing: true)
             let encrypted = try client(secured.urls)
             for tasks in isQuick ? [1, 1024] : [1, 64, 1024] {
                 let trials = try await trials(
@@ -19,7 +20,8 @@ extension Bench {
                 report("fencing, concurrency \(tasks)", metrics, of: trials[1], to: trials[0], named: "without")
                 report("TLS, concurrency \(tasks)", metrics, of: trials[2], to: trials[0], named: "without")
             }
-            let (raised, granted) = (Double(fenced.statistics.raised), Double(fenced.statistics.granted))
+            let raised = Double(fenced.statistics.raised)
+            let granted = Double(fenced.statistics.granted)
             note("\(Quantity.grouped(raised)) of \(Quantity.grouped(granted)) fenced grants needed a second round.")
         }
     }

@@ -2,7 +2,8 @@ import RedisServers
 import Redlock
 
 extension Bench {
-    /// How costs grow with the number of nodes, of resources and of lanes. Reference: the first number.
+    /// W7: how costs grow with the number of nodes, of resources and of coordinators. Reference: the first count of
+    /// each.
     func growth(on fleet: RedisFleet) async throws {
         try await withRedisFleet(15) { many in
             try await compare([5, 1, 3, 7, 9, 15], of: "node", many, tasks: 64) { try client(Array(many.urls.prefix($0))) }
@@ -12,7 +13,9 @@ extension Bench {
         try await compare([1, 2, 4, 8], of: "lane", fleet, tasks: 256) { try client(fleet.urls, lanes: $0) }
     }
 
-    /// - Parameter resources: how many locks each task takes in turn.
+    /// Runs one contestant for each of `counts`, and reports each relative to the first.
+    ///
+    /// - Parameter resources: the number of resources that each task cycles through, for a count.
     private func compare(
         _ counts: [Int], of what: String, _ fleet: RedisFleet, tasks: Int, resources: (Int) -> Int = { _ in 1 },
         client: (Int) throws -> Redlock
@@ -22,7 +25,7 @@ extension Bench {
             CycleContestant(
                 try client(count), concurrency: tasks, name: name, resourcesEach: resources(count), meter: meter(fleet))
         }
-        let trials = try await trials(of: contestants, "\(what)s", seconds: isQuick ? turn / 2 : turn)
+        let trials = try await trials(of: contestants, "\(what)s", seconds: isQuick ? turnSeconds / 2 : turnSeconds)
         for (name, own) in zip(names, trials).dropFirst() {
             report(name, [.acquireP50, .clientCPU, .rate], of: own, to: trials[0], named: names[0])
         }

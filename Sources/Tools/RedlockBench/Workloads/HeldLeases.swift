@@ -4,15 +4,16 @@ import Redlock
 import RedlockCore
 
 extension Bench {
-    /// Many leases that extend themselves. Measures the CPU of an extension and the memory of a lease.
+    /// W6: many self-extending leases. Measures the CPU time of an extension and the memory of a lease.
     func heldLeases(on fleet: RedisFleet) async throws {
-        // Every lease is extended once in a third of the ttl.
+        // Each lease is extended once per third of its TTL.
         try await hold(10_000, .seconds(12), fleet)
         if !isQuick { try await hold(100_000, .seconds(60), fleet) }
     }
 
     private func hold(_ count: Int, _ ttl: Duration, _ fleet: RedisFleet) async throws {
-        let (circumstances, redlock) = ("\(Quantity.grouped(Double(count))) leases", try client(fleet.urls))
+        let circumstances = "\(Quantity.grouped(Double(count))) leases"
+        let redlock = try client(fleet.urls)
         await (try redlock.acquire("bench/first", ttl: ttl)).release()
         let before = ProcessStatistics.residentBytes()
         show("\(circumstances): acquiring")

@@ -3,11 +3,12 @@ import NIOCore
 import RedisServers
 
 extension Bench {
-    /// Servers that are far away. Reference: one round trip to a majority.
-    func distance(to fleet: RedisFleet) async throws {
+    /// W10: `withLock` with 1 ms of delay in each direction of every link. Reference: one round trip to a quorum.
+    func networkDelay(on fleet: RedisFleet) async throws {
         let proxy = try await FaultProxy(clients: 1, nodePorts: fleet.servers.map(\.port))
         for link in proxy.links([0], Array(fleet.servers.indices)) { await link.begin(0, LinkCondition(delay: .milliseconds(1))) }
-        let (redlock, meter) = (try client(proxy.urls(for: 0)), meter(fleet))
+        let redlock = try client(proxy.urls(for: 0))
+        let meter = meter(fleet)
         let contestants: [any Contestant] = [
             try FloorContestant("round trip", locks: false, ports: proxy.ports(of: 0), concurrency: 1, meter: meter),
             CycleContestant.scoped(redlock, concurrency: 1, name: "release awaited", meter: meter),

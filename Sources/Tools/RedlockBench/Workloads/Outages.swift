@@ -3,34 +3,35 @@ import Redlock
 import RedlockCore
 
 extension Bench {
-    /// Some nodes are frozen or dead. Reference: five healthy nodes. Also the memory that a silent node costs.
+    /// W3: latency with paused or dead nodes, and the memory that a paused node costs. Reference: five healthy nodes.
     func outages(on fleet: RedisFleet) async throws {
-        try await withRedisFleet(5) { suffering in
-            let (healthy, troubled) = (try client(fleet.urls), try client(suffering.urls))
+        try await withRedisFleet(5) { degraded in
+            let healthy = try client(fleet.urls)
+            let degradedClient = try client(degraded.urls)
             func compare(_ outage: String) async throws {
                 for tasks in [1, 64] {
                     let circumstances = "\(outage), concurrency \(tasks)"
                     let trials = try await trials(
                         of: [
-                            CycleContestant(troubled, concurrency: tasks, name: outage, meter: meter(suffering)),
+                            CycleContestant(degradedClient, concurrency: tasks, name: outage, meter: meter(degraded)),
                             CycleContestant(healthy, concurrency: tasks, name: "healthy", meter: meter(fleet)),
                         ], circumstances)
                     report(circumstances, [.acquireP50, .acquireP99, .cycleP99, .rate], of: trials[0], to: trials[1], named: "healthy")
                 }
             }
-            suffering[0].pause()
+            degraded[0].pause()
             try await compare("one paused")
-            await suffering[0].kill()
+            await degraded[0].kill()
             try await compare("one dead")
-            await suffering[1].kill()
+            await degraded[1].kill()
             try await compare("two dead")
             await shutdownClients()
         }
         try await compareMemory(on: fleet)
     }
 
-    /// One of three nodes is frozen, so every split vote depends on it. Reference: three healthy nodes.
-    func outageOfOneInThree() async throws {
+    /// W11: one of three nodes is paused, so every split vote depends on that node. Reference: three healthy nodes.
+    func oneOfThreePaused() async throws {
         let ttl = Duration.seconds(10)
         let waiting = Duration.seconds(60)
         try await compareWithOneOfThreePaused("16 tasks with free locks") { client, task in
@@ -46,7 +47,8 @@ extension Bench {
 
     /// Runs `cycle` in 16 tasks of 8 clients, on new servers.
     ///
-    /// The node freezes after the clients have connected and worked. A node that was never reached is merely down.
+    /// The node is paused only after the clients have used it. A node that was never reached would simply count as
+    /// down.
     private func compareWithOneOfThreePaused(
         _ load: String, cycle: @escaping @Sendable (Redlock, _ task: Int) async throws -> Instant
     ) async throws {
@@ -58,22 +60,23 @@ extension Bench {
         }
         let circumstances = "one of three paused, \(load)"
         try await withRedisFleet(3) { healthy in
-            try await withRedisFleet(3) { suffering in
-                let contestants = [try contestant("one paused", on: suffering), try contestant("healthy", on: healthy)]
+            try await withRedisFleet(3) { degraded in
+                let contestants = [try contestant("one paused", on: degraded), try contestant("healthy", on: healthy)]
                 _ = try await contestants[0].run(seconds: 0.2)
-                suffering[0].pause()
+                degraded[0].pause()
                 let trials = try await trials(
                     of: contestants, circumstances, turns: isQuick ? 2 : 5, seconds: isQuick ? 0.25 : 1, warmUp: isQuick ? 0.6 : 1.2)
                 report(circumstances, [.rate, .acquireP99, .acquireMax], of: trials[0], to: trials[1], named: "healthy")
-                suffering[0].resume()
+                degraded[0].resume()
                 await shutdownClients()
             }
         }
     }
 
-    /// How much more memory is used after many cycles with a silent node than after the same cycles without.
+    /// Measures how much more memory many cycles use with a paused node than with healthy nodes.
     ///
-    /// Both runs are in this process. The healthy run is first, so that memory it leaves behind does not count for the other.
+    /// Both runs are in this process. The healthy run comes first, so that the memory it retains is part of the
+    /// baseline.
     private func compareMemory(on fleet: RedisFleet) async throws {
         let cycles = isQuick ? 60_000 : 300_000
         let contestant = CycleContestant(try client(fleet.urls), concurrency: 64, meter: meter(fleet))

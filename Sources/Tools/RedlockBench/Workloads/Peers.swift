@@ -1,7 +1,8 @@
 import RedisServers
 
 extension Bench {
-    /// The Redlock libraries of Python, and redis-py's lock on one node, compared to this library with 1 and 64 callers.
+    /// PEERS: Python's Redlock libraries and redis-py's single-node lock, with 1 and 64 callers. Reference: this
+    /// library.
     func peers(on fleet: RedisFleet) async throws {
         guard !isQuick else { return note("left out with --quick.") }
         show("making a Python environment")

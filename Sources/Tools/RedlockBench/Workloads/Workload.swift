@@ -1,9 +1,9 @@
 import RedisServers
 
-/// One kind of load, and what is measured under it.
+/// One scenario of the benchmark, which `--only` selects by its name.
 struct Workload: Sendable {
     let name, title: String
-    /// Measures and adds to the report. It gets five fresh, healthy servers, and must leave them healthy.
+    /// Runs the scenario, and adds its figures to the report. The five servers are healthy, and must be left healthy.
     let run: @Sendable (Bench, RedisFleet) async throws -> Void
 
     static let all = [
@@ -13,15 +13,15 @@ struct Workload: Sendable {
         Workload(
             name: "W4", title: "2 and 64 contenders for one lock, in 1, 4 and 64 clients, while nodes are down, and with other locks",
             run: { try await $0.contention(on: $1) }),
-        Workload(name: "W5", title: "from a release to the next grant") { try await $0.handOff(on: $1) },
+        Workload(name: "W5", title: "from a release to the next grant") { try await $0.handover(on: $1) },
         Workload(name: "W6", title: "10,000 and 100,000 leases that extend themselves") { try await $0.heldLeases(on: $1) },
         Workload(name: "W7", title: "growth with nodes, resources, lanes") { try await $0.growth(on: $1) },
         Workload(name: "W8", title: "heap allocations per cycle") { try await $0.allocations(on: $1) },
-        Workload(name: "W9", title: "shared locks, two at once, permits") { try await $0.family(on: $1) },
-        Workload(name: "W10", title: "withLock on a free lock, with 1 ms of delay on every link") { try await $0.distance(to: $1) },
+        Workload(name: "W9", title: "shared locks, two at once, permits") { try await $0.lockTypes(on: $1) },
+        Workload(name: "W10", title: "withLock on a free lock, with 1 ms of delay on every link") { try await $0.networkDelay(on: $1) },
         Workload(
             name: "W11", title: "three nodes, one paused: free locks, a contended lock, permits",
-            run: { bench, _ in try await bench.outageOfOneInThree() }),
+            run: { bench, _ in try await bench.oneOfThreePaused() }),
         Workload(name: "PEERS", title: "redlock-py, pottery and redis-py's lock; not with --quick") { try await $0.peers(on: $1) },
     ]
 }

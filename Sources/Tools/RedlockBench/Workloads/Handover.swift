@@ -3,10 +3,12 @@ import Redlock
 import RedlockNode
 
 extension Bench {
-    /// How long after a release the one who waits has the lock.
-    func handOff(on fleet: RedisFleet) async throws {
-        let (redlock, meter) = (try client(fleet.urls), meter(fleet))
-        let (ttl, hold) = (Duration.seconds(10), Duration.milliseconds(20))
+    /// W5: the latency from a release until the next waiter holds the lock. Reference: an uncontended acquire.
+    func handover(on fleet: RedisFleet) async throws {
+        let redlock = try client(fleet.urls)
+        let meter = meter(fleet)
+        let ttl = Duration.seconds(10)
+        let hold = Duration.milliseconds(20)
         let waiting = CycleContestant(name: "hand-off", meter: meter) { _, _, begun in
             let held = try await redlock.acquire("bench/handed-on", ttl: ttl)
             async let next = redlock.acquire("bench/handed-on", ttl: ttl)
@@ -15,7 +17,7 @@ extension Bench {
             await held.release()
             return try await next.released()
         }
-        // As rarely, because after a rest, processors and caches are slow for both.
+        // The reference sleeps just as long, because idle processors and cold caches slow down both contestants.
         let alone = CycleContestant(name: "acquire alone", meter: meter) { _, _, begun in
             try await Task.sleep(for: hold)
             begun = BootClock.now()

@@ -2,9 +2,11 @@ import RedisServers
 import Redlock
 
 extension Bench {
-    /// The other kinds of locks, one task each. Reference: a plain lock.
-    func family(on fleet: RedisFleet) async throws {
-        let (redlock, meter, ttl) = (try client(fleet.urls), meter(fleet), Duration.seconds(10))
+    /// W9: a shared lock, a lock on two resources and a semaphore permit, each with one task. Reference: a plain lock.
+    func lockTypes(on fleet: RedisFleet) async throws {
+        let redlock = try client(fleet.urls)
+        let meter = meter(fleet)
+        let ttl = Duration.seconds(10)
         let permits = redlock.semaphore("bench/permits", permits: 3)
         let contestants = [
             CycleContestant("plain", meter) { try await redlock.acquire("bench/plain", ttl: ttl) },
