@@ -72,11 +72,13 @@ final class PermitQueue: Sendable {
         var isSurveying = false
         /// When the last survey began, or when it failed.
         var surveyedAt: Stamp = 0
+        var lastSurveyEndedAt: Instant?
         /// Since when this process has known of no free permit.
         var fullSince: Instant?
         var isClosed = false
 
         var first: Caller? { callers.first { !$0.isRequesting }?.caller }
+        var oldest: Caller? { callers.first?.caller }
 
         mutating func tick() -> Stamp {
             clock += 1
@@ -102,12 +104,14 @@ final class PermitQueue: Sendable {
 
     init(permits: Int) { self.permits = permits }
 
-    /// Changes the line, and wakes the call that has become the first one.
+    /// Changes the line, and wakes the first call if it has just become the first or the oldest one.
     private func change<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
         let (value, next) = state.withLock { state in
             let first = state.first
+            let oldest = state.oldest
             let value = body(&state)
-            return (value, state.first === first ? nil : state.first)
+            let isPromoted = state.first !== first || (state.oldest !== oldest && state.oldest === first)
+            return (value, isPromoted ? state.first : nil)
         }
         next?.wake()
         return value
@@ -146,6 +150,9 @@ final class PermitQueue: Sendable {
 
     func isFirst(_ caller: Caller) -> Bool { state.withLock { $0.first === caller } }
 
+    /// Whether no call is ahead of this one, not even one that is requesting a permit.
+    func isOldest(_ caller: Caller) -> Bool { state.withLock { $0.oldest === caller } }
+
     /// From now on, the call is woken whenever there is news about a permit, also if it is not the first one.
     func beginConcluding(_ caller: Caller) {
         state.withLock { state in
@@ -158,6 +165,7 @@ final class PermitQueue: Sendable {
     // MARK: What is known
 
     var isAnyFree: Bool { state.withLock { !$0.free.isEmpty } }
+    var lastSurveyEndedAt: Instant? { state.withLock { $0.lastSurveyEndedAt } }
     var fullSince: Instant? { state.withLock { $0.fullSince } }
 
     /// Whether every permit has had a holder since the call began, and those that are free again go to calls ahead of it.
@@ -194,6 +202,14 @@ final class PermitQueue: Sendable {
             return state.claim(slot)
         }
     }
+
+    /// Claims a permit that is probably free for the oldest call, which stays the first one meanwhile.
+    func claimFreeKeepingTurn() -> Claim? {
+        state.withLock { state in state.free.popLast().map { state.claim($0) } }
+    }
+
+    /// Ends a claim without saying whether the permit is taken.
+    func withdraw(_ claim: Claim) { publish { $0.claimed.remove(claim.slot) } }
 
     /// Claims a permit that is not known to have had a holder since the call began.
     func claimUnverified(for caller: Caller, from start: Int, evenIfClaimed: Bool) -> Claim? {
@@ -268,6 +284,7 @@ final class PermitQueue: Sendable {
     func endSurvey(_ survey: PermitSurvey?, startedAt: Stamp, now: Instant) {
         publish { state in
             state.isSurveying = false
+            state.lastSurveyEndedAt = now
             state.surveyedAt = survey == nil ? state.tick() : startedAt
             if let survey {
                 // What happened to a permit after the survey began is newer than the survey.

@@ -126,14 +126,18 @@ struct PermitSearch {
         let mayRace = refusals < Self.mostRaces
         if mayRace, let claim = line.claimFree(for: caller) { return try await request(claim) }
         guard line.isFirst(caller) else {
-            hasWaited = true
-            let nextOutageCheck = limits.outageBudget == nil ? .distantFuture : redlock.now + Self.outageCheckInterval
-            await sleepUnlessServiceEnds(until: min(limits.giveUpAt, nextOutageCheck))
+            await waitForTurn()
             return nil
         }
-        if needsSurveySince == nil { needsSurveySince = line.stamp() }
+        // A call that has waited behind another one relies on the surveys of that one.
+        if needsSurveySince == nil { needsSurveySince = hasWaited ? .min : line.stamp() }
         if mayRace, needsSurvey {
             await survey()
+            return nil
+        }
+        // A call ahead may yet be refused. It would then stand behind this one at the nodes.
+        guard line.isOldest(caller) else {
+            await waitForTurn()
             return nil
         }
         hasWaited = true
@@ -148,15 +152,19 @@ struct PermitSearch {
         }
     }
 
-    /// Stands in line for a few permits until one of them is granted, another one is free, or the time is over.
+    private mutating func waitForTurn() async {
+        hasWaited = true
+        let nextOutageCheck = limits.outageBudget == nil ? .distantFuture : redlock.now + Self.outageCheckInterval
+        await sleepUnlessServiceEnds(until: min(limits.giveUpAt, nextOutageCheck))
+    }
+
+    /// Stands in line for a few permits until one of them or another one is granted, or the time is over.
     private func standInLine(until end: Instant) async throws(RedlockError) -> Permit? {
         let waiting = max(end - redlock.now, .zero)
         var rivals: [Rival] = []
         for slot in line.worthWaitingFor(Self.linesAtOnce, from: randomSlot) { rivals.append { await stand(for: slot, waiting: waiting) } }
-        rivals.append {
-            await watchForFreePermit(until: end)
-            return .stop
-        }
+        let hasPlaces = !rivals.isEmpty
+        rivals.append { await watchForFreePermit(until: end, keepingPlaces: hasPlaces) }
         return try await race(rivals)
     }
 
@@ -173,12 +181,23 @@ struct PermitSearch {
     }
 
     /// Surveys until a permit is free: often at first, and more and more seldom while none is.
-    private func watchForFreePermit(until end: Instant) async {
-        var isOver: Bool {
-            redlock.now >= end || Task.isCancelled || line.isClosed || line.isAnyFree || mustOutlastOutage || redlock.waitsNoLonger
-        }
-        var lastSurveyAt = redlock.now
+    ///
+    /// - Parameter keepingPlaces: whether to request such a permit here. Leaving the lines for it would cost the call its places,
+    ///   although the nodes have usually handed the permit to another client.
+    private func watchForFreePermit(until end: Instant, keepingPlaces: Bool) async -> RaceResult {
+        var isOver: Bool { redlock.now >= end || Task.isCancelled || line.isClosed || mustOutlastOutage || redlock.waitsNoLonger }
+        var lastSurveyAt = line.lastSurveyEndedAt ?? redlock.now
         while !isOver {
+            if line.isAnyFree {
+                guard keepingPlaces, let claim = line.claimFreeKeepingTurn() else { return .stop }
+                let result = await verify(claim.slot)
+                guard case .refused = result else {
+                    line.withdraw(claim)
+                    return result
+                }
+                line.notGranted(claim, to: caller, isTaken: true)
+                continue
+            }
             let fullFor = lastSurveyAt - (line.fullSince ?? lastSurveyAt)
             let nextSurveyAt = lastSurveyAt + min(max(fullFor / 4, .milliseconds(10)), .milliseconds(500))
             if redlock.now < nextSurveyAt {
@@ -188,6 +207,7 @@ struct PermitSearch {
                 lastSurveyAt = redlock.now
             }
         }
+        return .stop
     }
 
     // MARK: Concluding
