@@ -1,102 +1,79 @@
 import RedlockCore
 import Synchronization
 
-/// The calls of one process that want a permit of the same semaphore, in line, and what they know about its permits.
+/// The FIFO queue of one client's calls for a semaphore, and their shared knowledge of its permits.
 ///
-/// The calls share their surveys and refusals, so a thousand calls that wait load the nodes no more than one. Each fact has a stamp, which
-/// tells a call whether the fact is from its own time or from before.
+/// The calls share their surveys and refusals, so a thousand waiting calls load the nodes no more than one. Each fact
+/// carries a logical time, which shows a call whether the fact is newer than the call. `PermitSearch` has the algorithm.
+///
+/// The *head* is the oldest call that is not requesting a claimed permit. A requesting call keeps its position, but lets
+/// the next call be the head meanwhile, so several free permits are requested concurrently.
 final class PermitQueue: Sendable {
-    /// A logical time, which orders the starts of calls and of requests even where the clock shows the same for them.
-    typealias Stamp = UInt64
+    /// A counter that orders the starts of calls, requests and surveys, even where the clock shows the same instant.
+    typealias LogicalTime = UInt64
 
-    /// One of the calls.
-    final class Caller: Sendable {
-        private struct Signal {
-            var isPending = false
-            var sleeper: UnsafeContinuation<Void, Never>?
-        }
-
-        let joinedAt: Stamp
-        private let signal = Mutex(Signal())
-
-        fileprivate init(joinedAt: Stamp) { self.joinedAt = joinedAt }
-
-        /// Ends the call's present sleep, or else its next one.
-        func wake() {
-            let sleeper = signal.withLock { signal in
-                signal.isPending = signal.sleeper == nil
-                return signal.sleeper.take()
-            }
-            sleeper?.resume()
-        }
-
-        /// Waits until the call is woken, or the task is cancelled.
-        func sleep() async {
-            await withTaskCancellationHandler {
-                await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
-                    let wasWoken = signal.withLock { signal in
-                        defer { signal.isPending = false }
-                        if !signal.isPending { signal.sleeper = continuation }
-                        return signal.isPending
-                    }
-                    if wasWoken { continuation.resume() }
-                }
-            } onCancel: {
-                wake()
-            }
-        }
-    }
-
-    /// A permit that one call is about to request, so that the other calls choose different ones.
+    /// A call's local reservation of the permit that it is about to request, so that other calls choose different ones.
     struct Claim {
         let slot: Int
-        let startedAt: Stamp
+        let startedAt: LogicalTime
     }
 
     private struct State {
-        var clock: Stamp = 0
-        /// In the order in which they joined. A call that is requesting a permit keeps its place, and lets the next one go ahead.
-        var callers: [(caller: Caller, isRequesting: Bool)] = []
-        /// Calls that wait for no holder, and only need to know whether all permits are taken.
-        var concluding: [Caller] = []
-        /// Permits that are probably free. The last one is tried first.
+        var clock: LogicalTime = 0
+        /// All calls, oldest first.
+        var entries: [(waiter: PermitWaiter, isRequesting: Bool)] = []
+        /// The calls in the verifying step. Every change to the knowledge of permits wakes them.
+        var verifying: [PermitWaiter] = []
+        /// Permits that are probably free, as a stack: the last one is requested first.
         var free: [Int] = []
-        /// Permits whose key only some nodes had in the last survey.
-        var doubtful: [Int] = []
-        /// Permits that a call of this process is requesting.
+        /// Permits whose key was on only some of the nodes in the last survey.
+        var ambiguous: [Int] = []
+        /// Permits that a call of this client is requesting.
         var claimed: Set<Int> = []
-        /// Permits that this process holds.
+        /// Permits that this client holds.
         var held: Set<Int> = []
-        /// For each permit, a stamp at or after which it had a holder.
-        var takenAt: [Int: Stamp] = [:]
+        /// For each permit, the latest logical time at or after which it is known to have had a holder.
+        var takenAt: [Int: LogicalTime] = [:]
         var isSurveying = false
-        /// When the last survey began, or when it failed.
-        var surveyedAt: Stamp = 0
+        /// The logical time at which the last finished survey began or, if it got no quorum, ended.
+        var surveyedAt: LogicalTime = 0
         var lastSurveyEndedAt: Instant?
-        /// Since when this process has known of no free permit.
         var fullSince: Instant?
         var isClosed = false
 
-        var first: Caller? { callers.first { !$0.isRequesting }?.caller }
-        var oldest: Caller? { callers.first?.caller }
+        var head: PermitWaiter? { entries.first { !$0.isRequesting }?.waiter }
+        var oldest: PermitWaiter? { entries.first?.waiter }
 
-        mutating func tick() -> Stamp {
+        mutating func advanceClock() -> LogicalTime {
             clock += 1
             return clock
         }
 
-        mutating func mark(_ caller: Caller, isRequesting: Bool) {
-            if let index = callers.firstIndex(where: { $0.caller === caller }) { callers[index].isRequesting = isRequesting }
+        mutating func setRequesting(_ isRequesting: Bool, for waiter: PermitWaiter) {
+            guard let index = entries.firstIndex(where: { $0.waiter === waiter }) else { return }
+            entries[index].isRequesting = isRequesting
         }
 
         mutating func claim(_ slot: Int) -> Claim {
             claimed.insert(slot)
-            return Claim(slot: slot, startedAt: tick())
+            return Claim(slot: slot, startedAt: advanceClock())
         }
 
-        mutating func noteTaken(_ slot: Int, at stamp: Stamp) { takenAt[slot] = max(takenAt[slot] ?? 0, stamp) }
+        mutating func recordTaken(_ slot: Int, at time: LogicalTime) { takenAt[slot] = max(takenAt[slot] ?? 0, time) }
 
-        func wasTaken(_ slot: Int, since stamp: Stamp) -> Bool { held.contains(slot) || takenAt[slot] ?? 0 > stamp }
+        /// Whether the permit is known to have had a holder after `time`.
+        func wasTaken(_ slot: Int, since time: LogicalTime) -> Bool { held.contains(slot) || takenAt[slot] ?? 0 > time }
+
+        func isHeldOrClaimed(_ slot: Int) -> Bool { held.contains(slot) || claimed.contains(slot) }
+
+        /// Adopts a survey's result, except for permits that this client has learned more about since the survey began.
+        mutating func merge(_ survey: PermitSurvey, startedAt: LogicalTime) {
+            let releasedSince = free.filter { wasTaken($0, since: startedAt) }
+            let stillFree = survey.free.filter { !wasTaken($0, since: startedAt) && !claimed.contains($0) }
+            free = stillFree + releasedSince
+            ambiguous = survey.ambiguous
+            for slot in survey.taken { recordTaken(slot, at: startedAt) }
+        }
     }
 
     private let permits: Int
@@ -104,148 +81,174 @@ final class PermitQueue: Sendable {
 
     init(permits: Int) { self.permits = permits }
 
-    /// Changes the line, and wakes the first call if it has just become the first or the oldest one.
-    private func change<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
-        let (value, next) = state.withLock { state in
-            let first = state.first
-            let oldest = state.oldest
+    /// Changes the queue of calls, and wakes the head if it has just become the head or the oldest call.
+    private func updateQueue<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
+        let (value, promoted) = state.withLock { state in
+            let previousHead = state.head
+            let previousOldest = state.oldest
             let value = body(&state)
-            let isPromoted = state.first !== first || (state.oldest !== oldest && state.oldest === first)
-            return (value, isPromoted ? state.first : nil)
+            let headBecameOldest = state.oldest !== previousOldest && state.oldest === previousHead
+            let isPromoted = state.head !== previousHead || headBecameOldest
+            return (value, isPromoted ? state.head : nil)
         }
-        next?.wake()
+        promoted?.wake()
         return value
     }
 
-    /// Changes what is known about the permits, and wakes the calls that act on it.
-    private func publish(_ body: (inout State) -> Void) {
-        let (first, concluding) = state.withLock { state in
+    /// Changes the knowledge of permits, and wakes the calls that act on it: the head and all verifying calls.
+    private func updatePermits(_ body: (inout State) -> Void) {
+        let (head, verifying) = state.withLock { state in
             body(&state)
-            return (state.first, state.concluding)
+            return (state.head, state.verifying)
         }
-        first?.wake()
-        for caller in concluding { caller.wake() }
+        head?.wake()
+        for waiter in verifying { waiter.wake() }
     }
 
-    /// Permit numbers from `start` on, and then those before it.
-    private func slots(from start: Int) -> some Sequence<Int> { (0..<permits).lazy.map { [permits] in (start + $0) % permits } }
+    /// All permit numbers, beginning with `start` and wrapping around.
+    private func slots(startingAt start: Int) -> some Sequence<Int> {
+        (0..<permits).lazy.map { [permits] in (start + $0) % permits }
+    }
 
     // MARK: Calls
 
-    /// Takes the last place in line.
-    func join() -> Caller {
+    /// Appends a new call to the queue.
+    func join() -> PermitWaiter {
         state.withLock { state in
-            let caller = Caller(joinedAt: state.tick())
-            state.callers.append((caller, false))
-            return caller
+            let waiter = PermitWaiter(joinedAt: state.advanceClock())
+            state.entries.append((waiter: waiter, isRequesting: false))
+            return waiter
         }
     }
 
-    func leave(_ caller: Caller) {
-        change { state in
-            state.callers.removeAll { $0.caller === caller }
-            state.concluding.removeAll { $0 === caller }
+    /// Removes a call that has ended, and wakes its successor.
+    func leave(_ waiter: PermitWaiter) {
+        updateQueue { state in
+            state.entries.removeAll { $0.waiter === waiter }
+            state.verifying.removeAll { $0 === waiter }
         }
     }
 
-    func isFirst(_ caller: Caller) -> Bool { state.withLock { $0.first === caller } }
+    /// Whether every older call is requesting a claimed permit, and this call is not.
+    func isHead(_ waiter: PermitWaiter) -> Bool { state.withLock { $0.head === waiter } }
 
-    /// Whether no call is ahead of this one, not even one that is requesting a permit.
-    func isOldest(_ caller: Caller) -> Bool { state.withLock { $0.oldest === caller } }
+    /// Whether the queue has no older call, not even one that is requesting a permit.
+    func isOldest(_ waiter: PermitWaiter) -> Bool { state.withLock { $0.oldest === waiter } }
 
-    /// From now on, the call is woken whenever there is news about a permit, also if it is not the first one.
-    func beginConcluding(_ caller: Caller) {
+    /// Registers a call to be woken by every change to the knowledge of permits, even if it is not the head.
+    func beginVerifying(_ waiter: PermitWaiter) {
         state.withLock { state in
-            if !state.concluding.contains(where: { $0 === caller }) { state.concluding.append(caller) }
+            if !state.verifying.contains(where: { $0 === waiter }) { state.verifying.append(waiter) }
         }
     }
 
-    func stamp() -> Stamp { state.withLock { $0.tick() } }
+    /// Returns a logical time that is later than everything recorded so far.
+    func advanceClock() -> LogicalTime { state.withLock { $0.advanceClock() } }
 
-    // MARK: What is known
+    // MARK: Knowledge of permits
 
-    var isAnyFree: Bool { state.withLock { !$0.free.isEmpty } }
-    var lastSurveyEndedAt: Instant? { state.withLock { $0.lastSurveyEndedAt } }
+    /// Whether a survey or a local release has shown a permit to be free, and no call has claimed it.
+    var hasFreePermit: Bool { state.withLock { !$0.free.isEmpty } }
+
+    /// Since when surveys have found no free permit. Nil if this client has since acquired, released or found one.
     var fullSince: Instant? { state.withLock { $0.fullSince } }
 
-    /// Whether every permit has had a holder since the call began, and those that are free again go to calls ahead of it.
-    func isFull(for caller: Caller) -> Bool {
+    /// Whether every permit has had a holder since the call began, and older calls will take any that are free again.
+    func isVerifiedFull(for waiter: PermitWaiter) -> Bool {
         state.withLock { state in
-            guard (0..<permits).allSatisfy({ state.wasTaken($0, since: caller.joinedAt) }) else { return false }
-            return state.free.isEmpty || state.free.count <= state.callers.prefix { $0.caller !== caller }.count { !$0.isRequesting }
+            guard (0..<permits).allSatisfy({ state.wasTaken($0, since: waiter.joinedAt) }) else { return false }
+            if state.free.isEmpty { return true }
+            let olderCallsWithoutClaim = state.entries.prefix { $0.waiter !== waiter }.count { !$0.isRequesting }
+            return state.free.count <= olderCallsWithoutClaim
         }
     }
 
     /// The permits that are not known to have had a holder since the call began.
-    func unverified(for caller: Caller) -> [Int] {
-        state.withLock { state in (0..<permits).filter { !state.wasTaken($0, since: caller.joinedAt) } }
+    func unverifiedSlots(for waiter: PermitWaiter) -> [Int] {
+        state.withLock { state in (0..<permits).filter { !state.wasTaken($0, since: waiter.joinedAt) } }
     }
 
-    /// Permits to stand in line for: the doubtful ones, which may be free, and then others that this process does not have.
-    func worthWaitingFor(_ count: Int, from start: Int) -> [Int] {
+    /// Chooses up to `count` permits whose wait queues to join, leaving out those that this client holds or has claimed.
+    ///
+    /// Permits that the last survey left ambiguous come first, because they may be free.
+    func slotsToWaitFor(count: Int, startingAt start: Int) -> [Int] {
         state.withLock { state in
             var chosen: [Int] = []
-            for slot in state.doubtful + slots(from: start) where chosen.count < count {
-                if !state.held.contains(slot), !state.claimed.contains(slot), !chosen.contains(slot) { chosen.append(slot) }
+            for slot in state.ambiguous + slots(startingAt: start) where chosen.count < count {
+                if !state.isHeldOrClaimed(slot), !chosen.contains(slot) { chosen.append(slot) }
             }
             return chosen
         }
     }
 
-    // MARK: Requests
+    // MARK: Claims
 
-    /// Claims a permit that is probably free, if it is this call's turn. The next one in line can then claim another one.
-    func claimFree(for caller: Caller, outOfTurn: Bool = false) -> Claim? {
-        change { state in
-            guard outOfTurn || state.first === caller, let slot = state.free.popLast() else { return nil }
-            state.mark(caller, isRequesting: true)
+    /// Claims a permit that is probably free, if the call is the head or `outOfTurn` is true.
+    ///
+    /// The next call becomes the head, and can claim another permit at once.
+    func claimFreePermit(for waiter: PermitWaiter, outOfTurn: Bool = false) -> Claim? {
+        updateQueue { state in
+            guard outOfTurn || state.head === waiter, let slot = state.free.popLast() else { return nil }
+            state.setRequesting(true, for: waiter)
             return state.claim(slot)
         }
     }
 
-    /// Claims a permit that is probably free for the oldest call, which stays the first one meanwhile.
-    func claimFreeKeepingTurn() -> Claim? {
-        state.withLock { state in state.free.popLast().map { state.claim($0) } }
+    /// Claims a permit that is probably free for the call that waits at the nodes, which remains the head meanwhile.
+    func claimFreePermitKeepingHead() -> Claim? {
+        state.withLock { state in
+            guard let slot = state.free.popLast() else { return nil }
+            return state.claim(slot)
+        }
     }
-
-    /// Ends a claim without saying whether the permit is taken.
-    func withdraw(_ claim: Claim) { publish { $0.claimed.remove(claim.slot) } }
 
     /// Claims a permit that is not known to have had a holder since the call began.
-    func claimUnverified(for caller: Caller, from start: Int, evenIfClaimed: Bool) -> Claim? {
-        change { state in
-            let unverified = slots(from: start).filter { !state.wasTaken($0, since: caller.joinedAt) }
+    ///
+    /// - Parameter evenIfClaimed: whether to fall back on a permit that another call is already requesting.
+    func claimUnverifiedPermit(for waiter: PermitWaiter, startingAt start: Int, evenIfClaimed: Bool) -> Claim? {
+        updateQueue { state in
+            let unverified = slots(startingAt: start).filter { !state.wasTaken($0, since: waiter.joinedAt) }
             let unclaimed = unverified.first { !state.claimed.contains($0) }
             guard let slot = unclaimed ?? (evenIfClaimed ? unverified.first : nil) else { return nil }
-            state.mark(caller, isRequesting: true)
+            state.setRequesting(true, for: waiter)
             return state.claim(slot)
         }
     }
 
-    /// Claims a permit for a request that finds out whether the nodes can vote. The call keeps its turn meanwhile.
-    func claimAny(from start: Int) -> Claim {
+    /// Claims an arbitrary permit for a lock request that tests whether a quorum can vote. The head does not change.
+    func claimAnyPermit(startingAt start: Int) -> Claim {
         state.withLock { state in
-            let slot = slots(from: start).first { !state.held.contains($0) && !state.claimed.contains($0) } ?? start
+            let slot = slots(startingAt: start).first { !state.isHeldOrClaimed($0) } ?? start
             state.free.removeAll { $0 == slot }
             return state.claim(slot)
         }
     }
 
-    /// A claimed permit was not granted. The other permits that seemed free are forgotten, because that knowledge is as old.
+    /// Ends a claim without recording whether its permit is taken.
+    func withdraw(_ claim: Claim) {
+        updatePermits { $0.claimed.remove(claim.slot) }
+    }
+
+    // MARK: Results of lock requests
+
+    /// Ends a claim whose lock request got no permit.
     ///
-    /// - Parameter isTaken: whether the nodes refused it. Otherwise, the request failed.
-    func notGranted(_ claim: Claim, to caller: Caller, isTaken: Bool) {
-        publish { state in
+    /// Other permits that seemed free are forgotten, because that knowledge is just as stale. Only permits that this
+    /// client has released since the claim remain free.
+    ///
+    /// - Parameter wasRefused: true if the nodes refused the request, which verifies the permit; false after an error.
+    func recordNotGranted(_ claim: Claim, to waiter: PermitWaiter, wasRefused: Bool) {
+        updatePermits { state in
             state.claimed.remove(claim.slot)
-            if isTaken { state.noteTaken(claim.slot, at: claim.startedAt) }
+            if wasRefused { state.recordTaken(claim.slot, at: claim.startedAt) }
             state.free.removeAll { [takenAt = state.takenAt] slot in takenAt[slot] ?? 0 < claim.startedAt }
-            state.mark(caller, isRequesting: false)
+            state.setRequesting(false, for: waiter)
         }
     }
 
-    /// This process holds the permit.
-    func granted(_ slot: Int) {
-        publish { state in
+    /// Records that this client holds the permit, and ends any claim on it.
+    func recordGranted(_ slot: Int) {
+        updatePermits { state in
             state.claimed.remove(slot)
             state.held.insert(slot)
             state.free.removeAll { $0 == slot }
@@ -253,12 +256,12 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// A permit of this process was released or lost.
-    func ended(_ slot: Int) {
-        publish { state in
+    /// Records that this client has released or lost the permit, which is therefore probably free.
+    func recordLeaseEnded(_ slot: Int) {
+        updatePermits { state in
             guard state.held.remove(slot) != nil else { return }
-            let now = state.tick()
-            state.noteTaken(slot, at: now)
+            let now = state.advanceClock()
+            state.recordTaken(slot, at: now)
             state.free.append(slot)
             state.fullSince = nil
         }
@@ -266,48 +269,57 @@ final class PermitQueue: Sendable {
 
     // MARK: Surveys
 
-    func wasSurveyed(since stamp: Stamp) -> Bool { state.withLock { $0.surveyedAt > stamp } }
+    /// When the last survey ended, so that successive heads of the queue follow one survey schedule.
+    var lastSurveyEndedAt: Instant? { state.withLock { $0.lastSurveyEndedAt } }
 
-    /// Returns when the survey begins, or nil if one is under way.
-    func beginSurvey() -> Stamp? {
+    /// Whether a finished survey began after `time`, or failed after it.
+    func hasSurvey(since time: LogicalTime) -> Bool { state.withLock { $0.surveyedAt > time } }
+
+    /// Marks a survey as in flight, and returns its logical start time. Returns nil if another survey is in flight.
+    func beginSurvey() -> LogicalTime? {
         state.withLock { state in
             guard !state.isSurveying else { return nil }
             state.isSurveying = true
-            return state.tick()
+            return state.advanceClock()
         }
     }
 
-    /// The surveying call was cancelled, so another one has to ask.
-    func abandonSurvey() { publish { $0.isSurveying = false } }
+    /// Discards the survey of a cancelled call, and wakes the calls that can start another one.
+    func abandonSurvey() {
+        updatePermits { $0.isSurveying = false }
+    }
 
-    /// - Parameter survey: nil if the nodes did not say. Calls that have waited for this survey then do not try another one.
-    func endSurvey(_ survey: PermitSurvey?, startedAt: Stamp, now: Instant) {
-        publish { state in
+    /// Records the result of the survey in flight.
+    ///
+    /// - Parameter survey: nil if no quorum answered. The calls that waited for this survey then start no other one.
+    func endSurvey(_ survey: PermitSurvey?, startedAt: LogicalTime, now: Instant) {
+        updatePermits { state in
             state.isSurveying = false
             state.lastSurveyEndedAt = now
-            state.surveyedAt = survey == nil ? state.tick() : startedAt
             if let survey {
-                // What happened to a permit after the survey began is newer than the survey.
-                let releasedSince = state.free.filter { state.wasTaken($0, since: startedAt) }
-                let stillFree = survey.free.filter { !state.wasTaken($0, since: startedAt) && !state.claimed.contains($0) }
-                state.free = stillFree + releasedSince
-                state.doubtful = survey.doubtful
-                for slot in survey.taken { state.noteTaken(slot, at: startedAt) }
+                state.surveyedAt = startedAt
+                state.merge(survey, startedAt: startedAt)
+            } else {
+                state.surveyedAt = state.advanceClock()
             }
-            state.fullSince = state.free.isEmpty ? state.fullSince ?? now : nil
+            if !state.free.isEmpty {
+                state.fullSince = nil
+            } else if state.fullSince == nil {
+                state.fullSince = now
+            }
         }
     }
 
-    // MARK: End
+    // MARK: Shutdown
 
     var isClosed: Bool { state.withLock { $0.isClosed } }
 
-    /// The client is shut down, so nobody waits any more.
+    /// Wakes all calls when the client shuts down, so that they throw `shutDown`.
     func close() {
-        let callers = state.withLock { state in
+        let waiters = state.withLock { state in
             state.isClosed = true
-            return state.callers.map(\.caller)
+            return state.entries.map(\.waiter)
         }
-        for caller in callers { caller.wake() }
+        for waiter in waiters { waiter.wake() }
     }
 }

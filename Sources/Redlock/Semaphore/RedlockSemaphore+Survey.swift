@@ -1,27 +1,28 @@
 import RedlockCore
 import RedlockNode
 
-/// What a quorum of the nodes says about the keys of a semaphore's permits.
+/// The state of a semaphore's permits, as read from the first quorum of nodes that answered.
 struct PermitSurvey {
-    /// Permits whose key none of these nodes has.
+    /// Permits whose key no node of the quorum has.
     var free: [Int] = []
-    /// Permits whose key only some of these nodes have. Only a lock request can tell whether they have a holder.
-    var doubtful: [Int] = []
-    /// Permits whose key all of these nodes have.
+    /// Permits whose key only part of the quorum has. Only a lock request can decide whether they have a holder.
+    var ambiguous: [Int] = []
+    /// Permits whose key every node of the quorum has.
     var taken: [Int] = []
 }
 
-/// How a semaphore sees which permits are free, without taking them.
+/// Surveys: read-only `EXISTS` commands that find free permits without acquiring them.
 ///
 /// Safety does not depend on a survey: a permit is held only if its lock was granted.
 extension RedlockSemaphore {
-    /// Asks the nodes which permits are free, and tells the calls in line.
+    /// Reads which permits are free from a quorum, and records the result in the client's `PermitQueue`.
     ///
-    /// - Returns: false if another call is doing that already. The line wakes its first call and the concluding ones when that is done.
+    /// - Returns: false at once if another call's survey is in flight. When that survey ends, the queue wakes its head
+    ///   and all verifying calls.
     @discardableResult
     func survey() async -> Bool {
         guard let startedAt = line.beginSurvey() else { return false }
-        let survey = await askNodes()
+        let survey = await readPermits()
         if survey == nil, Task.isCancelled {
             line.abandonSurvey()
         } else {
@@ -30,10 +31,10 @@ extension RedlockSemaphore {
         return true
     }
 
-    /// Nil if too few nodes answer, or this client may not ask them.
-    private func askNodes() async -> PermitSurvey? {
+    /// Classifies every permit by its keys. Returns nil if no quorum answers, or ACL permissions forbid `EXISTS`.
+    private func readPermits() async -> PermitSurvey? {
         let keys = (0..<permits).map { slot in Array("\(redlock.configuration.settings.keyPrefix)\(name)#\(slot)".utf8) }
-        // While all are taken, one command for all of them is enough.
+        // While the semaphore stays full, one command with all keys confirms that.
         if line.fullSince != nil, permits > 1 {
             guard let counts = await countExisting([keys]) else { return nil }
             if counts.allSatisfy({ $0 == [Int64(permits)] }) { return PermitSurvey(taken: Array(0..<permits)) }
@@ -44,22 +45,24 @@ extension RedlockSemaphore {
             switch answers.count(where: { $0[slot] > 0 }) {
             case 0: survey.free.append(slot)
             case answers.count: survey.taken.append(slot)
-            default: survey.doubtful.append(slot)
+            default: survey.ambiguous.append(slot)
             }
         }
         survey.free = rotatedAtRandom(survey.free)
-        survey.doubtful = rotatedAtRandom(survey.doubtful)
+        survey.ambiguous = rotatedAtRandom(survey.ambiguous)
         return survey
     }
 
-    /// Lets clients that survey at the same moment begin with different permits.
+    /// Rotates `slots` by a random offset, so that clients that survey simultaneously request different permits first.
     private func rotatedAtRandom(_ slots: [Int]) -> [Int] {
         guard slots.count > 1 else { return slots }
         let first = Int(redlock.randomNumber() % UInt64(slots.count))
         return Array(slots[first...] + slots[..<first])
     }
 
-    /// How many keys of each group exist, at each node of the quorum that answers first.
+    /// Counts the existing keys of each group, with one `EXISTS` command per group.
+    ///
+    /// - Returns: the counts, indexed by node and then by group, from the first quorum to answer; nil without a quorum.
     private func countExisting(_ groups: [[[UInt8]]]) async -> [[Int64]]? {
         let needed = redlock.configuration.quorum.needed
         let answers: [[Int64]] = await poll.ask(groups.map { [Array("EXISTS".utf8)] + $0 }) { replies in

@@ -1,7 +1,7 @@
 import RedlockCore
 import Synchronization
 
-/// Lets a limited number of holders work at the same time, on any number of machines.
+/// A distributed counting semaphore, which limits the number of concurrent holders across any number of machines.
 ///
 /// ```swift
 /// let reports = redlock.semaphore("reports", permits: 3)
@@ -10,31 +10,33 @@ import Synchronization
 /// }
 /// ```
 ///
-/// Each permit is an ordinary lock with a number: `reports#0`, `reports#1` and `reports#2`. So it has the same guarantees, and its number
-/// belongs to its holder alone. A process that holds a permit for as long as it runs has a worker number of its own.
+/// Each permit is an ordinary lock with a numbered name: `reports#0`, `reports#1` and `reports#2`. A permit therefore has
+/// the guarantees of a lock, and its number belongs to its holder alone. For example, a process that holds a permit for
+/// its whole lifetime can use ``Permit/slot`` as a unique worker number.
 ///
-/// **Guaranteed:** never more than `permits` holders. If clients use different limits, the largest one applies. To lower the limit, restart
-/// the clients one after the other. The new limit holds when the last one has it.
+/// **Guaranteed:** there are never more than `permits` holders. If clients use different limits, the largest one applies.
+/// To lower the limit, restart the clients one by one with the new value. It takes effect when the last client has it.
 public final class RedlockSemaphore: Sendable {
-    /// One of the permits, and the lease on it.
+    /// A permit that the caller holds: its number, and the lease on its lock.
     public struct Permit: Sendable {
-        /// The number of the permit, from 0. No other holder has the same one.
+        /// The number of the permit, from 0 to `permits - 1`. No two simultaneous holders have the same number.
         public let slot: Int
-        /// The lease on the permit.
+        /// The lease on the permit's lock, which has the permit's validity and fencing token.
         public let lease: Lease
 
-        /// Gives the permit back. `withPermit` does that by itself.
+        /// Releases the permit, so that another caller can acquire it. `withPermit` releases its permit automatically.
         public func release() async { await lease.release() }
     }
 
-    /// The name of the semaphore, without the key prefix.
+    /// The name of the semaphore, without the client's key prefix.
     public let name: String
-    /// How many may hold a permit at the same time.
+    /// The number of permits, which is the maximum number of simultaneous holders.
     public let permits: Int
 
     let redlock: Redlock
-    /// The calls of this process that want a permit.
+    /// This client's calls that are acquiring a permit, and what they know about the permits.
     let line: PermitQueue
+    /// Sends the read-only commands of surveys to the nodes.
     let poll: NodePoll
 
     init(_ name: String, permits: Int, of redlock: Redlock) {
@@ -47,15 +49,19 @@ public final class RedlockSemaphore: Sendable {
 
     deinit { redlock.forget(SemaphoreID(name: name, permits: permits)) }
 
-    /// Runs `body` while holding a permit, and gives the permit back when the body ends.
+    /// Waits for a permit, runs `body` while holding it, and releases the permit when the body ends.
+    ///
+    /// If the permit's lease cannot be kept, the body's task is cancelled, as in `Redlock.withLock`.
     ///
     /// - Parameters:
     ///   - ttl: how long the nodes keep the permit if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL` if that is less.
     ///   - waiting: how long to wait for a permit. The default is ``RedlockConfiguration/waiting``.
     ///   - options: how the lease is kept. By default, it extends itself.
-    ///   - body: the work to do.
+    ///   - body: the work to do while holding the permit.
     /// - Returns: what the body returns.
-    /// - Throws: the same as `withLock`. `contended` means that all permits are taken.
+    /// - Throws: what the body throws; the errors of ``acquire(ttl:waiting:options:)``, where `contended` means that all
+    ///   permits are taken; `lost` if the permit was lost before the body finished; and `shutDown` if the client's
+    ///   shutdown cancelled the body.
     public func withPermit<Result>(
         ttl: Duration? = nil, waiting: Duration? = nil, options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (Permit) async throws -> Result
@@ -63,10 +69,14 @@ public final class RedlockSemaphore: Sendable {
         try await run(with: try await acquire(ttl: ttl, waiting: waiting, options: options), options, body)
     }
 
-    /// Runs `body` if a permit is free, and does nothing if all are taken.
+    /// Runs `body` while holding a permit if one is free, and returns nil without waiting if all permits are taken.
     ///
-    /// - Returns: what the body returns; nil if all permits are taken. The body has not run then.
-    /// - Throws: the same as `withPermit`. `contended` is always an error of the body.
+    /// - Parameters:
+    ///   - ttl: how long the nodes keep the permit if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL` if that is less.
+    ///   - options: how the lease is kept. By default, it extends itself.
+    ///   - body: the work to do while holding the permit.
+    /// - Returns: what the body returns, or nil if all permits are taken and the body did not run.
+    /// - Throws: the errors of ``withPermit(ttl:waiting:options:_:)``, except that `contended` can only come from the body.
     @discardableResult
     public func withPermitIfAvailable<Result>(
         ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -76,6 +86,7 @@ public final class RedlockSemaphore: Sendable {
         return try await run(with: permit, options, body)
     }
 
+    /// Runs `body` under the permit's lease, and makes errors name the semaphore instead of the permit's lock.
     private func run<Result>(
         with permit: Permit, _ options: LeaseOptions, _ body: @escaping @Sendable (Permit) async throws -> Result
     ) async throws -> Result {
@@ -86,46 +97,67 @@ public final class RedlockSemaphore: Sendable {
         }
     }
 
-    /// Waits for a permit and takes it.
+    /// Waits for a permit and acquires it. The caller must release it with ``Permit/release()``.
     ///
-    /// While any permit is free, this takes one or two round trips. Otherwise, the calls of one process get permits in the order in which
-    /// they asked. The first of them stands in line for a few permits, and looks now and then whether another one is free.
+    /// While any permit is free, this takes one or two round trips. Otherwise, the calls of one client get permits in the
+    /// order in which they were made. The oldest call joins the nodes' wait queues for a few permits, and periodically
+    /// checks whether any other permit is free.
     ///
-    /// The lease extends itself until you release it. If you give a `ttl`, the default for `options` is `.manual`.
+    /// - Parameters:
+    ///   - ttl: how long the nodes keep the permit if nobody extends or releases it: 10 ms to `maxTTL`. By default 30 s,
+    ///     or `maxTTL` if that is less.
+    ///   - waiting: how long to wait for a permit. The default is ``RedlockConfiguration/waiting``.
+    ///   - options: how the lease is kept. By default, it extends itself until you release it. **If you pass a `ttl`, the
+    ///     default is `.manual`**, and the lease is not extended.
+    /// - Throws: `contended` if all permits are taken, `unreachable` without a quorum of nodes, `nested` if enclosing
+    ///   `withPermit` calls hold all permits, `expired` (use a longer ttl), `cancelled`, `shutDown` or `invalidConfiguration`.
     public func acquire(
         ttl: Duration? = nil, waiting: Duration? = nil, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Permit {
-        try await PermitSearch.run(self, ttl: ttl, waiting: waiting, options: options ?? .usual(ttl: ttl), waits: true)
+        try await PermitSearch.acquire(
+            from: self, ttl: ttl, waiting: waiting, options: options ?? .usual(ttl: ttl), waitsForHolders: true)
     }
 
-    /// Takes a permit if one is free, without waiting for one.
+    /// Acquires a permit if one is free, without waiting for a holder. The caller must release it with ``Permit/release()``.
     ///
-    /// - Returns: a permit, or nil if every permit had a holder during this call, or went to a call that asked earlier.
+    /// - Parameters:
+    ///   - ttl: how long the nodes keep the permit if nobody extends or releases it: 10 ms to `maxTTL`. By default 30 s,
+    ///     or `maxTTL` if that is less.
+    ///   - options: how the lease is kept. By default, it extends itself until you release it. **If you pass a `ttl`, the
+    ///     default is `.manual`**, and the lease is not extended.
+    /// - Returns: a permit, or nil if every permit had a holder during this call, or went to an earlier call.
+    /// - Throws: the errors of ``acquire(ttl:waiting:options:)``, except `contended` and `nested`.
     public func tryAcquire(ttl: Duration? = nil, options: LeaseOptions? = nil) async throws(RedlockError) -> Permit? {
         do {
-            return try await PermitSearch.run(self, ttl: ttl, waiting: nil, options: options ?? .usual(ttl: ttl), waits: false)
+            return try await PermitSearch.acquire(
+                from: self, ttl: ttl, waiting: nil, options: options ?? .usual(ttl: ttl), waitsForHolders: false)
         } catch  where error.code == .contended {
             return nil
         }
     }
 }
 
-/// Calls for the same semaphore share what they know, also if each makes it anew.
+/// The key under which a client caches a live semaphore, so that calls share one `PermitQueue` even if each of them
+/// calls `Redlock.semaphore(_:permits:)` again.
 struct SemaphoreID: Hashable {
     let name: String
     let permits: Int
 }
 
+/// An entry of the client's semaphore cache, which does not keep the semaphore alive.
 struct WeakSemaphore {
     weak var value: RedlockSemaphore?
 }
 
 extension Redlock {
-    /// Makes a semaphore. It costs nothing until a permit is asked for. Keep it, because it remembers which permit was free.
+    /// Returns the distributed semaphore with this name and number of permits.
+    ///
+    /// No command is sent until a permit is requested. Keep the semaphore for later calls: it remembers which permits were
+    /// free, which can save a round trip.
     ///
     /// - Parameters:
     ///   - name: the name of the semaphore.
-    ///   - permits: how many may hold a permit at the same time: 1 to 1000. With another number, asking for a permit throws
+    ///   - permits: the maximum number of simultaneous holders: 1 to 1000. With any other number, acquiring a permit throws
     ///     `invalidConfiguration`.
     public func semaphore(_ name: String, permits: Int) -> RedlockSemaphore {
         let id = SemaphoreID(name: name, permits: permits)
@@ -137,6 +169,9 @@ extension Redlock {
         }
     }
 
-    /// The semaphore is gone. If another one has its name already, later calls only share less.
+    /// Removes a deinitialized semaphore from the cache.
+    ///
+    /// A successor with the same ID may have replaced the entry already. Removing that one is safe: later calls merely
+    /// get a separate `PermitQueue`.
     func forget(_ id: SemaphoreID) { semaphores.withLock { $0[id] = nil } }
 }

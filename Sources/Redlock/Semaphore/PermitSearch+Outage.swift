@@ -1,0 +1,50 @@
+import RedlockCore
+
+/// The outage step of a permit search: too few nodes can vote, and the call has a `waitingForNodes` limit for that case.
+///
+/// The search does not track the health of nodes. It reads `Redlock.outage`, and every `unreachable` that it throws is
+/// the error of a real lock request.
+extension PermitSearch {
+    /// How often a call with a `waitingForNodes` reads `Redlock.outage` while it sleeps behind another call.
+    static let outageCheckInterval = Nanoseconds.milliseconds(100)
+
+    /// Whether the client reports an outage that no recent vote on this call's requests contradicts.
+    var isOutageReported: Bool { redlock.now >= ignoresReportedOutageUntil && redlock.outage != nil }
+
+    /// Whether the next step is an outage step, whose time counts against `waitingForNodes` instead of `waiting`.
+    var mustWaitOutOutage: Bool {
+        limits.outageBudget != nil && !redlock.waitsNoLonger && (lastRequestMetOutage || isOutageReported)
+    }
+
+    /// Waits for a quorum to return, and charges that time to the call's outage budget.
+    ///
+    /// The head of the queue waits inside a lock request while the other calls sleep, which preserves their order.
+    ///
+    /// - Returns: the permit, or nil if the search needs another step.
+    mutating func outageStep() async throws(RedlockError) -> Permit? {
+        let startedAt = redlock.now
+        let budget = limits.outageBudget ?? .zero
+        defer {
+            limits.chargeOutage(from: startedAt, to: redlock.now)
+            verificationDeadline = nil
+        }
+        if budget > .zero, !lastRequestMetOutage, !queue.isHead(waiter) {
+            await sleepUnlessShuttingDown(until: startedAt + min(budget, Self.outageCheckInterval))
+            return nil
+        }
+        lastRequestMetOutage = false
+        return try await request(queue.claimAnyPermit(startingAt: randomSlot()), waitingForNodes: budget)
+    }
+
+    /// Prepares a retry after a lock request has failed, or rethrows `error` if the call's limits allow none.
+    mutating func recover(from error: RedlockError) throws(RedlockError) {
+        if error.code == .unreachable, limits.outageBudget != nil {
+            guard limits.mayOutlast(error), !redlock.waitsNoLonger else { throw error }
+            lastRequestMetOutage = true
+        } else {
+            guard error.isRetryable, hasTimeToWait, !redlock.waitsNoLonger else { throw error }
+            // Skip the race for free permits and wait at the nodes, where retries have a backoff.
+            refusals = Self.maxConsecutiveRefusals
+        }
+    }
+}

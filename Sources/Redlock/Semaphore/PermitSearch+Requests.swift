@@ -1,0 +1,136 @@
+import RedlockCore
+
+/// The surveys and lock requests that all steps of a permit search use.
+extension PermitSearch {
+    // MARK: Surveys
+
+    /// Whether the call lacks a survey that is recent enough. During an outage, a survey would get no quorum.
+    var needsSurvey: Bool { !isOutageReported && !queue.hasSurvey(since: surveyCutoff ?? waiter.joinedAt) }
+
+    /// Surveys the permits, or waits for the survey that another call has in flight.
+    func surveyOrAwaitSurvey() async {
+        let didSurvey = await semaphore.survey()
+        if !didSurvey { await sleep(until: redlock.now + attemptTimeout) }
+    }
+
+    // MARK: Single requests
+
+    /// Requests a claimed permit once, and recovers from errors where the call's limits allow that.
+    ///
+    /// - Returns: the permit, or nil if it is taken or the search should retry.
+    mutating func request(_ claim: PermitQueue.Claim) async throws(RedlockError) -> Permit? {
+        let requestedAt = redlock.now
+        do throws(RedlockError) {
+            return try await request(claim, waitingForNodes: limits.reportingOutages)
+        } catch {
+            if error.code == .unreachable { limits.chargeOutage(from: requestedAt, to: redlock.now) }
+            try recover(from: error)
+            return nil
+        }
+    }
+
+    /// Requests a claimed permit once, and records the result in the client's queue.
+    ///
+    /// - Returns: the permit, or nil if it is taken.
+    mutating func request(_ claim: PermitQueue.Claim, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
+        do throws(RedlockError) {
+            if let permit = try await attempt(claim.slot, waitingForNodes: waitingForNodes) {
+                track(permit)
+                return permit
+            }
+        } catch {
+            queue.recordNotGranted(claim, to: waiter, wasRefused: false)
+            throw error
+        }
+        queue.recordNotGranted(claim, to: waiter, wasRefused: true)
+        refusals += 1
+        surveyCutoff = queue.advanceClock()
+        ignoresReportedOutageUntil = redlock.now + attemptTimeout
+        return nil
+    }
+
+    /// Tries once to acquire the lock of a permit. Returns nil if the permit is taken.
+    private func attempt(_ slot: Int, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
+        do {
+            let part = limits.part(
+                try lockRequest(for: slot), waiting: redlock.timeToBegin(within: limits), waitingForNodes: waitingForNodes)
+            return try await redlock.tryAcquire(part).map { Permit(slot: slot, lease: $0) }
+        } catch {
+            throw error.naming(semaphore.name, insteadOf: lockName(of: slot))
+        }
+    }
+
+    /// Records in the client's queue that `permit` is held, and arranges to record the end of its lease.
+    private func track(_ permit: Permit) {
+        queue.recordGranted(permit.slot)
+        permit.lease.record.whenOver { [queue, slot = permit.slot] _ in queue.recordLeaseEnded(slot) }
+    }
+
+    // MARK: Concurrent requests
+
+    /// One of several concurrent ways for a call to get a permit.
+    typealias Branch = @Sendable () async -> BranchResult
+
+    /// How one branch of a `race` ended.
+    enum BranchResult {
+        case granted(Permit)
+        /// This branch got no permit, and the other branches continue.
+        case refused
+        /// The whole race ends without a permit.
+        case stop
+        case failed(RedlockError)
+    }
+
+    /// Tries once to acquire the lock of a permit, and returns the outcome in the form that `race` expects.
+    func attemptAsBranch(_ slot: Int) async -> BranchResult {
+        do {
+            guard let permit = try await attempt(slot, waitingForNodes: limits.reportingOutages) else { return .refused }
+            return .granted(permit)
+        } catch {
+            return .failed(error)
+        }
+    }
+
+    /// Runs `branches` concurrently, and cancels the rest as soon as one gets a permit, stops or fails.
+    ///
+    /// - Returns: the first permit that was granted, or nil if none was. Any further permits are released.
+    func race(_ branches: [Branch]) async throws(RedlockError) -> Permit? {
+        var winner: Permit?
+        var failure: RedlockError?
+        await withTaskGroup(of: BranchResult.self) { group in
+            for branch in branches { group.addTask { await branch() } }
+            for await result in group {
+                switch result {
+                case .refused:
+                    continue
+                case .stop:
+                    break
+                case .granted(let permit) where winner == nil:
+                    track(permit)
+                    winner = permit
+                case .granted(let surplus):
+                    // Awaiting this release would use up the winner's validity.
+                    surplus.lease.giveBackInBackground()
+                case .failed(let error):
+                    // After `cancelAll`, an error only reports that cancellation.
+                    if !group.isCancelled { failure = error }
+                }
+                group.cancelAll()
+            }
+        }
+        if let winner { return winner }
+        if Task.isCancelled { throw error(.cancelled) }
+        if let failure { throw failure }
+        return nil
+    }
+
+    // MARK: Slots
+
+    /// Draws a random permit number, so that different clients begin with different permits.
+    func randomSlot() -> Int { Int(redlock.randomNumber() % UInt64(semaphore.permits)) }
+
+    /// The name of the lock behind a permit, such as `reports#2`.
+    func lockName(of slot: Int) -> String { "\(semaphore.name)#\(slot)" }
+
+    func lockRequest(for slot: Int) throws(RedlockError) -> LockRequest { try redlock.request(lockName(of: slot), ttl: ttl, options) }
+}

@@ -1,0 +1,65 @@
+import RedlockCore
+
+/// The verifying step of a permit search: the call waits for no holder, and must either take a free permit or prove
+/// that there is none.
+///
+/// A permit is *verified* if, since the call began, this client has held it, a lock request for it was refused, or a
+/// survey found its key on a whole quorum. The call surveys first, and then requests each permit that is still
+/// unverified. For example, one of three nodes is down, and only one of the other two has a permit's key. The permit may
+/// have a holder, or its release may be in flight, and only a lock request can decide that.
+extension PermitSearch {
+    /// Takes the next action of a verifying call: a lock request, a survey, or a wait for other calls' requests.
+    ///
+    /// - Returns: the permit, or nil if the search needs another step.
+    /// - Throws: `contended` once every permit is verified.
+    mutating func verifyingStep() async throws(RedlockError) -> Permit? {
+        let deadline = verificationDeadline ?? beginVerifying()
+        let isOverdue = redlock.now >= deadline
+        if queue.isVerifiedFull(for: waiter) {
+            // The evidence may predate an outage. A lock request then decides between `contended` and `unreachable`.
+            guard isOutageReported else { throw allTakenError }
+            return try await request(queue.claimAnyPermit(startingAt: randomSlot()))
+        }
+        if isOverdue, refusals >= Self.maxConsecutiveRefusals { return try await requestAllUnverified() }
+        if let claim = queue.claimFreePermit(for: waiter, outOfTurn: isOverdue) { return try await request(claim) }
+        if queue.hasFreePermit {
+            // Older calls choose first.
+            await sleep(until: deadline)
+        } else if needsSurvey {
+            await surveyOrAwaitSurvey()
+        } else if isOverdue, refusals > 0 {
+            return try await requestAllUnverified()
+        } else if let claim = queue.claimUnverifiedPermit(for: waiter, startingAt: randomSlot(), evenIfClaimed: isOverdue) {
+            return try await request(claim)
+        } else {
+            // Other calls of this client are requesting the remaining permits.
+            await sleep(until: deadline)
+        }
+        return nil
+    }
+
+    /// Prepares the first verifying step, and returns the new `verificationDeadline`.
+    private mutating func beginVerifying() -> Instant {
+        queue.beginVerifying(waiter)
+        let deadline = min(redlock.now, limits.giveUpAt) + attemptTimeout
+        verificationDeadline = deadline
+        surveyCutoff = waiter.joinedAt
+        refusals = 0
+        return deadline
+    }
+
+    /// Requests all unverified permits concurrently, because in sequence each might take a whole attempt timeout.
+    private mutating func requestAllUnverified() async throws(RedlockError) -> Permit? {
+        var branches: [Branch] = []
+        for slot in queue.unverifiedSlots(for: waiter) {
+            branches.append { [self] in await attemptAsBranch(slot) }
+        }
+        do throws(RedlockError) {
+            if let permit = try await race(branches) { return permit }
+        } catch {
+            try recover(from: error)
+            return nil
+        }
+        throw allTakenError
+    }
+}

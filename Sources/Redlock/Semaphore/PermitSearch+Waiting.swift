@@ -1,0 +1,120 @@
+import RedlockCore
+
+/// The waiting step of a permit search: the call still has time to wait for a holder to release a permit.
+///
+/// Only the client's oldest call enqueues at the nodes. That keeps the client's calls in order, and makes the load on
+/// the nodes independent of their number.
+extension PermitSearch {
+    /// How many permits' wait queues a client joins at once. Each entry costs the nodes a few commands per second.
+    private static let nodeQueuesAtOnce = 2
+    /// How long a client stays in the same permits' wait queues before it chooses others.
+    private static let nodeQueueTimeout = Nanoseconds.seconds(2)
+    private static let shortestSurveyInterval = Nanoseconds.milliseconds(10)
+    private static let longestSurveyInterval = Nanoseconds.milliseconds(500)
+
+    /// Takes the next action of a waiting call: a request for a free permit, a sleep, a survey, or a wait at the nodes.
+    ///
+    /// - Returns: the permit, or nil if the search needs another step.
+    mutating func waitingStep() async throws(RedlockError) -> Permit? {
+        let mayRace = refusals < Self.maxConsecutiveRefusals
+        if mayRace, let claim = queue.claimFreePermit(for: waiter) { return try await request(claim) }
+        guard queue.isHead(waiter) else {
+            await waitForTurn()
+            return nil
+        }
+        // A call that has waited behind another one relies on that call's surveys.
+        if surveyCutoff == nil { surveyCutoff = hasWaited ? .min : queue.advanceClock() }
+        if mayRace, needsSurvey {
+            await surveyOrAwaitSurvey()
+            return nil
+        }
+        // An older call whose request is in flight may yet be refused. It would then enqueue behind this one.
+        guard queue.isOldest(waiter) else {
+            await waitForTurn()
+            return nil
+        }
+        hasWaited = true
+        refusals = 0
+        do throws(RedlockError) {
+            return try await waitAtNodes(until: min(limits.giveUpAt, redlock.now + Self.nodeQueueTimeout))
+        } catch {
+            // During a graceful shutdown, the call still takes a free permit, so it goes on to the verifying step.
+            if error.code == .cancelled, redlock.waitsNoLonger { return nil }
+            try recover(from: error)
+            return nil
+        }
+    }
+
+    /// Sleeps behind older calls until the queue wakes this one, its deadline passes, or an outage check is due.
+    private mutating func waitForTurn() async {
+        hasWaited = true
+        let nextOutageCheck = limits.outageBudget == nil ? .distantFuture : redlock.now + Self.outageCheckInterval
+        await sleepUnlessShuttingDown(until: min(limits.giveUpAt, nextOutageCheck))
+    }
+
+    /// Joins the nodes' wait queues for a few permits, and meanwhile watches for any other permit to become free.
+    ///
+    /// - Returns: the first permit that is granted, or nil if the wait ended without one.
+    private func waitAtNodes(until deadline: Instant) async throws(RedlockError) -> Permit? {
+        let waiting = max(deadline - redlock.now, .zero)
+        let slots = queue.slotsToWaitFor(count: Self.nodeQueuesAtOnce, startingAt: randomSlot())
+        var branches: [Branch] = []
+        for slot in slots {
+            branches.append { await waitInNodeQueue(for: slot, waiting: waiting) }
+        }
+        branches.append { await watchForFreePermit(until: deadline, hasQueueEntries: !slots.isEmpty) }
+        return try await race(branches)
+    }
+
+    /// Waits for the lock of one permit, as `Redlock.acquire` does for any lock.
+    private func waitInNodeQueue(for slot: Int, waiting: Nanoseconds) async -> BranchResult {
+        do throws(RedlockError) {
+            let part = limits.part(try lockRequest(for: slot), waiting: waiting, waitingForNodes: limits.reportingOutages)
+            return .granted(Permit(slot: slot, lease: try await redlock.acquire(part)))
+        } catch {
+            // An enclosing call holds this permit, but another permit may become free.
+            if error.code == .nested { return .refused }
+            let isOutageWithOwnLimit = error.code == .unreachable && limits.outageBudget != nil
+            if error.isRetryable, !isOutageWithOwnLimit { return .refused }
+            return .failed(error.naming(semaphore.name, insteadOf: lockName(of: slot)))
+        }
+    }
+
+    /// Surveys periodically, and acts on each permit that a survey or a local release shows to be free.
+    ///
+    /// - Parameter hasQueueEntries: whether the call is in a wait queue at the nodes. If so, the free permit is
+    ///   requested here, beside those entries: under contention, the nodes have usually handed it to another client, and
+    ///   leaving the queues would cost the call its positions. If not, the result is `stop`, and the next step requests it.
+    private func watchForFreePermit(until deadline: Instant, hasQueueEntries: Bool) async -> BranchResult {
+        var mustStop: Bool {
+            redlock.now >= deadline || Task.isCancelled || queue.isClosed || mustWaitOutOutage || redlock.waitsNoLonger
+        }
+        var lastSurveyAt = queue.lastSurveyEndedAt ?? redlock.now
+        while !mustStop {
+            if queue.hasFreePermit {
+                guard hasQueueEntries, let claim = queue.claimFreePermitKeepingHead() else { return .stop }
+                let result = await attemptAsBranch(claim.slot)
+                guard case .refused = result else {
+                    queue.withdraw(claim)
+                    return result
+                }
+                queue.recordNotGranted(claim, to: waiter, wasRefused: true)
+                continue
+            }
+            let nextSurveyAt = timeOfSurvey(after: lastSurveyAt)
+            if redlock.now < nextSurveyAt {
+                await sleepUnlessShuttingDown(until: min(nextSurveyAt, deadline))
+            } else {
+                await semaphore.survey()
+                lastSurveyAt = redlock.now
+            }
+        }
+        return .stop
+    }
+
+    /// When the next survey is due. The interval backs off: it is a quarter of the time without a free permit.
+    private func timeOfSurvey(after lastSurveyAt: Instant) -> Instant {
+        let fullFor = lastSurveyAt - (queue.fullSince ?? lastSurveyAt)
+        return lastSurveyAt + min(max(fullFor / 4, Self.shortestSurveyInterval), Self.longestSurveyInterval)
+    }
+}
