@@ -3,12 +3,12 @@ public import Redlock
 import VirtualTime
 
 extension TestFleet {
-    /// Runs a test whose clock you can move.
+    /// Runs a test in virtual time, with a new fleet whose clock the test controls.
     ///
-    /// ``advance(by:)`` moves the clock. Leases then expire, nodes vote again and bodies are cancelled, in milliseconds and in the same order
-    /// every time. Clients and fleets that `body` makes are in virtual time, too.
+    /// ``advance(by:)`` moves the clock. Leases then expire, quarantines end and lock bodies are cancelled, within
+    /// milliseconds of real time and in a deterministic order. Clients and fleets that `body` creates also use virtual time.
     ///
-    /// `Task.sleep` takes real time, also here. So let your code sleep on a clock of its own, and give it ``clock`` in tests:
+    /// `Task.sleep` still takes real time. Let your code sleep on an injected clock, and pass it ``clock`` in tests:
     ///
     /// ```swift
     /// struct Poller {
@@ -21,17 +21,18 @@ extension TestFleet {
     /// The test, its child tasks and the bodies of locks run on one thread. `@MainActor` and whatever works on threads of its own, such as a
     /// server or a database, take real time. Await such work inside ``withClockStopped(_:)``.
     ///
-    /// While the test runs, the kit uses the runtime's `swift_task_enqueueGlobal_hook`. It passes the jobs of other threads on to the hook
-    /// that was there before, and restores that one when no test in virtual time is left.
+    /// While the test runs, the kit installs the runtime's `swift_task_enqueueGlobal_hook`. Jobs of other threads are
+    /// forwarded to the previous hook, which is restored when the last test in virtual time ends.
     ///
     /// - Parameters:
-    ///   - nodes: how many, 5 by default, and 32 at most.
+    ///   - nodes: the number of nodes: 5 by default, and 32 at most.
     ///   - skipsIdleTime: what the clock does while all tasks wait. If true, it jumps to the next timer, so a wait for a lock costs almost no
     ///     real time. If false, it follows real time, which suits code that uses `Task.sleep` or other threads.
     ///   - seed: with 0, tasks run in the order in which they become ready. Any other seed shuffles the tasks that are ready, and the messages
     ///     on different connections. The same seed gives the same order.
-    ///   - limit: for how long the test may wait in real time, and for how long a task may keep the clock from moving.
-    ///   - body: the test.
+    ///   - limit: how long the test may wait in real time, and how long a busy task may keep the clock from moving.
+    ///   - body: the test, which receives the fleet.
+    /// - Returns: what `body` returns.
     /// - Throws: what `body` throws, or an error that says what the test waits for, that a task spins, or how the fleet was misused.
     @concurrent public static func inVirtualTime<Value: Sendable>(
         nodes: Int = 5, skipsIdleTime: Bool = false, seed: Int = 0, waiting limit: Duration = .seconds(10),
@@ -42,26 +43,34 @@ extension TestFleet {
         }
     }
 
-    /// Lets this much time pass. Returns when everything has happened that is due until then.
+    /// Advances virtual time by `span`, and returns when every timer and message that is due by then has been processed.
     ///
-    /// Outside of ``inVirtualTime(nodes:skipsIdleTime:seed:waiting:_:)``, it waits.
+    /// Outside of ``inVirtualTime(nodes:skipsIdleTime:seed:waiting:_:)``, this call sleeps for `span` in real time.
     public func advance(by span: Duration) async {
-        if let thread { await thread.pass(span) } else { try? await Task.sleep(for: span) }
+        if let thread {
+            await thread.advance(by: span)
+        } else {
+            try? await Task.sleep(for: span)
+        }
     }
 
-    /// Moves only ``clock``, for tests of days or weeks. Code that sleeps on it wakes at each of its times, in order.
+    /// Advances only ``clock``, for tests that span days or weeks. Tasks that sleep on it wake at their deadlines, in order.
     ///
-    /// No time passes for clients and nodes: nothing expires, no wait for a lock ends, and whoever leads keeps the lead. So the cost is
+    /// No time passes for clients and nodes: nothing expires, no wait for a lock ends, and the leader stays the leader. So the cost is
     /// that of your code alone, while ``advance(by:)`` also runs every extension and every poll of a waiting client.
     ///
-    /// Outside of virtual time, it waits.
+    /// Outside of virtual time, this call sleeps for `span` in real time.
     public func fastForward(by span: Duration) async {
-        if let thread { await thread.fastForward(span) } else { await advance(by: span) }
+        if let thread {
+            await thread.fastForward(span)
+        } else {
+            await advance(by: span)
+        }
     }
 
-    /// Runs work that takes real time, such as a query or a call on `@MainActor`, while the clock does not move by itself.
+    /// Runs work that takes real time, such as a query or a call on `@MainActor`, without letting virtual time advance by itself.
     ///
-    /// So the result does not depend on how long the work takes. ``advance(by:)`` still moves the clock. Outside of virtual time, this
+    /// The test's result then does not depend on how long the work takes. ``advance(by:)`` still moves the clock. Outside of virtual time, this
     /// only runs `body`.
     public func withClockStopped<Value, Failure>(_ body: () async throws(Failure) -> Value) async throws(Failure) -> Value {
         thread?.stopClock()
@@ -69,29 +78,37 @@ extension TestFleet {
         return try await body()
     }
 
-    /// How far ``clock`` has moved since the test began. Outside of virtual time, the time since the fleet was made.
-    public var elapsed: Duration { thread.map { .nanoseconds($0.sleepers.now(at: $0.now)) } ?? createdAt.duration(to: .now) }
+    /// How far ``clock`` has moved since the test began. Outside of virtual time, the real time since the fleet was created.
+    public var elapsed: Duration {
+        guard let thread else { return createdAt.duration(to: .now) }
+        return .nanoseconds(thread.sleepers.now(at: thread.now))
+    }
 
-    /// The clock that ``advance(by:)`` moves, for code that sleeps.
-    public var clock: any Clock<Duration> { thread.map { FleetClock(thread: $0) } ?? ContinuousClock() }
+    /// The clock that ``advance(by:)`` moves, to inject into code that sleeps. Outside of virtual time, a `ContinuousClock`.
+    public var clock: any Clock<Duration> { thread.map { VirtualClock(thread: $0) } ?? ContinuousClock() }
 
-    /// Freezes a client as a paused process or virtual machine does: it extends nothing, and cancels no body, until ``resume(_:)``.
+    /// Freezes a client, as if its process were paused: it extends no lease and cancels no lock body until
+    /// ``resume(_:)-(Redlock)``.
     ///
-    /// The code that uses the client goes on. So a test can do what a late holder does, while another client has the lock.
-    /// This needs virtual time.
+    /// The code that uses the client keeps running, so a test can act as a stale holder while another client has the lock.
+    /// The client must have been created in virtual time; otherwise the test fails.
     public func pause(_ redlock: Redlock) async { await onClient(redlock) { $0.pause() } }
 
-    /// Lets a frozen client go on. It learns at once what it has missed.
+    /// Resumes a client that was frozen. The client immediately processes the timers and replies that it has missed.
     public func resume(_ redlock: Redlock) async { await onClient(redlock) { $0.resume() } }
 
+    /// Runs `body` for each of the client's event loops, with all pending events processed before and after.
     private func onClient(_ redlock: Redlock, _ body: @escaping @Sendable (VirtualProcess) -> Void) async {
         guard let thread, redlock.eventLoops.allSatisfy({ $0 is VirtualLoop }) else {
-            return await fail(TestFleetError(description: "only a client that was made in TestFleet.inVirtualTime can be paused"))
+            await fail(TestFleetError(description: "only a client that was made in TestFleet.inVirtualTime can be paused"))
+            return
         }
-        await thread.pass(.zero)
+        await thread.advance(by: .zero)
         thread.run {
-            for loop in redlock.eventLoops { if let process = (loop as? VirtualLoop)?.timers as? VirtualProcess { body(process) } }
+            for loop in redlock.eventLoops {
+                if let process = (loop as? VirtualLoop)?.timers as? VirtualProcess { body(process) }
+            }
         }
-        await thread.pass(.zero)
+        await thread.advance(by: .zero)
     }
 }

@@ -7,10 +7,10 @@ import RedlockNode
 import RedlockNodeModel
 import VirtualTime
 
-/// Lock nodes inside your test's process, for the tests of services that use ``Redlock``.
+/// A group of simulated Redis nodes inside the test's process, for testing services that use a `Redlock` client.
 ///
-/// The nodes speak the real protocol on ports of 127.0.0.1. So a test uses the real client with real URLs, and needs no
-/// redis-server. Each fleet has nodes of its own, so tests can run in parallel.
+/// The nodes speak the Redis protocol, so a test uses the real client and needs no `redis-server`. In real time, they
+/// listen on ports of 127.0.0.1. Each fleet has its own nodes, so tests can run in parallel.
 ///
 /// In ``inVirtualTime(nodes:skipsIdleTime:seed:waiting:_:)``, the test moves the clock:
 ///
@@ -28,20 +28,20 @@ import VirtualTime
 /// }
 /// ```
 ///
-/// Nodes are numbered from 1. A call with any other number fails a test in virtual time. In real time, it prints the mistake and ends all
+/// Nodes are numbered from 1. A call with any other number fails a test in virtual time. In real time, the call prints an error and kills all
 /// nodes of the fleet, so that the test gets no more locks.
 ///
-/// > Note: The nodes know what locks need, and no other commands. They keep nothing on disk.
+/// > Note: The nodes implement only the commands that locks need, and persist nothing.
 public final class TestFleet: Sendable {
-    private let nodes: [FleetNode]
-    /// When the fleet was made, for ``elapsed`` in real time.
+    private let nodes: [InProcessNode]
+    /// When the fleet was created, for ``elapsed`` in real time.
     let createdAt = ContinuousClock.now
-    /// Nil if the nodes have sockets, and time passes as it does.
+    /// The thread that runs the test in virtual time. Nil for a fleet in real time, whose nodes use sockets.
     let thread: VirtualThread?
 
-    /// Starts nodes that have no locks. Their votes count at once.
+    /// Starts a fleet of empty nodes. The nodes are not quarantined, so their votes count immediately.
     ///
-    /// - Parameter nodes: how many, 5 by default, and 32 at most.
+    /// - Parameter count: the number of nodes: 5 by default, and 32 at most.
     /// - Throws: if no port can be opened.
     public init(nodes count: Int = 5) async throws {
         let numbers = 0..<min(max(count, 1), NodeSet.capacity)
@@ -50,7 +50,7 @@ public final class TestFleet: Sendable {
             nodes = thread.addNodes(numbers)
         } else {
             nodes = numbers.map { number in
-                FleetNode(number: number, on: MultiThreadedEventLoopGroup.singleton.next()) { Instant(nanoseconds: System.wallClock()) }
+                InProcessNode(number: number, on: MultiThreadedEventLoopGroup.singleton.next()) { Instant(nanoseconds: System.wallClock()) }
             }
             for node in nodes { try await node.listen() }
         }
@@ -58,10 +58,10 @@ public final class TestFleet: Sendable {
 
     deinit { for node in nodes { node.stop() } }
 
-    /// The nodes' URLs, for a configuration of your own.
+    /// The URLs of the fleet's nodes, for building a client configuration of your own.
     public var urls: [String] { nodes.map(\.url) }
 
-    /// Settings for a client of these nodes. The timeouts are long, so that a busy machine fails no test.
+    /// A client configuration for the fleet's nodes, with long timeouts so that a busy machine does not fail the test.
     public var configuration: RedlockConfiguration {
         var configuration = RedlockConfiguration(nodes: urls)
         configuration.attemptTimeout = .seconds(5)
@@ -72,42 +72,45 @@ public final class TestFleet: Sendable {
 
     // MARK: Locks
 
-    /// Gives the lock to another client, even if one holds it now.
+    /// Assigns a lock to a fictitious other client on all nodes, even if a real client holds it.
     ///
-    /// The present holder is told with its next extension: after a third of its ttl at the latest, if its lease extends itself.
+    /// The current holder notices the loss at its next extension: within a third of its ttl, if its lease extends itself.
     ///
     /// - Parameters:
     ///   - resource: the name of the lock, as your code writes it. The name may also begin with the client's `keyPrefix`.
-    ///   - duration: for how long the other client keeps it, unless you call ``free(_:)``.
+    ///   - duration: how long the other client keeps the lock, unless you call ``free(_:)``.
     public func take(_ resource: String, for duration: Duration = .seconds(60)) async {
         let ttl = max(Nanoseconds(duration).wholeMilliseconds, 1)
-        let stranger = LockToken(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
-        await onAll { $0.take(resource, for: stranger, milliseconds: ttl) }
+        let otherClient = LockToken(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
+        await onAllNodes { $0.take(resource, for: otherClient, milliseconds: ttl) }
     }
 
-    /// Ends the lock on all nodes, even if a client holds it. The client that waits longest for it gets it.
+    /// Force-releases a lock on all nodes, even if a client holds it. The longest-waiting client then gets the lock.
     public func free(_ resource: String) async {
-        await onAll { $0.free(resource) }
+        await onAllNodes { $0.free(resource) }
     }
 
-    /// How many nodes have stored the lock.
+    /// Returns how many of the fleet's nodes store the key of the lock `resource`, for any holder.
     public func nodes(holding resource: String) async -> Int {
-        await onAll { $0.has(resource) }.count { $0 }
+        await onAllNodes { $0.storesLock(resource) }.count { $0 }
     }
 
-    /// How many nodes have stored the lock at this very moment: unlike `nodes(holding:)`, it lets no request arrive first.
+    /// Returns how many nodes store the lock's key, without first delivering requests in flight as `nodes(holding:)` does.
     ///
-    /// Nil unless the caller is on the thread of a test in virtual time.
-    package func nodesRightNow(holding resource: String) -> Int? { thread?.isHere == true ? nodes.count { $0.has(resource) } : nil }
+    /// - Returns: the count, or nil if the caller is not on the thread of a test in virtual time.
+    package func nodesRightNow(holding resource: String) -> Int? {
+        guard let thread, thread.isHere else { return nil }
+        return nodes.count { $0.storesLock(resource) }
+    }
 
     // MARK: Faults
 
-    // Nodes have the numbers that they have in error messages and for `cluster.sh`: the first one is 1.
+    // Nodes are numbered from 1, as in error messages and in `cluster.sh`.
 
-    /// Ends a node. Its connections break, new ones are refused, and its locks are forgotten.
+    /// Kills a node, counted from 1. Its connections break, new ones are refused, and it loses its keys.
     public func kill(node number: Int) async { await on(number) { $0.kill() } }
 
-    /// Starts a node again that was killed. As with a real one, its votes do not count until it has been up for `maxTTL`.
+    /// Restarts a killed node, counted from 1. As with a real node, clients quarantine it until it has been up for `maxTTL`.
     public func restart(node number: Int) async throws {
         guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()
@@ -115,34 +118,34 @@ public final class TestFleet: Sendable {
         await settle()
     }
 
-    /// Freezes a node: it accepts connections and answers nothing until ``resume(node:)``. Then it executes what has arrived.
+    /// Freezes a node, counted from 1. The node accepts connections, but executes no command until ``resume(node:)``.
     public func pause(node number: Int) async { await on(number) { $0.isPaused = true } }
 
-    /// Lets a frozen node go on.
+    /// Resumes a frozen node, counted from 1. The node executes the commands that arrived while it was frozen.
     public func resume(node number: Int) async { await on(number) { $0.resume() } }
 
-    /// Lets a node answer later from now on. `.zero` ends the delay.
+    /// Delays all future replies of a node, counted from 1, by `duration`. Pass `.zero` to remove the delay.
     public func delay(node number: Int, by duration: Duration) async {
         let delay = TimeAmount.nanoseconds(max(Nanoseconds(duration).count, 0))
         await on(number) { $0.delay = delay }
     }
 
-    /// Deletes everything on a node, as FLUSHALL does.
+    /// Deletes all keys on a node, counted from 1, as `FLUSHALL` does.
     public func wipe(node number: Int) async { await on(number) { $0.wipe() } }
 
-    /// Makes the nodes refuse scripts from now on, as they do for a user without that right.
-    package func refuseScripts() async { await onAll { $0.server.allowsScripts = false } }
+    /// Makes all nodes refuse scripts, as Redis does for a user without that ACL permission.
+    package func refuseScripts() async { await onAllNodes { $0.server.allowsScripts = false } }
 
-    /// Lets the nodes answer everything about locks with this error.
-    package func complain(_ complaint: String?) async { await onAll { $0.server.complaint = complaint } }
+    /// Makes all nodes answer every lock command with this error reply. Nil restores normal replies.
+    package func complain(_ complaint: String?) async { await onAllNodes { $0.server.complaint = complaint } }
 
-    /// How many commands the nodes have executed, all together.
+    /// Returns the total number of commands that the nodes have executed.
     package func commands() async -> Int {
-        await onAll(\.commands).reduce(0, +)
+        await onAllNodes(\.commands).reduce(0, +)
     }
 
-    /// Fails the test if there is no node with this number.
-    private func node(_ number: Int) async -> FleetNode? {
+    /// Returns the node with this number, counted from 1. If there is none, fails the test and returns nil.
+    private func node(_ number: Int) async -> InProcessNode? {
         if (1...nodes.count).contains(number) { return nodes[number - 1] }
         await fail(noSuchNode(number))
         return nil
@@ -152,24 +155,30 @@ public final class TestFleet: Sendable {
         TestFleetError(description: "there is no node \(number); the nodes are 1 to \(nodes.count)")
     }
 
-    /// Fails the one test that has misused this fleet.
+    /// Fails the test that has misused this fleet, without affecting other tests in the process.
     ///
-    /// In real time, there is no call that could throw the error, and the kit depends on no test framework that could record it.
+    /// In real time, no call could throw the error, and the kit depends on no test framework that could record it. So the
+    /// error is printed and all nodes are killed.
     func fail(_ error: TestFleetError) async {
-        if let thread { return thread.fail(error) }
+        if let thread {
+            thread.fail(error)
+            return
+        }
         try? FileHandle.standardError.write(contentsOf: Data("error: TestFleet ends all its nodes, because \(error)\n".utf8))
-        await onAll { $0.kill() }
+        await onAllNodes { $0.kill() }
     }
 
-    private func on(_ number: Int, _ body: @escaping @Sendable (FleetNode) -> Void) async {
+    /// Runs `body` on one node's event loop, with all pending events processed before and after.
+    private func on(_ number: Int, _ body: @escaping @Sendable (InProcessNode) -> Void) async {
         guard let node = await node(number) else { return }
         await settle()
         await node.run(body)
         await settle()
     }
 
+    /// Runs `body` on each node's event loop in turn, with all pending events processed before and after.
     @discardableResult
-    private func onAll<Value: Sendable>(_ body: @escaping @Sendable (FleetNode) -> Value) async -> [Value] {
+    private func onAllNodes<Value: Sendable>(_ body: @escaping @Sendable (InProcessNode) -> Value) async -> [Value] {
         await settle()
         var values: [Value] = []
         for node in nodes { values.append(await node.run(body)) }
@@ -177,6 +186,6 @@ public final class TestFleet: Sendable {
         return values
     }
 
-    /// In virtual time, lets everything happen that needs no time. So each call sees what the one before has caused.
-    private func settle() async { await thread?.pass(.zero) }
+    /// In virtual time, processes all events that are due now, so that each fleet call sees the effects of the previous one.
+    private func settle() async { await thread?.advance(by: .zero) }
 }

@@ -1,11 +1,12 @@
 import DequeModule
 import Foundation
 
-/// Runs the tasks of a thread on that thread, in the order in which they can continue.
+/// A task executor that keeps a thread's tasks on that thread, and runs them in the order in which they become ready.
 ///
-/// `EnqueueHook` brings the jobs here that a capturing thread would give to the global executor. So it is known when all tasks wait, and
-/// every run is the same.
+/// `EnqueueHook` redirects every job here that the capturing thread would submit to the global executor. The owner
+/// therefore knows when all tasks are suspended, and every run is deterministic.
 package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
+    /// The thread-local slot that points to the executor of a capturing thread.
     private static let key: pthread_key_t = {
         var key = pthread_key_t()
         pthread_key_create(&key, nil)
@@ -15,11 +16,11 @@ package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
     /// Whether this Swift runtime lets a thread capture its tasks.
     package static var isSupported: Bool { EnqueueHook.isSupported }
 
-    /// The tasks that the calling thread captures.
+    /// The executor that captures the calling thread's tasks, or nil outside of `capture`.
     static var current: CapturedTasks? { pthread_getspecific(key).map { Unmanaged.fromOpaque($0).takeUnretainedValue() } }
 
     private var jobs = Deque<UnownedJob>()
-    /// Runs something on this thread for another one.
+    /// Submits a closure from another thread to the capturing thread.
     private let runHere: @Sendable (@escaping () -> Void) -> Void
 
     package init(
@@ -28,7 +29,7 @@ package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
         self.runHere = runHere
     }
 
-    /// Runs `body`. Until it returns, all tasks that this thread starts or continues come here.
+    /// Runs `body`. Until it returns, every task that the calling thread starts or resumes is queued on this executor.
     package func capture(_ body: () -> Void) {
         precondition(Self.isSupported, "this Swift runtime has no hook for tasks, so there is no virtual time")
         EnqueueHook.retain()
@@ -38,24 +39,29 @@ package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
         EnqueueHook.release()
     }
 
-    /// Whether the caller is on the thread of these tasks.
+    /// Whether the caller is on the thread that this executor is capturing.
     package var isHere: Bool { pthread_getspecific(Self.key) == Unmanaged.passUnretained(self).toOpaque() }
 
-    /// Takes jobs of tasks that prefer this executor.
+    /// Queues a job of a task that prefers this executor. May be called from any thread.
     package func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
-        if isHere { jobs.append(job) } else { runHere { self.jobs.append(job) } }
+        if isHere {
+            jobs.append(job)
+        } else {
+            runHere { self.jobs.append(job) }
+        }
     }
 
+    /// Queues a job that the enqueue hook has intercepted on the capturing thread.
     func append(_ job: UnownedJob) { jobs.append(job) }
 
-    /// How many jobs can run.
+    /// The number of jobs that are ready to run.
     package var readyCount: Int { jobs.count }
 
-    /// Lets the job at this position, which is below `readyCount`, run next.
-    package func prefer(at index: Int) { jobs.swapAt(0, index) }
+    /// Makes the job at `index` run next, by swapping it with the first job. `index` must be below `readyCount`.
+    package func swapToFront(_ index: Int) { jobs.swapAt(0, index) }
 
-    /// Runs everything that can continue, and what follows from it.
+    /// Runs jobs, including those that become ready meanwhile, until all tasks are suspended.
     package func runAll() { while runNext() {} }
 
     /// Runs the next job. Returns false if there is none.

@@ -1,7 +1,7 @@
 import Foundation
 import Synchronization
 
-/// The Swift runtime's hook for jobs that would go to the global executor.
+/// Intercepts jobs for the global executor through the Swift runtime's `swift_task_enqueueGlobal_hook`.
 ///
 /// A process has one such hook, and other test libraries use it, too. So ours is installed only while some thread captures its tasks.
 /// Jobs of all other threads go to the hook that was there before, which is restored at the end.
@@ -9,7 +9,8 @@ enum EnqueueHook {
     private typealias Enqueue = @convention(thin) (UnownedJob) -> Void
     private typealias Hook = @convention(thin) (UnownedJob, Enqueue) -> Void
 
-    /// Hooks are kept as addresses, because Swift can't compare functions. 0 means no hook.
+    /// The number of capturing threads, and the two hooks. Hooks are stored as addresses, with 0 for none, because Swift
+    /// cannot compare functions.
     private struct State {
         var users = 0
         var ownHook: UInt = 0
@@ -17,9 +18,11 @@ enum EnqueueHook {
     }
 
     private static let state = Mutex(State())
+    /// The address of the runtime's hook variable, or nil if this runtime does not export one.
     nonisolated(unsafe) private static let slot = dlsym(dlopen(nil, RTLD_LAZY), "swift_task_enqueueGlobal_hook")
 
-    /// Set while a thread is inside the previous hook, which may have chained itself to ours.
+    /// A thread-local flag that is set during a call of the previous hook. That hook may call ours in turn, and the flag
+    /// prevents endless recursion.
     private static let forwardingKey: pthread_key_t = {
         var key = pthread_key_t()
         pthread_key_create(&key, nil)
@@ -28,7 +31,7 @@ enum EnqueueHook {
 
     static var isSupported: Bool { slot != nil }
 
-    /// Installs our hook, unless it is installed. Each call needs a call of `release`.
+    /// Installs our hook, unless it is installed. Each call must be balanced by a call of `release`.
     static func retain() {
         guard let slot else { return }
         state.withLock { state in
@@ -51,10 +54,17 @@ enum EnqueueHook {
         }
     }
 
+    /// The hook itself: passes a job to the calling thread's `CapturedTasks`, the previous hook, or the global executor.
     private static func route(_ job: UnownedJob, _ enqueueGlobally: Enqueue) {
-        if let tasks = CapturedTasks.current { return tasks.append(job) }
+        if let tasks = CapturedTasks.current {
+            tasks.append(job)
+            return
+        }
         let previousHook = state.withLock { $0.previousHook }
-        guard previousHook != 0, pthread_getspecific(forwardingKey) == nil else { return enqueueGlobally(job) }
+        guard previousHook != 0, pthread_getspecific(forwardingKey) == nil else {
+            enqueueGlobally(job)
+            return
+        }
         pthread_setspecific(forwardingKey, UnsafeRawPointer(bitPattern: 1))
         unsafeBitCast(previousHook, to: Hook.self)(job, enqueueGlobally)
         pthread_setspecific(forwardingKey, nil)

@@ -1,11 +1,12 @@
 import HeapModule
 
-/// Planned events, in order of virtual time. Events at the same time keep the order in which they were planned.
+/// A priority queue of scheduled events, ordered by virtual time. Simultaneous events keep their insertion order.
 package struct EventQueue {
     package struct Event: Comparable {
+        /// The virtual time at which the event is due, in nanoseconds.
         package let time: Int64
         fileprivate let order: UInt64
-        /// The number of the process it happens in; nil for nodes, network and faults.
+        /// The number of the simulated client process in which the event runs; nil for nodes, the network and faults.
         package let process: Int?
         package let body: () -> Void
 
@@ -14,16 +15,16 @@ package struct EventQueue {
     }
 
     private var events = Heap<Event>()
-    private var planned: UInt64 = 0
+    private var nextOrder: UInt64 = 0
 
     package init() {}
 
-    /// When the next event happens; nil if there is none.
+    /// The time of the earliest event; nil if the queue is empty.
     package var nextTime: Int64? { events.min?.time }
 
     package mutating func push(at time: Int64, in process: Int? = nil, _ body: @escaping () -> Void) {
-        events.insert(Event(time: time, order: planned, process: process, body: body))
-        planned += 1
+        events.insert(Event(time: time, order: nextOrder, process: process, body: body))
+        nextOrder += 1
     }
 
     package mutating func pop() -> Event? { events.popMin() }

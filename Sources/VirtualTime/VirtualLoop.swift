@@ -1,16 +1,19 @@
 package import Dispatch
 package import NIOCore
 
-/// What an event loop in virtual time needs: a clock, and a way to plan something.
+/// The clock and scheduler behind a `VirtualLoop`, which the simulator and the testing kit each implement.
 package protocol VirtualTimers: AnyObject {
-    /// The clock of timers, in nanoseconds. It may stop while the machine is suspended.
+    /// The reading of the clock that timers use, in nanoseconds. That clock may stop while the machine is suspended.
     var timerClock: Int64 { get }
-    /// Whether the caller is on the thread where all of this happens.
+    /// Whether the caller is on the thread that runs the scheduled closures.
     var isHere: Bool { get }
+    /// Schedules `body` to run after `wait` nanoseconds of virtual time.
     func plan(in wait: Int64, _ body: @escaping () -> Void)
+    /// Schedules `body` to run once `timerClock` has reached `deadline`.
     func planTimer(at deadline: Int64, _ body: @escaping () -> Void)
 }
 
+/// A SwiftNIO event loop without a thread or sockets, whose tasks and timers run in virtual time.
 package final class VirtualLoop: EventLoop, @unchecked Sendable {
     package let timers: any VirtualTimers
 
@@ -40,7 +43,8 @@ package final class VirtualLoop: EventLoop, @unchecked Sendable {
     package func makeIterator() -> EventLoopIterator { EventLoopIterator([self]) }
     package func shutdownGracefully(queue: DispatchQueue, _ callback: @escaping @Sendable ((any Error)?) -> Void) { callback(nil) }
 
-    /// A timer that never fires, because the run is over, must still complete its promise.
+    /// The promise of a scheduled task. SwiftNIO forbids leaking promises, so `deinit` fails that of a timer that was still
+    /// pending when the run ended.
     private final class Timer<Value>: @unchecked Sendable {
         let promise: EventLoopPromise<Value>
         var isOver = false

@@ -1,31 +1,34 @@
 import RedlockCore
 import RedlockNode
 
-/// The key prefixes of a node's clients, so that a test can name a lock as its code does.
+/// The key prefixes of a node's clients, which let a test name a lock without its prefix, as the tested code does.
 ///
-/// A client does not send its `keyPrefix`, but the name of its connection has a hash of it. The prefix is the start of the client's
-/// first key that has this hash. That also works for clients in other processes.
+/// A client does not send its `keyPrefix`, but its connection name contains a hash of it. So the node hashes each
+/// leading part of the client's keys until one matches: `s`, `sh`, … `shop:` for the key `shop:stock`. This also works
+/// for clients in other processes.
 struct KeyPrefixes {
+    /// The length in bytes up to which a prefix is found.
     private static let longestPrefix = 1_024
 
-    /// The prefixes by their hashes.
+    /// The prefixes found so far, by hash. The empty prefix is always known.
     private var known = [KeyPrefixes.hash(of: ""): ""]
 
     /// The keys that `resource` can mean: the name itself, and the name after each known prefix.
     func keys(of resource: String) -> [LockKey] { known.values.sorted().map { LockKey($0 + resource) } }
 
-    /// The hash of the client's prefix, if `command` names the connection.
+    /// Extracts the hash of the client's key prefix from a `CLIENT SETNAME` command. Returns nil for other commands.
     static func hash(announcedBy command: [[UInt8]]) -> String? {
         guard command.count == 3, command[1].elementsEqual("SETNAME".utf8) else { return nil }
         let fields = String(decoding: command[2], as: UTF8.self).split(separator: ";")
         return fields.last { $0.hasPrefix("prefix") }.map { String($0.dropFirst("prefix".count)) }
     }
 
-    /// Looks for the prefix with this hash in the key of `command`.
+    /// Searches the first key of `command` for a prefix with this hash, and remembers it.
     ///
-    /// - Returns: the prefix, if it is new.
+    /// - Returns: the prefix, or nil if it was already known or is not in this key.
     mutating func learn(hash: String, from command: [[UInt8]]) -> String? {
         guard known[hash] == nil else { return nil }
+        // The first key follows the command's name, or in `EVAL` and `EVALSHA` the script and the number of keys.
         let keyIndex = command.first?.starts(with: "EVAL".utf8) == true ? 3 : 1
         guard keyIndex < command.count else { return nil }
         let key = command[keyIndex].prefix(Self.longestPrefix)
@@ -34,6 +37,7 @@ struct KeyPrefixes {
         return known[hash]
     }
 
+    /// Hashes a prefix exactly as a client does for its connection name.
     private static func hash(of prefix: String) -> String {
         SharedSettings(maxTTL: .zero, drift: DriftBound(), nodes: [], prefix: prefix, quarantines: true).prefix
     }

@@ -4,7 +4,7 @@ import RedlockCore
 import RedlockNode
 import VirtualTime
 
-/// The way to the nodes of fleets. Nothing else can be reached in virtual time.
+/// Connects clients to the test's own nodes. No other endpoint can be reached in virtual time.
 extension VirtualThread: NodeTransport {
     func connect(
         _ connection: NodeConnection, to endpoint: NodeEndpoint, tls: NIOSSLContext?, within timeout: Nanoseconds,
@@ -13,37 +13,44 @@ extension VirtualThread: NodeTransport {
         guard let client = (eventLoop as? VirtualLoop)?.timers else { return }
         client.plan(in: 0) {
             guard let (node, loop) = self.nodes["\(endpoint)"] else {
-                return connection.couldNotConnect(
+                connection.couldNotConnect(
                     NodeFault(.notConnected, "is not a node of a TestFleet in this test, and can't be reached in virtual time"))
+                return
             }
-            guard node.isUp else { return connection.couldNotConnect(NodeFault(.notConnected, "is not running: connection refused")) }
+            guard node.isUp else {
+                connection.couldNotConnect(NodeFault(.notConnected, "is not running: connection refused"))
+                return
+            }
             connection.accepted(over: VirtualWire(from: connection, at: client, to: node, on: loop, shuffler: self.shuffler))
             connection.ready()
         }
     }
 }
 
-/// A connection in virtual time. Bytes take no time, and keep their order.
-private final class VirtualWire: NodeWire, FleetWire {
+/// An in-memory connection between a client and a node. Bytes arrive in order, and take no virtual time.
+private final class VirtualWire: NodeWire, ReplyTransport {
     private let client: NodeConnection
     private let clientSide: any VirtualTimers
-    private let node: FleetNode
+    private let node: InProcessNode
     private let nodeSide: any VirtualTimers
-    private var connection: FleetConnection?
+    private var connection: ServerConnection?
+    /// The bytes that the client has written since its last flush.
     private var unsent: [UInt8] = []
     private var isOpen = true
     private let shuffler: Shuffler?
     private let toNode = Shuffler.Link()
     private let toClient = Shuffler.Link()
 
-    init(from client: NodeConnection, at clientSide: any VirtualTimers, to node: FleetNode, on eventLoop: VirtualLoop, shuffler: Shuffler?)
-    {
+    init(
+        from client: NodeConnection, at clientSide: any VirtualTimers, to node: InProcessNode, on eventLoop: VirtualLoop,
+        shuffler: Shuffler?
+    ) {
         self.client = client
         self.clientSide = clientSide
         self.node = node
         self.shuffler = shuffler
         nodeSide = eventLoop.timers
-        connection = FleetConnection(to: node, over: self)
+        connection = ServerConnection(to: node, over: self)
     }
 
     var isWritable: Bool { true }
@@ -74,8 +81,12 @@ private final class VirtualWire: NodeWire, FleetWire {
 
     func abort() { close() }
 
+    /// Schedules `body` on the receiver's event loop. In a test with a seed, the shuffler chooses when.
     private func deliver(over link: Shuffler.Link, to receiver: any VirtualTimers, _ body: @escaping () -> Void) {
-        guard let shuffler else { return receiver.plan(in: 0, body) }
+        guard let shuffler else {
+            receiver.plan(in: 0, body)
+            return
+        }
         shuffler.send(over: link) { receiver.plan(in: 0, body) }
     }
 }

@@ -1,47 +1,51 @@
 import Synchronization
 
-/// One call of `FleetClock.sleep`. Its state belongs to the thread of the test.
+/// One call of `VirtualClock.sleep`. Only the test's thread accesses its mutable state.
 final class Sleeper: @unchecked Sendable {
     /// When the sleep ends, in nanoseconds on the fleet's clock.
     let deadline: Int64
     fileprivate var continuation: UnsafeContinuation<Void, Never>?
     fileprivate var isAwake = false
-    /// Sleepers with the same deadline wake in the order in which they began.
+    /// The sleeper's sequence number, which breaks ties between equal deadlines.
     fileprivate var order = 0
 
     init(deadline: Int64) { self.deadline = deadline }
 }
 
-/// The tasks that sleep on the fleet's clock. Everything but `now` belongs to the thread of the test.
+/// The tasks that sleep on `TestFleet.clock`. Only `now(at:)` may be called outside of the test's thread.
 ///
-/// The fleet's clock shows the time of clients and nodes, plus all that was fast-forwarded.
+/// That clock shows the *lock time*, which clients and nodes see, plus the total of all `fastForward` calls.
 final class Sleepers: @unchecked Sendable {
     private let fastForwarded = Atomic<Int64>(0)
     private var sleeping: [Int: Sleeper] = [:]
-    private var added = 0
+    private var lastOrder = 0
 
     var isEmpty: Bool { sleeping.isEmpty }
 
-    /// What the fleet's clock shows when clients and nodes have this time.
+    /// Converts the time of clients and nodes to the reading of `TestFleet.clock`, both in nanoseconds.
     func now(at lockTime: Int64) -> Int64 { lockTime + fastForwarded.load(ordering: .relaxed) }
 
+    /// Schedules the wake-up of `sleeper`, or resumes it at once if its task was already cancelled.
     func add(_ sleeper: Sleeper, _ continuation: UnsafeContinuation<Void, Never>, on thread: VirtualThread) {
-        guard !sleeper.isAwake else { return continuation.resume() }
-        added += 1
-        sleeper.order = added
+        if sleeper.isAwake {
+            continuation.resume()
+            return
+        }
+        lastOrder += 1
+        sleeper.order = lastOrder
         sleeper.continuation = continuation
-        sleeping[added] = sleeper
-        planWakeUp(of: sleeper, on: thread)
+        sleeping[lastOrder] = sleeper
+        scheduleWakeUp(of: sleeper, on: thread)
     }
 
-    /// Ends a sleep, unless it has ended.
+    /// Resumes a sleeping task. Repeated calls for the same sleeper do nothing.
     func wake(_ sleeper: Sleeper) {
         sleeper.isAwake = true
         sleeping[sleeper.order] = nil
         sleeper.continuation.take()?.resume()
     }
 
-    /// Moves only the fleet's clock: to the next deadline, where it wakes that sleeper, or else to `end`.
+    /// Advances only `TestFleet.clock`: to the next deadline, where it wakes that sleeper, or to `end` if that is earlier.
     ///
     /// - Returns: whether a sleeper woke.
     func fastForward(toward end: Int64, on thread: VirtualThread) -> Bool {
@@ -51,16 +55,16 @@ final class Sleepers: @unchecked Sendable {
             wake(due)
             return true
         }
-        // The planned wake-ups are too late now.
-        for sleeper in sleeping.values.sorted(by: { $0.order < $1.order }) { planWakeUp(of: sleeper, on: thread) }
+        // Wake-ups are scheduled in lock time, so the remaining ones would fire too late after this jump.
+        for sleeper in sleeping.values.sorted(by: { $0.order < $1.order }) { scheduleWakeUp(of: sleeper, on: thread) }
         return false
     }
 
     /// Forgets the tasks that still sleep when the test is over.
     func removeAll() { sleeping = [:] }
 
-    private func planWakeUp(of sleeper: Sleeper, on thread: VirtualThread) {
+    private func scheduleWakeUp(of sleeper: Sleeper, on thread: VirtualThread) {
         let lockTime = sleeper.deadline - fastForwarded.load(ordering: .relaxed)
-        thread.plan(at: max(lockTime, thread.now)) { self.wake(sleeper) }
+        thread.schedule(at: max(lockTime, thread.now)) { self.wake(sleeper) }
     }
 }

@@ -1,13 +1,13 @@
 import VirtualTime
 
-/// What runs on one event loop in virtual time: a node, or a client's lane. It can be frozen.
+/// The timers of one virtual event loop, which runs a node or a client's quorum coordinator. A test can freeze it.
 final class VirtualProcess: VirtualTimers {
-    /// What clocks of machines show at the beginning.
+    /// The reading of every monotonic clock when the test begins, in nanoseconds.
     static let origin: Int64 = 1_000_000_000_000
 
     private let thread: VirtualThread
     private var isPaused = false
-    /// What came for it while it was frozen.
+    /// The events that became due while the process was frozen, in order.
     private var deferred: [() -> Void] = []
 
     init(on thread: VirtualThread) { self.thread = thread }
@@ -18,10 +18,16 @@ final class VirtualProcess: VirtualTimers {
     func plan(in wait: Int64, _ body: @escaping () -> Void) { planTimer(at: timerClock + wait, body) }
 
     func planTimer(at deadline: Int64, _ body: @escaping () -> Void) {
-        thread.run { self.thread.plan(at: max(deadline - Self.origin, self.thread.now)) { self.happen(body) } }
+        thread.run { self.thread.schedule(at: max(deadline - Self.origin, self.thread.now)) { self.runOrDefer(body) } }
     }
 
-    private func happen(_ body: @escaping () -> Void) { if isPaused { deferred.append(body) } else { body() } }
+    private func runOrDefer(_ body: @escaping () -> Void) {
+        if isPaused {
+            deferred.append(body)
+        } else {
+            body()
+        }
+    }
 
     func pause() { isPaused = true }
 

@@ -4,55 +4,69 @@ import RedlockNode
 import Synchronization
 import VirtualTime
 
-/// The thread of a test in virtual time. All tasks of the test run here, and the nodes and clients of its fleets.
+/// The discrete-event scheduler of one test in virtual time, which runs on a thread of its own.
 ///
-/// `pass` moves the clock, and everything that is due until then happens at once and in order. While all tasks wait and nobody moves the
-/// clock, it either follows real time or skips to the next event. What other threads bring happens when it arrives.
+/// **Problem.** A test must be able to skip a minute of lease extensions and expiries in milliseconds, with the same
+/// result in every run. Swift's global executor neither orders tasks nor reveals when all of them are suspended.
+///
+/// **Idea.** The test's tasks, nodes and clients all run on this one thread. The scheduler alternates between running
+/// all ready tasks and running the next event, which is a timer or a network delivery. The clock jumps to an event's
+/// time when that event runs. A future event may run for one of three reasons: a call of `advance(by:)` covers it,
+/// `skipsIdleTime` is set, or real time has caught up with it. Work from other threads runs when it arrives.
+///
+/// **Example.** A test holds a lease with a ttl of 30 s, and advances by 25 s. The extension timers at 10 s and 20 s run,
+/// each followed by the deliveries and tasks that it causes. Then the clock moves to 25 s, and the test resumes.
 final class VirtualThread: @unchecked Sendable {
+    /// The scheduler of the test that the current task belongs to; nil in real time.
     @TaskLocal static var current: VirtualThread?
 
-    /// When the test began.
+    /// The real instant at which the test began, and the origin of `TestFleet.clock`.
     let start = ContinuousClock.now
-    /// Nanoseconds since `start`. Other threads may read it.
+    /// The storage of `now`, which is atomic because other threads may read it.
     private let clock = Atomic<Int64>(0)
-    private let arrivals = Arrivals()
+    private let submissions = SubmissionQueue()
     private let tasks: CapturedTasks
-    private var queue = EventQueue()
+    private var events = EventQueue()
     let sleepers = Sleepers()
-    /// The nodes of all fleets, by their URLs.
-    var nodes: [String: (FleetNode, VirtualLoop)] = [:]
-    /// The entropy of clients, which may be called from any thread.
+    /// The nodes of all fleets in this test with their event loops, by URL.
+    var nodes: [String: (node: InProcessNode, loop: VirtualLoop)] = [:]
+    /// The seeded source of the clients' entropy. Any thread may draw from it.
     private let random: Mutex<Jitter>
-    /// Nil if everything happens in the order in which it became ready.
+    /// Randomizes the order of tasks and deliveries. Nil for seed 0, where both run in FIFO order.
     let shuffler: Shuffler?
 
-    /// The calls of `pass` that have not returned. Some never do, if the test ends first.
-    private var passages: [(until: Int64, end: UnsafeContinuation<Void, Never>)] = []
+    /// The suspended calls of `advance(by:)`, with their target times. If the test ends first, they never resume.
+    private var pendingAdvances: [(until: Int64, continuation: UnsafeContinuation<Void, Never>)] = []
 
     private let skipsIdleTime: Bool
-    /// How many calls keep the clock from moving by itself.
+    /// The number of active `withClockStopped` calls, which keep the clock from advancing by itself.
     private var clockStops = 0
-    /// Where the clock began to follow real time.
+    /// The real and the virtual time from which the clock follows real time.
     private var anchor = (real: NIODeadline.now(), virtual: Int64(0))
-    /// The clock may be ahead of real time by this much, so that short waits cost no time.
-    private static let lead = TimeAmount.milliseconds(10)
+    /// How far the clock may run ahead of real time while following it, so that short waits cost no real time.
+    private static let maxLeadOverRealTime = TimeAmount.milliseconds(10)
 
     /// How many jobs run before the next event gets a turn, because a task may yield until something happens.
     private static let jobsPerStep = 10_000
-    /// What each ready task adds to `jobsPerStep`, so that a crowd of tasks is not taken for a task that spins.
+    /// How much each ready task raises `jobsPerStep`, so that many tasks are not mistaken for one spinning task.
     private static let jobsPerReadyTask = 20
 
+    /// How long the test may wait in real time, or spin without advancing the clock.
     private let limit: Duration
     private let watchdog = Watchdog()
-    /// A shorter limit for one job would fail sound tests on a busy machine.
+    /// The watchdog allows one job at least this long. A shorter limit would fail correct tests on a busy machine.
     private static let shortestWatchdogLimit = Duration.seconds(2)
+    /// How much virtual time clients get after the test to release their locks.
+    private static let drainTime = Duration.seconds(60)
+    /// How many jobs and events may run after the test, in case some task never ends.
+    private static let maxDrainSteps = 100_000
     private var failure: TestFleetError?
     private var isOver = false
 
     private init(skipsIdleTime: Bool, seed: UInt64, limit: Duration) {
         self.skipsIdleTime = skipsIdleTime
         self.limit = limit
-        tasks = CapturedTasks(runHere: arrivals.add)
+        tasks = CapturedTasks(runHere: submissions.add)
         random = Mutex(Jitter(seed: seed &+ 1))
         shuffler = seed == 0 ? nil : Shuffler(seed: ~seed)
     }
@@ -79,7 +93,9 @@ final class VirtualThread: @unchecked Sendable {
         return try await test.value
     }
 
-    /// Starts the thread, and returns when it ends or is stuck.
+    /// Starts the scheduler's thread and its watchdog, and returns when the test ends or the thread is stuck.
+    ///
+    /// - Returns: the error with which the kit has failed the test, if any.
     private func supervise(cancel: @escaping @Sendable () -> Void) async -> TestFleetError? {
         await withCheckedContinuation { (continuation: CheckedContinuation<TestFleetError?, Never>) in
             let caller = Mutex(Optional(continuation))
@@ -92,8 +108,8 @@ final class VirtualThread: @unchecked Sendable {
                 finish(stall)
                 cancel()
             }
-            let work = { @Sendable in finish(self.work(cancel: cancel)) }
-            // Without a thread of its own, it borrows the caller's.
+            let work = { @Sendable in finish(self.runUntilOver(cancel: cancel)) }
+            // If no thread can be created, the scheduler borrows the caller's.
             if SystemThread.start(work) != 0 { work() }
         }
     }
@@ -101,48 +117,49 @@ final class VirtualThread: @unchecked Sendable {
     /// Ends the test with this error, unless it has failed already. May be called from any thread.
     func fail(_ error: TestFleetError) { run { self.failure = self.failure ?? error } }
 
-    /// Runs everything until the test ends or fails.
-    private func work(cancel: () -> Void) -> TestFleetError? {
+    /// The scheduler's main loop, which runs until the test ends or fails.
+    private func runUntilOver(cancel: () -> Void) -> TestFleetError? {
         tasks.capture {
             var budget = WaitBudget(limit: .nanoseconds(Self.nanoseconds(limit)))
             while !isOver, failure == nil {
                 step(&budget)
-                if !isOver { check(budget) }
+                if !isOver { enforce(budget) }
             }
             if !isOver { cancel() }
-            end()
+            drain()
         }
         watchdog.idle()
         return failure
     }
 
-    private func check(_ budget: WaitBudget) {
+    /// Fails the test if it has waited or spun for longer than its limit.
+    private func enforce(_ budget: WaitBudget) {
         if budget.isSpent {
-            fail(.timeout(after: limit, clock: .nanoseconds(now), skipsIdleTime: skipsIdleTime, nodes: nodes.values.map(\.0)))
+            fail(.timeout(after: limit, clock: .nanoseconds(now), skipsIdleTime: skipsIdleTime, nodes: nodes.values.map(\.node)))
         } else if budget.isSpinning {
             fail(.busyLoop(for: limit, clock: .nanoseconds(now)))
         }
     }
 
-    /// Runs the tasks that are ready, and then one event.
+    /// Runs the work that other threads have submitted, then the ready tasks, and then at most one event.
     private func step(_ budget: inout WaitBudget) {
-        for arrival in arrivals.take() { arrival.body() }
-        budget.worked(steps: runReadyJobs() + 1)
+        for submission in submissions.take() { submission.body() }
+        budget.chargeWork(steps: runReadyJobs() + 1)
         guard !isOver else { return }
         let allTasksWait = tasks.readyCount == 0
         let before = now
         runNextEvent(&budget)
-        let isClockAwaited = !passages.isEmpty || !sleepers.isEmpty
-        if allTasksWait, now > before || !isClockAwaited { budget.progressed() }
+        let isClockAwaited = !pendingAdvances.isEmpty || !sleepers.isEmpty
+        if allTasksWait, now > before || !isClockAwaited { budget.recordProgress() }
     }
 
-    /// Returns how many jobs have run.
+    /// Runs ready tasks until all are suspended or this step's job limit is reached. Returns the number of jobs run.
     private func runReadyJobs() -> Int {
         var count = 0
         var mostReady = 0
         while tasks.readyCount > 0, count < Self.jobsPerStep + mostReady * Self.jobsPerReadyTask {
             mostReady = max(mostReady, tasks.readyCount)
-            if let shuffler { tasks.prefer(at: shuffler.index(below: tasks.readyCount)) }
+            if let shuffler { tasks.swapToFront(shuffler.index(below: tasks.readyCount)) }
             watchdog.beat()
             _ = tasks.runNext()
             count += 1
@@ -150,89 +167,114 @@ final class VirtualThread: @unchecked Sendable {
         return count
     }
 
+    /// Runs the next event if the clock may reach it. Otherwise, completes an `advance(by:)` or blocks in real time.
     private func runNextEvent(_ budget: inout WaitBudget) {
-        let next = queue.nextTime ?? .max
-        if next <= now { return happen() }
+        let next = events.nextTime ?? .max
+        if next <= now {
+            runEarliestEvent()
+            return
+        }
         if shuffler?.deliverNext() == true { return }
-        if let index = passages.indices.min(by: { passages[$0].until < passages[$1].until }) {
-            if passages[index].until < next { endPassage(at: index) } else { happen() }
+        if let index = pendingAdvances.indices.min(by: { pendingAdvances[$0].until < pendingAdvances[$1].until }) {
+            if pendingAdvances[index].until < next {
+                completeAdvance(at: index)
+            } else {
+                runEarliestEvent()
+            }
         } else if next > Self.endOfTime || clockStops > 0 {
-            if tasks.readyCount == 0 { waitForArrival(atMost: budget.remaining, &budget) }
+            if tasks.readyCount == 0 { waitForSubmission(atMost: budget.remaining, &budget) }
         } else if skipsIdleTime {
-            budget.skipped()
-            happen()
+            budget.recordSkip()
+            runEarliestEvent()
         } else {
-            let wait = anchor.real + .nanoseconds(min(next - anchor.virtual, Self.longest)) - Self.lead - .now()
-            if wait > .zero { waitForArrival(atMost: min(wait, budget.remaining), &budget) } else { happen() }
+            followRealTime(toward: next, &budget)
         }
     }
 
-    private func endPassage(at index: Int) {
-        let passage = passages.remove(at: index)
-        now = max(now, passage.until)
-        anchor = (real: .now(), virtual: now)
-        passage.end.resume()
+    /// Runs the event that is due at `time` if real time has caught up with it, and otherwise blocks until then.
+    private func followRealTime(toward time: Int64, _ budget: inout WaitBudget) {
+        let realDeadline = anchor.real + .nanoseconds(min(time - anchor.virtual, Self.longestSpan)) - Self.maxLeadOverRealTime
+        let wait: TimeAmount = realDeadline - NIODeadline.now()
+        if wait > .zero {
+            waitForSubmission(atMost: min(wait, budget.remaining), &budget)
+        } else {
+            runEarliestEvent()
+        }
     }
 
-    private func waitForArrival(atMost span: TimeAmount, _ budget: inout WaitBudget) {
+    /// Moves the clock to the target of a call of `advance(by:)`, and resumes that call.
+    private func completeAdvance(at index: Int) {
+        let advance = pendingAdvances.remove(at: index)
+        now = max(now, advance.until)
+        anchor = (real: .now(), virtual: now)
+        advance.continuation.resume()
+    }
+
+    /// Blocks until another thread submits work, or for `span` at most, and charges that time to `budget`.
+    private func waitForSubmission(atMost span: TimeAmount, _ budget: inout WaitBudget) {
         let start = NIODeadline.now()
         watchdog.idle()
-        arrivals.wait(for: span)
-        budget.waited(for: .now() - start)
+        submissions.wait(for: span)
+        budget.chargeWait(for: .now() - start)
     }
 
-    private func happen() {
-        guard let event = queue.pop() else { return }
+    /// Moves the clock to the earliest scheduled event, and runs that event.
+    private func runEarliestEvent() {
+        guard let event = events.pop() else { return }
         now = max(now, event.time)
         watchdog.beat()
         event.body()
     }
 
-    /// Lets clients that nobody uses any more give their locks back, and forgets the rest.
-    private func end() {
-        let end = now + Self.nanoseconds(.seconds(60))
-        for _ in 0..<100_000 {
+    /// Runs on briefly after the test, so that abandoned clients release their locks. Then drops all remaining state.
+    private func drain() {
+        let end = now + Self.nanoseconds(Self.drainTime)
+        for _ in 0..<Self.maxDrainSteps {
             watchdog.beat()
             if tasks.runNext() || shuffler?.deliverNext() == true { continue }
-            guard let next = queue.nextTime, next <= end else { break }
-            happen()
+            guard let next = events.nextTime, next <= end else { break }
+            runEarliestEvent()
         }
-        arrivals.close()
+        submissions.close()
         sleepers.removeAll()
-        queue = EventQueue()
+        events = EventQueue()
         nodes = [:]
-        passages = []
+        pendingAdvances = []
     }
 
     // MARK: Time
 
+    /// The virtual time of clients and nodes, in nanoseconds since the test began.
     private(set) var now: Int64 {
         get { clock.load(ordering: .relaxed) }
         set { clock.store(newValue, ordering: .relaxed) }
     }
 
-    /// About three years, so that no sum overflows.
-    static let longest: Int64 = 100_000_000_000_000_000
+    /// The longest span of virtual time, about three years in nanoseconds. Longer spans are clamped so that no sum overflows.
+    static let longestSpan: Int64 = 100_000_000_000_000_000
 
-    /// About a hundred years. The clock goes no further, for the same reason.
-    private static let endOfTime = 30 * longest
+    /// The latest virtual time, about a hundred years in nanoseconds. The clock stops there, so that no sum overflows.
+    private static let endOfTime = 30 * longestSpan
 
-    /// A span between zero and `longest`.
-    static func nanoseconds(_ span: Duration) -> Int64 { min(max(Nanoseconds(span).count, 0), longest) }
+    /// Converts `span` to nanoseconds, clamped to the range from zero to `longestSpan`.
+    static func nanoseconds(_ span: Duration) -> Int64 { min(max(Nanoseconds(span).count, 0), longestSpan) }
 
-    /// Lets time pass at once. Returns when everything has happened that is due until then.
-    func pass(_ span: Duration) async {
-        await withUnsafeContinuation { end in
-            run { self.passages.append((min(self.now + Self.nanoseconds(span), Self.endOfTime), end)) }
+    /// Advances the clock by `span`, and returns when all events that are due by then have run.
+    func advance(by span: Duration) async {
+        await withUnsafeContinuation { continuation in
+            run {
+                let target = min(self.now + Self.nanoseconds(span), Self.endOfTime)
+                self.pendingAdvances.append((until: target, continuation: continuation))
+            }
         }
     }
 
-    /// Moves only the clock of sleepers, and wakes each at its time.
+    /// Advances only `TestFleet.clock`, and wakes each task that sleeps on it at its deadline.
     func fastForward(_ span: Duration) async {
         let end = min(sleepers.now(at: now) + Self.nanoseconds(span), Self.endOfTime)
         var hasWoken = true
         while hasWoken {
-            await pass(.zero)
+            await advance(by: .zero)
             hasWoken = await withCheckedContinuation { result in
                 run { result.resume(returning: self.sleepers.fastForward(toward: end, on: self)) }
             }
@@ -242,6 +284,7 @@ final class VirtualThread: @unchecked Sendable {
     /// Keeps the clock from moving by itself until `startClock`.
     func stopClock() { run { self.clockStops += 1 } }
 
+    /// Ends one `stopClock`. The real time that has passed meanwhile is not made up for.
     func startClock() {
         run {
             self.clockStops -= 1
@@ -249,40 +292,50 @@ final class VirtualThread: @unchecked Sendable {
         }
     }
 
-    func plan(at time: Int64, _ body: @escaping () -> Void) { queue.push(at: time, body) }
+    /// Schedules `body` as an event at this virtual time. Must be called on the test's thread.
+    func schedule(at time: Int64, _ body: @escaping () -> Void) { events.push(at: time, body) }
 
+    /// Whether the caller is on the test's thread.
     var isHere: Bool { tasks.isHere }
 
-    /// Runs `body` here: at once, or soon if the caller is on another thread.
-    func run(_ body: @escaping () -> Void) { if isHere { body() } else { arrivals.add(body) } }
+    /// Runs `body` on the test's thread: immediately if the caller is on it, and otherwise in the scheduler's next step.
+    func run(_ body: @escaping () -> Void) {
+        if isHere {
+            body()
+        } else {
+            submissions.add(body)
+        }
+    }
 
     // MARK: Nodes and clients
 
-    func addNodes(_ numbers: Range<Int>) -> [FleetNode] {
-        let fleet = nodes.count
+    /// Creates the nodes of a new fleet, each with its own event loop and a URL that is unique in this test.
+    func addNodes(_ numbers: Range<Int>) -> [InProcessNode] {
+        let existingCount = nodes.count
         return numbers.map { number in
             let loop = VirtualLoop(VirtualProcess(on: self))
-            // The path of a socket that nobody has, so that no client outside of the test reaches anything.
-            let url = "redis+unix:///TestFleet/node\(fleet + number + 1)"
-            let node = FleetNode(number: number, url: url, on: loop) { self.wallClock }
+            // No such socket exists, so a client outside of the test reaches nothing with this URL.
+            let url = "redis+unix:///TestFleet/node\(existingCount + number + 1)"
+            let node = InProcessNode(number: number, url: url, on: loop) { self.wallClock }
             nodes[url] = (node, loop)
             return node
         }
     }
 
-    /// What all wall clocks show at the beginning: 2027, in nanoseconds since 1970.
+    /// The reading of all wall clocks when the test begins: a moment in 2027, in nanoseconds since 1970.
     private static let epoch: Int64 = 1_800_000_000_000_000_000
 
-    /// Wall time of clients and nodes.
+    /// The virtual wall-clock time of clients and nodes.
     var wallClock: Instant { Instant(nanoseconds: Self.epoch + now) }
 
+    /// Replaces the clocks, entropy, transport, event loops and executor of clients that the test creates.
     private var environment: ClientEnvironment {
         var environment = ClientEnvironment(
             now: { Instant(nanoseconds: self.now + VirtualProcess.origin) }, wallClock: { self.wallClock.nanoseconds / 1_000 },
             entropy: { memory in
                 for index in memory.indices { memory[index] = UInt8(truncatingIfNeeded: self.random.withLock { $0.next() }) }
             },
-            transport: self, runUserCode: { job in self.run { self.plan(at: self.now, job) } },
+            transport: self, runUserCode: { job in self.run { self.schedule(at: self.now, job) } },
             makeEventLoop: { VirtualLoop(VirtualProcess(on: self)) })
         environment.taskExecutor = tasks
         return environment

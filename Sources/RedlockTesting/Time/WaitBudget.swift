@@ -5,13 +5,13 @@ import NIOCore
 ///
 /// A blocked thread is charged real time. A working thread is charged CPU time, so a busy machine does not shorten the budget.
 struct WaitBudget {
-    /// Reading the CPU clock is a system call, so it is read once in this many jobs and events.
+    /// Reading the CPU clock is a system call, so it is read only once per this many jobs and events.
     private static let sampleInterval = 256
 
     private let limit: TimeAmount
-    /// How much longer the test may wait.
+    /// How much longer the test may wait before it fails.
     private(set) var remaining: TimeAmount
-    /// CPU time that was spent since the test last made progress.
+    /// The CPU time spent since the test last made progress.
     private var spinning = TimeAmount.zero
     private var sampledAt = WaitBudget.cpuTime
     private var stepsSinceSample = 0
@@ -26,20 +26,21 @@ struct WaitBudget {
     var isSpent: Bool { remaining <= .zero }
     var isSpinning: Bool { spinning > limit }
 
-    /// The thread was blocked for this long, because all tasks waited.
-    mutating func waited(for span: TimeAmount) {
+    /// Charges real time during which the thread was blocked because all tasks were suspended.
+    mutating func chargeWait(for span: TimeAmount) {
         remaining -= span
         hasProgressed = true
     }
 
-    /// All tasks waited and the clock moved, or nobody waits for the clock.
-    mutating func progressed() { hasProgressed = true }
+    /// Records that no task is spinning: all were suspended, and the clock has moved or nobody waits for it.
+    mutating func recordProgress() { hasProgressed = true }
 
-    /// The clock skipped idle time. That counts as waiting, or a test that waits forever would never end.
-    mutating func skipped() { hasSkipped = true }
+    /// Records that the clock skipped idle time. The CPU time for that counts as waiting; otherwise a test that waits
+    /// forever would never end.
+    mutating func recordSkip() { hasSkipped = true }
 
-    /// Charges the CPU time of this many jobs and events.
-    mutating func worked(steps: Int) {
+    /// Counts jobs and events that have run, and periodically charges their CPU time.
+    mutating func chargeWork(steps: Int) {
         stepsSinceSample += steps
         guard stepsSinceSample >= Self.sampleInterval else { return }
         let now = Self.cpuTime
@@ -51,6 +52,7 @@ struct WaitBudget {
         hasSkipped = false
     }
 
+    /// The CPU time that the calling thread has used.
     private static var cpuTime: TimeAmount {
         var time = timespec()
         clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)

@@ -2,33 +2,37 @@ import Dispatch
 import RedlockCore
 import Synchronization
 
-/// Notices from another thread that the thread of a test is stuck in one job, such as a loop that never suspends.
+/// Detects from another thread that a test's thread is stuck in one job, such as a loop that never suspends.
 final class Watchdog: Sendable {
-    /// The watchdog counts checks and not time, so a process that was stopped for a while does not look stuck.
+    /// How many checks in a row must find no heartbeat. Counting checks instead of elapsed time keeps a process that was
+    /// paused from looking stuck.
     private static let checksPerLimit: Int64 = 20
 
     private let heartbeats = Atomic<Int>(0)
     private let isIdle = Atomic(true)
 
-    /// Called before each job and event.
+    /// Records a heartbeat. The scheduler calls this before each job and event.
     func beat() {
         heartbeats.add(1, ordering: .relaxed)
         isIdle.store(false, ordering: .relaxed)
     }
 
-    /// Called before the thread blocks on purpose, and when it ends.
+    /// Suspends stall detection until the next heartbeat, before the thread blocks on purpose or ends.
     func idle() { isIdle.store(true, ordering: .relaxed) }
 
-    /// Calls `onStall` if one job runs for longer than `limit`. The checks end with this object.
+    /// Calls `onStall` if one job runs for longer than `limit`. The checks stop when the watchdog is deallocated.
     func start(limit: Duration, onStall: @escaping @Sendable () -> Void) {
-        let interval = min(Nanoseconds(limit).count, VirtualThread.longest) / Self.checksPerLimit
+        let interval = min(Nanoseconds(limit).count, VirtualThread.longestSpan) / Self.checksPerLimit
         check(in: .nanoseconds(Int(interval)), lastHeartbeat: 0, stalledChecks: 0, onStall)
     }
 
     private func check(
         in interval: DispatchTimeInterval, lastHeartbeat: Int, stalledChecks: Int64, _ onStall: @escaping @Sendable () -> Void
     ) {
-        guard stalledChecks < Self.checksPerLimit else { return onStall() }
+        if stalledChecks >= Self.checksPerLimit {
+            onStall()
+            return
+        }
         DispatchQueue.global().asyncAfter(deadline: .now() + interval) { [weak self] in
             guard let self else { return }
             let heartbeat = heartbeats.load(ordering: .relaxed)

@@ -1,7 +1,7 @@
 import RedlockCore
 
-/// The clock on which the code under test sleeps in virtual time.
-struct FleetClock: Clock {
+/// The `Clock` behind `TestFleet.clock` in virtual time, on which the code under test sleeps.
+struct VirtualClock: Clock {
     let thread: VirtualThread
 
     var now: ContinuousClock.Instant { thread.start + .nanoseconds(thread.sleepers.now(at: thread.now)) }
@@ -16,7 +16,7 @@ struct FleetClock: Clock {
                 thread.run { thread.sleepers.add(sleeper, continuation, on: thread) }
             }
         } onCancel: {
-            thread.run { thread.plan(at: thread.now) { thread.sleepers.wake(sleeper) } }
+            thread.run { thread.schedule(at: thread.now) { thread.sleepers.wake(sleeper) } }
         }
         try Task.checkCancellation()
     }

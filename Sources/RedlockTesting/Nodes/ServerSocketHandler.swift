@@ -1,24 +1,25 @@
 import NIOCore
 
-/// One client's socket.
-final class FleetSocket: ChannelInboundHandler, FleetWire {
+/// The channel handler that connects one client's TCP socket to a test node in real time.
+final class ServerSocketHandler: ChannelInboundHandler, ReplyTransport {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
-    private let node: FleetNode
-    private var connection: FleetConnection?
+    private let node: InProcessNode
+    private var connection: ServerConnection?
     private var context: ChannelHandlerContext?
 
-    init(to node: FleetNode) { self.node = node }
+    init(to node: InProcessNode) { self.node = node }
 
     func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
-        connection = FleetConnection(to: node, over: self)
+        connection = ServerConnection(to: node, over: self)
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
         if let connection { node.closed(connection) }
-        (self.context, connection) = (nil, nil)
+        self.context = nil
+        connection = nil
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) { connection?.received(unwrapInboundIn(data).readableBytesView) }

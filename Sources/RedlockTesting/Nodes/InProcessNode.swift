@@ -1,0 +1,163 @@
+import NIOCore
+import NIOPosix
+import RedlockCore
+import RedlockNodeModel
+import VirtualTime
+
+/// One node of a `TestFleet`: a simulated Redis server and its connections.
+///
+/// All mutable state except `url` is confined to the node's event loop.
+final class InProcessNode: @unchecked Sendable {
+    /// The uptime with which a node starts: 30 days, so that no client quarantines it.
+    private static let initialUptime = Nanoseconds.seconds(30 * 24 * 3600)
+
+    private(set) var url: String
+    let eventLoop: any EventLoop
+    /// Reads the node's clock, which is a wall clock as in Redis.
+    private let clock: @Sendable () -> Instant
+    /// The listening socket. Nil in virtual time, where there are no sockets.
+    private var listener: (any Channel)?
+    private var port = 0
+    var server: NodeServer
+    /// The open connections, oldest first, so that every run visits them in the same order.
+    private var connections: [ServerConnection] = []
+    private var prefixes = KeyPrefixes()
+    /// The locks that `TestFleet.take` has assigned, kept to store them under key prefixes that are learned later.
+    private var takenByTest: [LockKey: (holder: LockToken, until: Instant)] = [:]
+    private(set) var isUp = true
+    var isPaused = false
+    /// How long each reply is held back.
+    var delay = TimeAmount.zero
+    /// The number of commands that the node has executed.
+    private(set) var commands = 0
+
+    init(number: Int, url: String = "", on eventLoop: any EventLoop, clock: @escaping @Sendable () -> Instant) {
+        self.url = url
+        self.eventLoop = eventLoop
+        self.clock = clock
+        server = NodeServer(SimulatedNode(startedAt: clock() - Self.initialUptime), number: number)
+    }
+
+    /// Listens on a port of 127.0.0.1. The first call picks a free port, and restarts reuse it.
+    func listen() async throws {
+        let listener = try await ServerBootstrap(group: eventLoop)
+            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
+            .childChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(ServerSocketHandler(to: self)) }
+            }
+            .bind(host: "127.0.0.1", port: port).get()
+        if port == 0 {
+            port = listener.localAddress?.port ?? 0
+            url = "redis://127.0.0.1:\(port)"
+        }
+        await run { $0.listener = listener }
+    }
+
+    /// Runs `body` on the node's event loop, and returns its result.
+    func run<Value: Sendable>(_ body: @escaping @Sendable (InProcessNode) -> Value) async -> Value {
+        await withCheckedContinuation { continuation in eventLoop.execute { continuation.resume(returning: body(self)) } }
+    }
+
+    private func apply(_ command: NodeCommand) { _ = server.node.apply(command, at: clock()) }
+
+    /// Whether the node stores the lock's key, under any known key prefix.
+    func storesLock(_ resource: String) -> Bool {
+        prefixes.keys(of: resource).contains { server.node.entry(.lock($0), at: clock()) != nil }
+    }
+
+    /// Stores the lock for `holder` under every known key prefix, replacing any current holder.
+    func take(_ resource: String, for holder: LockToken, milliseconds: Int64) {
+        takenByTest[LockKey(resource)] = (holder, clock() + .milliseconds(milliseconds))
+        for key in prefixes.keys(of: resource) { apply(.set(.lock(key), .token(holder), ttl: milliseconds)) }
+    }
+
+    /// Force-releases the lock under every known key prefix.
+    func free(_ resource: String) {
+        takenByTest[LockKey(resource)] = nil
+        for key in prefixes.keys(of: resource) { free(key) }
+    }
+
+    func wipe() {
+        takenByTest = [:]
+        apply(.flush)
+    }
+
+    /// Derives a client's key prefix from its commands. If the prefix is new, stores the test's locks under it, too.
+    private func learnPrefix(from command: [[UInt8]], of connection: ServerConnection) {
+        guard let hash = connection.prefixHash else {
+            connection.prefixHash = KeyPrefixes.hash(announcedBy: command)
+            return
+        }
+        guard let prefix = prefixes.learn(hash: hash, from: command) else { return }
+        for (key, lock) in takenByTest {
+            let milliseconds = (lock.until - clock()).wholeMilliseconds
+            if milliseconds > 0 { apply(.set(.lock(LockKey(prefix + key.name)), .token(lock.holder), ttl: milliseconds)) }
+        }
+    }
+
+    /// Executes one command, publishes any handovers that it causes, and returns the encoded reply.
+    func reply(to command: [[UInt8]], from connection: ServerConnection) -> [UInt8] {
+        commands += 1
+        learnPrefix(from: command, of: connection)
+        if let channel = NodeServer.inbox(subscribedBy: command) {
+            connection.handoverChannel = channel
+            server.node.inboxes.insert(channel)
+        }
+        defer { publishHandovers() }
+        return server.reply(to: command, at: clock())
+    }
+
+    /// Releases the key for all of its holders, which hands it over to the head of its wait queue or deletes it.
+    private func free(_ key: LockKey) {
+        let isShared = server.node.entry(.lock(key), at: clock())?.value == .shared
+        for holder in server.node.holders(of: key, at: clock()) {
+            apply(isShared ? .releaseShared(key, token: holder, member: nil) : .release(key, token: holder, member: nil))
+        }
+        publishHandovers()
+    }
+
+    /// The locks whose wait queues are not empty.
+    var waitedFor: [LockKey] { server.node.waitedFor(at: clock()) }
+
+    /// Sends the pending handover messages to the connections that have subscribed to them.
+    private func publishHandovers() {
+        for message in server.takeMessages() {
+            for subscriber in connections where subscriber.handoverChannel == message.inbox { subscriber.send(message.bytes) }
+        }
+    }
+
+    func opened(_ connection: ServerConnection) { connections.append(connection) }
+
+    func closed(_ connection: ServerConnection) {
+        connections.removeAll { $0 === connection }
+        server.node.inboxes = Set(connections.compactMap(\.handoverChannel))
+    }
+
+    func resume() {
+        isPaused = false
+        for connection in connections { connection.executePendingCommands() }
+    }
+
+    func kill() {
+        listener?.close(promise: nil)
+        isUp = false
+        isPaused = false
+        for connection in connections { connection.close() }
+        connections = []
+        takenByTest = [:]
+    }
+
+    /// Restarts a killed node without its keys. Does nothing if the node is up.
+    func restart() async throws {
+        guard await run({ !$0.isUp }) else { return }
+        if listener != nil { try await listen() }
+        await run { node in
+            node.isUp = true
+            node.server.node.restart(at: node.clock(), with: nil)
+        }
+    }
+
+    /// Kills the node asynchronously. May be called from any thread.
+    func stop() { eventLoop.execute { self.kill() } }
+}
