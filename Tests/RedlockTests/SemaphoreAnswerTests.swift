@@ -150,7 +150,7 @@ import Testing
         }
     }
 
-    @Test func `all calls in line have the same limit for an outage`() async throws {
+    @Test func `all queued calls have the same limit for an outage`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let pool = try await fleet.connectedClient { $0.waitingForNodes = .seconds(3) }.semaphore("pool", permits: 2)
             for node in 1...2 { await fleet.kill(node: node) }

@@ -5,7 +5,7 @@ import RedlockTesting
 import TestSupport
 import Testing
 
-/// A semaphore is a pool: whoever wants a permit gets one while any is free (Family.md).
+/// A semaphore is a pool: whoever wants a permit gets one while any is free (LockTypes.md).
 @Suite("Semaphores", .timeLimit(.minutes(5)), .namesSeed)
 struct SemaphoreTests {
     private let ttl = Duration.seconds(30)
@@ -34,7 +34,7 @@ struct SemaphoreTests {
         }
     }
 
-    @Test("the last free permit is found with one look, whoever has the others")
+    @Test("the last free permit is found with one survey, whoever has the others")
     func lastFree() async throws {
         try await withTwoVirtualClients { fleet, one, other in
             for slot in 0..<40 where slot != 17 { await fleet.take("reports#\(slot)") }
@@ -42,7 +42,7 @@ struct SemaphoreTests {
             try await one.withLock("warm", ttl: ttl) { _ in }
             let before = await fleet.commands()
             for _ in 0..<10 { try await semaphore.withPermit(ttl: ttl) { #expect($0.slot == 17) } }
-            // On three nodes: each permit is asked for, extended at most once and given back, and all were looked at once or twice.
+            // On three nodes: each permit is acquired, extended at most once and released, and all are surveyed once or twice.
             #expect(await fleet.commands() - before < 3 * (10 * 3 + 2 * 40 + 20))
             let last = try #require(try await semaphore.tryAcquire(ttl: ttl))
             let none = try await other.semaphore("reports", permits: 40).tryAcquire(ttl: ttl)
@@ -54,11 +54,12 @@ struct SemaphoreTests {
         }
     }
 
-    @Test("a permit that comes free is taken, also if nobody stands in line for it", arguments: 0..<6)
+    @Test("a released permit is acquired even if its wait queue is empty", arguments: 0..<6)
     func anyOne(slot: Int) async throws {
         try await withTwoVirtualClients { fleet, one, other in
             for slot in 0..<6 { await fleet.take("reports#\(slot)") }
-            let (first, second) = (one.semaphore("reports", permits: 6), other.semaphore("reports", permits: 6))
+            let first = one.semaphore("reports", permits: 6)
+            let second = other.semaphore("reports", permits: 6)
             let waiting = [first, second].map { semaphore in Task { try await semaphore.acquire(ttl: ttl, waiting: .seconds(50)) } }
             try await fleet.clock.sleep(for: .milliseconds(30))
             await fleet.free("reports#\(slot)")
@@ -88,12 +89,12 @@ struct SemaphoreTests {
             }
             #expect(errors.allSatisfy { $0?.code == .contended && $0?.resource == "reports" })
             #expect(errors[0]?.message == "all 1000 permits of \"reports\" are taken; try again later")
-            // The first look at 1000 keys on three nodes, and then some 20 commands a second for each.
+            // The first survey of 1000 keys on three nodes, and then some 20 commands a second for each.
             #expect(await fleet.commands() - before < 3 * (1_000 + 200))
         }
     }
 
-    @Test("the calls of one process get permits in the order in which they asked")
+    @Test("the calls of one process get permits in the order in which they were made")
     func turns() async throws {
         try await withTwoVirtualClients { fleet, one, _ in
             let semaphore = one.semaphore("reports", permits: 2)
@@ -114,8 +115,8 @@ struct SemaphoreTests {
         }
     }
 
-    @Test("clients that queue for each permit's lock by name take turns with clients of the semaphore")
-    func withLinesForAll() async throws {
+    @Test("clients that wait for the permits' locks by name take turns with the semaphore's callers")
+    func sharedWithPlainLocks() async throws {
         try await withTwoVirtualClients { fleet, one, other in
             let slotsInUse = Shared<Set<Int>>([])
             /// Takes turns of 100 ms for three seconds, and returns how many it got.
@@ -167,7 +168,7 @@ struct SemaphoreTests {
             let task = try await semaphore.withPermit { _ in
                 let before = await fleet.commands()
                 let task = Task { try await semaphore.acquire(waiting: .seconds(50)) }
-                try await fleet.advance(until: "the task asks for a permit") { await fleet.commands() > before }
+                try await fleet.advance(until: "the task requests a permit") { await fleet.commands() > before }
                 return task
             }
             await (try await task.value).release()

@@ -37,7 +37,7 @@ struct TestFleetTests {
         }
     }
 
-    @Test("A lock that is shared can be ended, too, and its readers lose it")
+    @Test("A shared lock can be force-released, and its readers lose it")
     func shared() async throws {
         try await withClient { fleet, redlock in
             let reader = try await redlock.acquire("catalogue", .shared, ttl: .seconds(10))
@@ -49,8 +49,8 @@ struct TestFleetTests {
         }
     }
 
-    @available(*, deprecated, message: "it uses the former names")
-    @Test("A fleet has five nodes, numbered from 1, and the former names count from 0")
+    @available(*, deprecated, message: "it uses the deprecated names")
+    @Test("A fleet has five nodes, numbered from 1, and the deprecated names count from 0")
     func numbers() async throws {
         let fleet = try await TestFleet()
         let redlock = try Redlock(configuration: fleet.configuration)

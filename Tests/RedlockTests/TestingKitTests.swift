@@ -6,7 +6,7 @@ import Testing
 
 /// What the testing kit promises to the tests of services.
 @Suite(.timeLimit(.minutes(5))) struct TestingKitTests {
-    /// The text of the error that ends a test in virtual time.
+    /// Runs `body` in virtual time, and returns the text of the error that ends it.
     private func failure(
         skipsIdleTime: Bool = false, waiting limit: Duration = .seconds(10), _ body: @escaping @Sendable (TestFleet) async throws -> Void
     ) async -> String {
@@ -27,6 +27,7 @@ import Testing
         func add() { count += 1 }
     }
 
+    /// Work that makes a task leave the thread of the test.
     enum Detour: CaseIterable {
         case sleep, mainActor, sharedActor
 
@@ -62,7 +63,7 @@ import Testing
         }
     }
 
-    @Test func `the clock stands still for work that takes real time`() async throws {
+    @Test func `the clock is stopped for work that takes real time`() async throws {
         try await TestFleet.inVirtualTime(skipsIdleTime: true) { fleet in
             let redlock = try Redlock(configuration: fleet.configuration)
             let database = Database()
@@ -85,6 +86,7 @@ import Testing
 
     // MARK: The runtime's hook
 
+    /// Stands for another test library that installs the global enqueue hook.
     private enum OtherLibrary {
         typealias Enqueue = @convention(thin) (UnownedJob) -> Void
         typealias Hook = @convention(thin) (UnownedJob, Enqueue) -> Void
@@ -101,7 +103,7 @@ import Testing
         }
     }
 
-    /// In a process of its own, where no other test uses the hook.
+    /// This test runs in a process of its own, where no other test uses the hook.
     @Test func `the hook of another library gets the jobs of other threads, and is restored`() async {
         await #expect(processExitsWith: .success) {
             try await TestFleet.inVirtualTime { _ in #expect(OtherLibrary.installedHook != 0) }

@@ -3,60 +3,61 @@ import RedlockTesting
 import Synchronization
 import Testing
 
-/// Tests of services that move the clock of their fleet. Each tells what happened, and tells the same every time.
+/// Tests of services that move the clock of their fleet. Each logs its events, and the log is the same in every run.
 @Suite(.timeLimit(.minutes(5))) struct VirtualTimeTests {
-    /// What happened, in order.
-    private final class Story: Sendable {
+    /// The events of one run, in order.
+    private final class EventLog: Sendable {
         private let lines = Mutex<[String]>([])
-        func tell(_ line: String) { lines.withLock { $0.append(line) } }
-        var told: [String] { lines.withLock { $0 } }
+        func record(_ line: String) { lines.withLock { $0.append(line) } }
+        var events: [String] { lines.withLock { $0 } }
     }
 
-    /// Runs a test in virtual time again and again.
+    /// Runs `body` in virtual time `times` times, and requires the same `expected` log from each run.
     private func always(
-        _ expected: [String], times: Int = 10, _ body: @escaping @Sendable (TestFleet, Story) async throws -> Void
+        _ expected: [String], times: Int = 10, _ body: @escaping @Sendable (TestFleet, EventLog) async throws -> Void
     ) async throws {
         for _ in 0..<times {
-            let told = try await TestFleet.inVirtualTime(nodes: 3) { fleet in
-                let story = Story()
-                try await body(fleet, story)
-                return story.told
+            let events = try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+                let log = EventLog()
+                try await body(fleet, log)
+                return log.events
             }
-            try #require(told == expected)
+            try #require(events == expected)
         }
     }
 
     @Test func `a lost lock cancels the body`() async throws {
-        try await always(["goes on", "cancelled", "lost"], times: 100) { fleet, story in
+        try await always(["goes on", "cancelled", "lost"], times: 100) { fleet, log in
             let redlock = try Redlock(configuration: fleet.configuration)
             do {
                 try await redlock.withLock("orders/42") { _ in
                     await fleet.take("orders/42")
                     await fleet.advance(by: .seconds(9))
-                    story.tell(Task.isCancelled ? "cancelled" : "goes on")
+                    log.record(Task.isCancelled ? "cancelled" : "goes on")
                     await fleet.advance(by: .seconds(1))
-                    story.tell(Task.isCancelled ? "cancelled" : "goes on")
+                    log.record(Task.isCancelled ? "cancelled" : "goes on")
                 }
             } catch let error as RedlockError {
-                story.tell("\(error.code)")
+                log.record("\(error.code)")
             }
         }
     }
 
     @Test func `nodes that answer more slowly than a connection may be silent give locks all the same`() async throws {
-        try await always(["locked"]) { fleet, story in
+        try await always(["locked"]) { fleet, log in
             for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(1500)) }
             var configuration = fleet.configuration
-            (configuration.connection.timeout, configuration.connection.longestSilence) = (.seconds(1), .seconds(1))
+            configuration.connection.timeout = .seconds(1)
+            configuration.connection.longestSilence = .seconds(1)
             let redlock = try Redlock(configuration: configuration)
-            async let job: Void = redlock.withLock("job", waiting: .seconds(60)) { _ in story.tell("locked") }
+            async let job: Void = redlock.withLock("job", waiting: .seconds(60)) { _ in log.record("locked") }
             await fleet.advance(by: .seconds(30))
             try await job
         }
     }
 
     @Test func `a restarted node votes again after maxTTL`() async throws {
-        try await always(["unreachable", "unreachable", "locked"]) { fleet, story in
+        try await always(["unreachable", "unreachable", "locked"]) { fleet, log in
             let redlock = try Redlock(configuration: fleet.configuration)
             await fleet.kill(node: 1)
             await fleet.kill(node: 2)
@@ -64,37 +65,38 @@ import Testing
             for seconds in [1, 59, 10] {
                 await fleet.advance(by: .seconds(seconds))
                 do {
-                    try await redlock.withLock("job", waiting: .zero) { _ in story.tell("locked") }
+                    try await redlock.withLock("job", waiting: .zero) { _ in log.record("locked") }
                 } catch let error as RedlockError {
-                    story.tell("\(error.code)")
+                    log.record("\(error.code)")
                 }
             }
         }
     }
 
-    @Test func `those who wait get the lock in their order`() async throws {
-        try await always(["first", "second", "third"]) { fleet, story in
+    @Test func `waiting clients get the lock in FIFO order`() async throws {
+        try await always(["first", "second", "third"]) { fleet, log in
             let clients = try (0..<3).map { _ in try Redlock(configuration: fleet.configuration) }
             await fleet.take("printer")
             let waiting = zip(clients, ["first", "second", "third"]).map { client, name in
-                Task { try await client.withLock("printer", waiting: .seconds(60)) { _ in story.tell(name) } }
+                Task { try await client.withLock("printer", waiting: .seconds(60)) { _ in log.record(name) } }
             }
             await fleet.advance(by: .seconds(2))
-            #expect(story.told.isEmpty)
+            #expect(log.events.isEmpty)
             await fleet.free("printer")
             for task in waiting { try await task.value }
         }
     }
 
     @Test func `leadership moves when the leader is frozen`() async throws {
-        try await always(["a leads", "b leads", "a is told"]) { fleet, story in
-            let (a, b) = (try Redlock(configuration: fleet.configuration), try Redlock(configuration: fleet.configuration))
+        try await always(["a leads", "b leads", "a is notified"]) { fleet, log in
+            let a = try Redlock(configuration: fleet.configuration)
+            let b = try Redlock(configuration: fleet.configuration)
             let leaders = [(a, "a"), (b, "b")].map { client, name in
                 Task {
                     try await client.lead("scheduler", ttl: .seconds(2)) { _ in
-                        story.tell("\(name) leads")
+                        log.record("\(name) leads")
                         try? await fleet.clock.sleep(for: .seconds(3600))
-                        if name == "a" { story.tell("a is told") }
+                        if name == "a" { log.record("a is notified") }
                     }
                 }
             }
@@ -108,13 +110,13 @@ import Testing
     }
 
     @Test func `others see who leads`() async throws {
-        try await always(["nobody", "web-1", "nobody"]) { fleet, story in
+        try await always(["nobody", "web-1", "nobody"]) { fleet, log in
             var configuration = fleet.configuration
             configuration.holderName = "web-1"
             let redlock = try Redlock(configuration: configuration)
             try await redlock.withLock("warm") {}
             let watch = Task {
-                for await leader in redlock.leader(of: "scheduler", every: .seconds(600)) { story.tell(leader?.name ?? "nobody") }
+                for await leader in redlock.leader(of: "scheduler", every: .seconds(600)) { log.record(leader?.name ?? "nobody") }
             }
             await fleet.advance(by: .seconds(300))
             let lease = try await redlock.acquire("scheduler")
@@ -126,26 +128,27 @@ import Testing
     }
 
     @Test func `a semaphore can wait for other holders and not for nodes, or for nodes and not for holders`() async throws {
-        try await always(Array(repeating: "unreachable", count: 5) + ["a permit"]) { fleet, story in
+        try await always(Array(repeating: "unreachable", count: 5) + ["a permit"]) { fleet, log in
             var configuration = fleet.configuration
-            (configuration.quarantinesRestartedNodes, configuration.waitingForNodes) = (false, .zero)
+            configuration.quarantinesRestartedNodes = false
+            configuration.waitingForNodes = .zero
             let redlock = try Redlock(configuration: configuration)
             let reports = redlock.semaphore("reports", permits: 2)
             for slot in 0..<2 { await fleet.take("reports#\(slot)", for: .seconds(600)) }
             let calls = (0..<5).map { _ in
                 Task {
-                    do throws(RedlockError) { _ = try await reports.acquire(waiting: .seconds(3600)) } catch { story.tell("\(error.code)") }
+                    do throws(RedlockError) { _ = try await reports.acquire(waiting: .seconds(3600)) } catch { log.record("\(error.code)") }
                 }
             }
             await fleet.advance(by: .seconds(60))
-            #expect(story.told.isEmpty)
+            #expect(log.events.isEmpty)
             for node in 1...2 { await fleet.kill(node: node) }
             await fleet.advance(by: .seconds(10))
             for call in calls { await call.value }
-            var patient = LeaseOptions.extending
-            patient.waitingForNodes = .seconds(600)
-            let permit = Task { [patient] in
-                if try await reports.tryAcquire(options: patient) != nil { story.tell("a permit") }
+            var waitsForNodes = LeaseOptions.extending
+            waitsForNodes.waitingForNodes = .seconds(600)
+            let permit = Task { [waitsForNodes] in
+                if try await reports.tryAcquire(options: waitsForNodes) != nil { log.record("a permit") }
             }
             await fleet.advance(by: .seconds(500))
             for node in 1...2 { try await fleet.restart(node: node) }
@@ -182,9 +185,9 @@ import Testing
 
     @Test func `a write that comes too late, as the article shows it`() async throws {
         try await TestFleet.inVirtualTime { fleet in
-            let (redlock, other, shop) = (
-                try Redlock(configuration: fleet.configuration), try Redlock(configuration: fleet.configuration), Shop()
-            )
+            let redlock = try Redlock(configuration: fleet.configuration)
+            let other = try Redlock(configuration: fleet.configuration)
+            let shop = Shop()
             do {
                 // example: TestingYourService
                 try await redlock.withLock("stock") { lease in
@@ -222,13 +225,14 @@ import Testing
             for minutes in 1...8 {
                 group.addTask {
                     try await TestFleet.inVirtualTime(nodes: 3) { fleet in
-                        let (redlock, story) = (try Redlock(configuration: fleet.configuration), Story())
-                        let poller = Poller(clock: fleet.clock) { story.tell("polled") }
+                        let redlock = try Redlock(configuration: fleet.configuration)
+                        let log = EventLog()
+                        let poller = Poller(clock: fleet.clock) { log.record("polled") }
                         let work = Task { try await redlock.withLock("work") { _ in try await poller.run() } }
                         await fleet.advance(by: .seconds(minutes * 60))
-                        #expect(story.told.count == minutes + 1)
+                        #expect(log.events.count == minutes + 1)
                         try await Task.sleep(for: .milliseconds(1))
-                        #expect(story.told.count == minutes + 1)
+                        #expect(log.events.count == minutes + 1)
                         work.cancel()
                         await #expect(throws: CancellationError.self) { try await work.value }
                         #expect(await fleet.nodes(holding: "work") == 0)
