@@ -38,6 +38,43 @@ import Testing
         }
     }
 
+    /// Two outages of 2 s are longer than the limit of 3 s only when added up. A single lock is the reference.
+    @Test(arguments: [["a"], ["a", "b"]], [true, false])
+    func `each outage gets the whole limit`(names: [String], secondOutageEnds: Bool) async throws {
+        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+            let redlock = try await fleet.connectedClient {
+                $0.waitingForNodes = .seconds(3)
+                $0.quarantinesRestartedNodes = false
+                $0.connection.reconnect = .init(base: .milliseconds(20), cap: .milliseconds(50))
+            }
+            await fleet.take("a")
+            for node in 1...2 { await fleet.kill(node: node) }
+            let call = TimedCall(in: fleet) {
+                names.count == 1
+                    ? try await redlock.acquire(names[0], waiting: .seconds(20)) : try await redlock.acquire(names, waiting: .seconds(20))
+            }
+            await fleet.advance(by: .seconds(2))
+            for node in 1...2 { try await fleet.restart(node: node) }
+            await fleet.take("a")
+            await fleet.advance(by: .seconds(3))
+
+            // The second outage begins 5 s after the call.
+            for node in 1...2 { await fleet.kill(node: node) }
+            await fleet.advance(by: .seconds(2))
+            #expect(call.outcome == .pending)
+            if secondOutageEnds {
+                for node in 1...2 { try await fleet.restart(node: node) }
+                await fleet.free("a")
+                await fleet.advance(by: .seconds(3))
+                #expect(call.outcome == .granted)
+            } else {
+                await fleet.advance(by: .seconds(10))
+                #expect(call.outcome == .failed(.unreachable))
+                #expect(call.duration >= .seconds(8) && call.duration <= .seconds(9))
+            }
+        }
+    }
+
     @Test func `locks that are left when the wait ends are asked for at once`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient()

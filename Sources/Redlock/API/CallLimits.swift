@@ -8,7 +8,9 @@ struct CallLimits {
     let startedAt: Instant
     /// The end of the wait for other holders. Time that is charged to an outage moves it.
     private(set) var giveUpAt: Instant
-    /// What is left of `waitingForNodes`; nil if an outage is a part of the wait for other holders.
+    /// The call's `waitingForNodes`: how long each outage may last.
+    private let outageLimit: Nanoseconds?
+    /// What the present outage has left of `waitingForNodes`; nil if an outage is a part of the wait for other holders.
     private(set) var outageBudget: Nanoseconds?
 
     /// - Parameter waiting: how long the call waits for other holders; nil for the client's setting.
@@ -19,7 +21,8 @@ struct CallLimits {
         }
         startedAt = redlock.now
         giveUpAt = startedAt + (try redlock.configuration.waiting(waiting))
-        outageBudget = waitingForNodes.map { Nanoseconds($0) }
+        outageLimit = waitingForNodes.map { Nanoseconds($0) }
+        outageBudget = outageLimit
     }
 
     /// How much longer the call may wait for other holders.
@@ -37,6 +40,9 @@ struct CallLimits {
         giveUpAt = giveUpAt + (end - start)
         outageBudget = max(budget - (end - start), .zero)
     }
+
+    /// Records that a quorum has voted again, so that the next outage gets the whole limit.
+    mutating func endOutage() { outageBudget = outageLimit }
 
     /// Makes `request` a part of this call, with these limits instead of its own.
     func part(_ request: LockRequest, waiting: Nanoseconds, waitingForNodes: Nanoseconds?) -> LockRequest {

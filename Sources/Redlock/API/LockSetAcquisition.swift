@@ -157,6 +157,7 @@ struct LockSetAcquisition {
         let askedAt = redlock.now
         let round = try await ask(wanted, waitingForNodes: limits.outageBudget)
         limits.chargeOutage(from: askedAt, to: redlock.now)
+        limits.endOutage()
         return round
     }
 
