@@ -2,7 +2,7 @@ import Redlock
 import RedlockTesting
 import Testing
 
-/// A call for several locks has one limit for holders and one for nodes, and ties between such calls have a winner.
+/// The time limits of a call for several locks apply to the call and not to each lock, and tied calls have one winner.
 @Suite(.timeLimit(.minutes(1))) struct SeveralLocksAnswerTests {
     @Test(arguments: [true, false])
     func `an outage is waited for once`(waits: Bool) async throws {
@@ -75,7 +75,7 @@ import Testing
         }
     }
 
-    @Test func `locks that are left when the wait ends are asked for at once`() async throws {
+    @Test func `locks that are left when the wait ends are requested at once`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient()
             let names = (10..<60).map { "r\($0)" }
@@ -88,8 +88,8 @@ import Testing
         }
     }
 
-    /// The key on `b` comes and goes like that of a rival call, which has got this lock and gives it back.
-    @Test func `a call that has held some of its locks asks again`() async throws {
+    /// The key on `b` comes and goes like that of a rival call, which gets this lock and rolls it back.
+    @Test func `a call that has held some of its locks retries`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient()
             for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(10)) }
@@ -106,7 +106,8 @@ import Testing
             var clients: [Redlock] = []
             for _ in 0..<count { clients.append(try await fleet.connectedClient()) }
             for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(10)) }
-            // While `a` is briefly taken, the first call gets only `b`. The later ones get at most `a`, until the first gives `b` back.
+            // While `a` is briefly taken, the first call gets only `b`. The later ones get at most `a`, until the first
+            // releases `b`.
             await fleet.take("a", for: .milliseconds(2))
             let first = TimedCall(in: fleet) { [clients] in try await clients[0].tryAcquire(["a", "b"]) }
             await fleet.advance(by: .milliseconds(5))
@@ -117,7 +118,7 @@ import Testing
         }
     }
 
-    @Test func `a lock that has a holder refuses the call without a pause, and nothing stays locked`() async throws {
+    @Test func `a lock that has a holder refuses the call without backoff, and nothing stays locked`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient()
             await fleet.take("b")

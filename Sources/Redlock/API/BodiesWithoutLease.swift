@@ -1,10 +1,14 @@
-// The same calls for bodies that need no lease, so that nobody has to write `_ in`.
+// Overloads for bodies that do not use their lease, so that nobody has to write `_ in`.
 //
-// Their bodies take an empty value, `()`, which a closure need not name. If they took nothing, Swift 6.3 would answer every mistake in a body
-// that does name its lease with "expects 0 arguments". CompilerMessageTests has the messages.
+// These bodies take the empty tuple, `()`, which a closure need not name. If they took no parameter, Swift 6.3 would
+// report every mistake in a body that does name its lease as "expects 0 arguments". CompilerMessageTests checks the
+// messages.
 
 extension Redlock {
-    /// Runs `body` while holding a lock.
+    /// Runs a `body` without parameters while holding a lock, and releases the lock when the body ends.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withLock(_:_:ttl:waiting:options:_:)-(String,_,_,_,_,(Redlock.Lease)->Result)``.
     @_disfavoredOverload
     public func withLock<Result>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -14,7 +18,10 @@ extension Redlock {
         try await withLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { _ in try await body(()) }
     }
 
-    /// Runs `body` while holding the locks on all `resources`.
+    /// Runs a `body` without parameters while holding the locks on all `resources`, and then releases them.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withLock(_:_:ttl:waiting:options:_:)-([String],_,_,_,_,(Redlock.Lease)->Result)``.
     @_disfavoredOverload
     public func withLock<Result>(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -24,7 +31,10 @@ extension Redlock {
         try await withLock(resources, mode, ttl: ttl, waiting: waiting, options: options) { _ in try await body(()) }
     }
 
-    /// Runs `body` if the lock is free.
+    /// Runs a `body` without parameters under an exclusive lock if the lock is free, and otherwise returns nil.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withLockIfAvailable(_:ttl:options:_:)-(String,_,_,(Redlock.Lease)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withLockIfAvailable<Result>(
         _ resource: String, ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -33,7 +43,10 @@ extension Redlock {
         try await withLockIfAvailable(resource, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs `body` if the lock is free, or can be shared.
+    /// Runs a `body` without parameters if the lock is available in the given mode, and otherwise returns nil.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withLockIfAvailable(_:_:ttl:options:_:)-(String,_,_,_,(Redlock.Lease)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withLockIfAvailable<Result>(
         _ resource: String, _ mode: LockMode, ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -42,7 +55,10 @@ extension Redlock {
         try await withLockIfAvailable(resource, mode, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs `body` if all `resources` are free.
+    /// Runs a `body` without parameters under exclusive locks if all `resources` are free, and otherwise returns nil.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withLockIfAvailable(_:ttl:options:_:)-([String],_,_,(Redlock.Lease)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withLockIfAvailable<Result>(
         _ resources: [String], ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -51,7 +67,10 @@ extension Redlock {
         try await withLockIfAvailable(resources, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs `body` if all `resources` are free, or can be shared.
+    /// Runs a `body` without parameters if all `resources` are available in the given mode, and otherwise returns nil.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withLockIfAvailable(_:_:ttl:options:_:)-([String],_,_,_,(Redlock.Lease)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withLockIfAvailable<Result>(
         _ resources: [String], _ mode: LockMode, ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -60,7 +79,10 @@ extension Redlock {
         try await withLockIfAvailable(resources, mode, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a short `body` while holding a lock, and lets it finish even if the lock is lost.
+    /// Runs a short `body` without parameters while holding a lock, and lets it finish even if the lock is lost.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withUninterruptedLock(_:_:ttl:waiting:options:_:)-(_,_,_,_,_,(Redlock.Lease)->Result)``.
     @_disfavoredOverload
     public func withUninterruptedLock<Result: ~Copyable>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -69,7 +91,10 @@ extension Redlock {
         try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { _ in try await body(()) }
     }
 
-    /// Runs `body` whenever this process is elected.
+    /// Takes part in a leader election, and runs a `body` without parameters each time this process is elected.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``lead(_:ttl:options:_:)-(_,_,_,(Redlock.LeaderTerm)->Void)``.
     @_disfavoredOverload
     public func lead(
         _ resource: String, ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -80,7 +105,10 @@ extension Redlock {
 }
 
 extension RedlockSemaphore {
-    /// Runs `body` while holding a permit.
+    /// Runs a `body` without parameters while holding a permit, and releases the permit when the body ends.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withPermit(ttl:waiting:options:_:)-(_,_,_,(RedlockSemaphore.Permit)->Result)``.
     @_disfavoredOverload
     public func withPermit<Result>(
         ttl: Duration? = nil, waiting: Duration? = nil, options: LeaseOptions = .extending,
@@ -89,7 +117,10 @@ extension RedlockSemaphore {
         try await withPermit(ttl: ttl, waiting: waiting, options: options) { _ in try await body(()) }
     }
 
-    /// Runs `body` if a permit is free.
+    /// Runs a `body` without parameters if a permit is free, and otherwise returns nil.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``withPermitIfAvailable(ttl:options:_:)-(_,_,(RedlockSemaphore.Permit)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withPermitIfAvailable<Result>(
         ttl: Duration? = nil, options: LeaseOptions = .extending,

@@ -1,19 +1,30 @@
 import RedlockCore
 
-/// The time limits of a call that makes several lock requests: for several locks, or for a permit.
+/// The time limits of a call that makes several lock requests: a call for several locks, or for a semaphore's permit.
 ///
-/// The requests share one `waiting` and one `waitingForNodes`. If the call has a limit for outages, its requests are made with a limit of
-/// zero, so that an outage shows as `unreachable`. The call then waits for the nodes with a request of its own, and charges that time here.
+/// The limits apply to the call, not to each request. `waiting` limits the total wait for holders. `waitingForNodes`,
+/// if set, limits each outage, and the time of an outage then does not count as waiting. `LeaseMachine+Outage.swift`
+/// does the same for a single lock.
+///
+/// To keep that account, the call has to see every outage. So its ordinary requests have a `waitingForNodes` of zero,
+/// and throw `unreachable` instead of waiting. The call then waits for the nodes with a separate request, and charges
+/// that time here.
+///
+/// For example, with `waiting` 10 s and `waitingForNodes` 3 s, an outage of 2 s moves `giveUpAt` to 12 s after the
+/// start. A second outage may again last 3 s.
 struct CallLimits {
     let startedAt: Instant
-    /// The end of the wait for other holders. Time that is charged to an outage moves it.
+    /// The end of the wait for holders. Time that is charged to an outage moves it later.
     private(set) var giveUpAt: Instant
     /// The call's `waitingForNodes`: how long each outage may last.
     private let outageLimit: Nanoseconds?
-    /// What the present outage has left of `waitingForNodes`; nil if an outage is a part of the wait for other holders.
+    /// How much longer the call may wait for the current outage to end; nil if the call has no `waitingForNodes`, so
+    /// that outages count as waiting for holders.
     private(set) var outageBudget: Nanoseconds?
 
-    /// - Parameter waiting: how long the call waits for other holders; nil for the client's setting.
+    /// Starts the limits of a call that begins now.
+    ///
+    /// - Parameter waiting: How long the call waits for holders; nil for the client's setting.
     init(of redlock: Redlock, waiting: Duration?, options: LeaseOptions) throws(RedlockError) {
         let waitingForNodes = options.waitingForNodes ?? redlock.configuration.settings.waitingForNodes
         if let waitingForNodes, waitingForNodes < .zero {
@@ -25,26 +36,31 @@ struct CallLimits {
         outageBudget = outageLimit
     }
 
-    /// How much longer the call may wait for other holders.
+    /// How much longer the call may wait for holders.
     func waiting(at now: Instant) -> Nanoseconds { max(giveUpAt - now, .zero) }
 
-    /// The `waitingForNodes` of an ordinary request, which reports an outage instead of waiting for its end.
+    /// The `waitingForNodes` for the call's ordinary requests: zero, so that they report an outage at once, or nil if
+    /// the call has no limit for outages.
     var reportingOutages: Nanoseconds? { outageBudget == nil ? nil : .zero }
 
-    /// Whether a request has failed because of an outage for whose end the call may still wait.
-    func mayOutlast(_ error: RedlockError) -> Bool { error.code == .unreachable && outageBudget ?? .zero > .zero }
+    /// Whether `error` reports an outage, and the call has budget left to wait for its end.
+    func mayOutlast(_ error: RedlockError) -> Bool {
+        error.code == .unreachable && (outageBudget ?? .zero) > .zero
+    }
 
-    /// Counts a span as outage, during which the wait for other holders stands still.
+    /// Charges a span of time to the current outage instead of the wait for holders. Does nothing if the call has no
+    /// limit for outages.
     mutating func chargeOutage(from start: Instant, to end: Instant) {
         guard let budget = outageBudget else { return }
-        giveUpAt = giveUpAt + (end - start)
-        outageBudget = max(budget - (end - start), .zero)
+        let duration = end - start
+        giveUpAt = giveUpAt + duration
+        outageBudget = max(budget - duration, .zero)
     }
 
     /// Records that a quorum has voted again, so that the next outage gets the whole limit.
     mutating func endOutage() { outageBudget = outageLimit }
 
-    /// Makes `request` a part of this call, with these limits instead of its own.
+    /// Returns `request` marked as one of this call's requests, with the given limits in place of its own.
     func part(_ request: LockRequest, waiting: Nanoseconds, waitingForNodes: Nanoseconds?) -> LockRequest {
         var request = request
         request.callStartedAt = startedAt

@@ -4,15 +4,17 @@ import RedlockNode
 import ServiceLifecycle
 #endif
 
-/// The graceful shutdown of the `ServiceGroup` around a call, if there is one.
+/// Observes the graceful shutdown of the `ServiceGroup` around the calling task. Without the `ServiceLifecycle` package
+/// trait, a shutdown never begins.
 ///
-/// From then on, calls still take free locks, but wait for none, if ``RedlockConfiguration/waitsThroughShutdown`` is off. Bodies may finish,
-/// except those of leaders.
+/// Once a shutdown has begun, calls still take free locks but wait for none, unless
+/// ``RedlockConfiguration/waitsThroughShutdown`` is on. Running bodies may finish, except those of leaders.
 enum GracefulShutdown {
     #if Services || ServiceLifecycle
+    /// Whether the `ServiceGroup` around the calling task is shutting down.
     static var hasBegun: Bool { Task.isShuttingDownGracefully }
 
-    /// Runs `operation`, and calls `handler` if the shutdown begins meanwhile, or has begun already.
+    /// Runs `operation`, and calls `handler` if the shutdown begins meanwhile or has already begun.
     static func watch<Value>(_ operation: () async -> Value, onBegin handler: @escaping @Sendable () -> Void) async -> Value {
         await withGracefulShutdownHandler(operation: operation, onGracefulShutdown: handler)
     }
@@ -23,6 +25,7 @@ enum GracefulShutdown {
     }
     #else
     static var hasBegun: Bool { false }
+
     static func cancel(_ operation: @escaping @Sendable () async throws -> Void) async throws { try await operation() }
 
     static func watch<Value>(_ operation: () async -> Value, onBegin handler: @escaping @Sendable () -> Void) async -> Value {
@@ -30,6 +33,7 @@ enum GracefulShutdown {
     }
     #endif
 
+    /// The `cancelled` error of a call whose wait for `resource` was ended by a graceful shutdown.
     static func error(_ resource: String) -> RedlockError {
         RedlockError(
             .cancelled, "the service is shutting down, so the call waits no longer for \"\(NodeFault.safe(resource))\"", resource: resource)

@@ -1,27 +1,35 @@
 import RedlockCore
 
-/// A lease on several resources: one for each, which are used as one.
+// A lease on several resources wraps one ordinary lease for each resource: its *parts*. It is valid while all parts
+// are.
+
 extension Lease {
-    /// - Parameter parts: one or more leases, each on another resource.
-    convenience init(_ parts: [Lease]) { self.init(parts[0].record, of: parts[0].client, parts: parts) }
+    /// How often a failed raise of a fencing token is retried.
+    private static let raiseRetries = 2
 
-    /// The names of the locked resources, without the key prefix, in the order of their bytes.
-    public var resources: [String] { parts.isEmpty ? [record.resource] : parts.map(\.record.resource) }
-
-    /// Whether it is for this lock of this client.
-    func covers(_ key: LockKey, in coordinator: QuorumCoordinator) -> Bool {
-        record.coordinator === coordinator && record.key == key
-            || parts.contains { $0.record.coordinator === coordinator && $0.record.key == key }
+    /// Combines one or more leases on distinct resources into one lease.
+    convenience init(_ parts: [Lease]) {
+        self.init(parts[0].record, of: parts[0].client, parts: parts)
     }
 
-    /// Whether it was released in time.
+    /// The names of all locked resources, without the key prefix, sorted by their UTF-8 bytes.
+    public var resources: [String] { parts.isEmpty ? [record.resource] : parts.map(\.record.resource) }
+
+    /// Whether this lease, or one of its parts, is for `key` and belongs to the client that owns `coordinator`.
+    func covers(_ key: LockKey, in coordinator: QuorumCoordinator) -> Bool {
+        func matches(_ record: LeaseRecord) -> Bool { record.coordinator === coordinator && record.key == key }
+        return matches(record) || parts.contains { matches($0.record) }
+    }
+
+    /// Whether the holder released every lock of this lease while it was still valid.
     var isReleased: Bool { record.phase == .released && parts.allSatisfy { $0.record.phase == .released } }
 
-    /// Why the holder was told to stop, if it was.
+    /// The error that says why the holder was told to stop; nil if no lock of this lease was lost.
     var lossError: RedlockError? { record.lossError ?? parts.lazy.compactMap(\.record.lossError).first }
 
-    /// Waits until one of the parts is lost, or all are released.
-    func firstLoss() async -> LeaseLoss? {
+    /// Waits until a part is lost, and returns the reason. Returns nil if all parts are released or the task is
+    /// cancelled.
+    func waitForLossOfAnyPart() async -> LeaseLoss? {
         await withTaskGroup { group in
             for part in parts { group.addTask { await part.record.verdict() } }
             for await loss in group where loss != nil {
@@ -32,29 +40,44 @@ extension Lease {
         }
     }
 
-    /// Gives all parts the largest fencing token that one of them has, so that one number protects all resources.
+    /// Raises the fencing tokens of all parts to the largest among them, so that one token protects all resources.
     func agreeOnFencingToken() async throws(RedlockError) {
         let largest = parts.map(\.record.fence).max() ?? 0
-        let error = await withTaskGroup { group in
+        let firstError = await withTaskGroup(of: RedlockError?.self) { group in
             for part in parts where part.record.fence < largest {
                 group.addTask {
-                    do throws(RedlockError) { try await part.raise(to: largest) } catch { return error as RedlockError? }
-                    return nil
+                    do throws(RedlockError) {
+                        try await part.raiseFencingToken(to: largest)
+                        return nil
+                    } catch {
+                        return error
+                    }
                 }
             }
-            return await group.reduce(nil) { $0 ?? $1 }
+            return await group.reduce(nil as RedlockError?) { $0 ?? $1 }
         }
-        if let error { throw error }
+        if let firstError { throw firstError }
     }
 
-    /// Tries again if a connection breaks just now, or if one of the nodes that have the key stands still. The extension gives it to others.
-    private func raise(to fence: UInt64) async throws(RedlockError) {
-        for _ in 0..<2 {
-            do {
-                return try await change(.raiseRequested(fence: fence))
-            } catch  where error.isRetryable {}
-            do { try await change(.extensionRequested(ttl: record.ttl)) } catch  where error.isRetryable {}
+    /// Raises this lock's fencing token on a quorum of the nodes.
+    ///
+    /// A raise fails if a connection breaks at that moment, or if a node that has the key is paused. So the lease is
+    /// extended before each retry, which stores the key on further nodes.
+    private func raiseFencingToken(to fence: UInt64) async throws(RedlockError) {
+        for _ in 0..<Self.raiseRetries {
+            if try await tryChange(.raiseRequested(fence: fence)) { return }
+            _ = try await tryChange(.extensionRequested(ttl: record.ttl))
         }
-        try await change(.raiseRequested(fence: fence))
+        try await requestChange(.raiseRequested(fence: fence))
+    }
+
+    /// Requests a change of the lease, and returns false instead of throwing if a retry may succeed.
+    private func tryChange(_ change: LeaseEvent) async throws(RedlockError) -> Bool {
+        do {
+            try await requestChange(change)
+            return true
+        } catch  where error.isRetryable {
+            return false
+        }
     }
 }

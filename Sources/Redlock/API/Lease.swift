@@ -5,152 +5,223 @@ import Synchronization
 extension Redlock {
     /// A lock that you hold for a limited time.
     ///
-    /// **Guaranteed:** while ``isValid`` is true, no other client holds the lock. <doc:Guarantees> says what that needs.
-    /// **Not guaranteed:** that a write arrives while the lease is valid, because a process can be paused between the check and the write.
-    /// Only storage that checks the ``fencingToken`` is safe against that.
+    /// `withLock` passes a lease to its body and releases it afterwards. Release a lease from `acquire` or `tryAcquire`
+    /// yourself, with ``release()``. A lease that is deallocated while held is released in the background, and a
+    /// warning is logged. A lease can be used from several tasks.
     ///
-    /// Release it with ``release()``. A lease that is dropped is released in the background, and a warning is logged. It is safe to use
-    /// from several tasks.
+    /// **Guaranteed:** while ``isValid`` is true, no other client holds the lock, unless all holders share it.
+    /// <doc:Guarantees> lists the assumptions behind that.
+    ///
+    /// **Not guaranteed:** exclusion after a forced release by an operator, which the lease notices only at its next
+    /// extension. Nor that a write arrives while the lease is valid, because a process can be paused between the check
+    /// and the write. Only storage that checks the ``fencingToken`` is safe against both.
+    ///
+    /// ## Topics
+    ///
+    /// ### Identifying the lock
+    ///
+    /// - ``resource``
+    /// - ``resources``
+    /// - ``mode``
+    /// - ``fencingToken``
+    ///
+    /// ### Checking validity
+    ///
+    /// - ``isValid``
+    /// - ``remainingValidity``
+    /// - ``validUntil``
+    /// - ``mustStopBy``
+    /// - ``waitForLoss()``
+    ///
+    /// ### Extending and releasing
+    ///
+    /// - ``extend(to:)``
+    /// - ``downgrade()``
+    /// - ``release()``
+    ///
+    /// ### Deprecated
+    ///
+    /// - ``loss``
     public final class Lease: Sendable {
+        /// The state that the lease shares with its coordinator. For several resources, the record of the first part.
         let record: LeaseRecord
-        /// Kept as long as the lease, because it extends and releases it.
+        /// Keeps the client alive as long as the lease, because the client extends and releases it.
         let client: Redlock
-        /// One lease for each resource, if it was taken for several. The first one has the same record.
+        /// One lease for each resource if this lease came from a call with a list of resources; otherwise empty.
         let parts: [Lease]
-        /// How many bodies run under it, if it was taken for one.
-        let bodies = Mutex(1)
+        /// How many `withLock` bodies run under this lease: the outermost one, plus reentrant ones.
+        let runningBodies = Mutex(1)
 
         init(_ record: LeaseRecord, of client: Redlock, parts: [Lease] = []) {
-            (self.record, self.client) = (record, client)
+            self.record = record
+            self.client = client
             self.parts = parts
         }
 
         deinit {
-            endSpan()
-            // Each part looks after itself.
+            endHoldSpan()
+            // Each part releases its own lock when it is deallocated.
             guard parts.isEmpty else { return }
             switch record.phase {
-            case .held, .mustStop: record.coordinator.submit(.drop(record))
-            // After a refusal, its work may still be ending, although nobody needs the lease any more. So its keys stay until they expire.
-            case .pending, .lost, .released: break
+            case .held, .mustStop:
+                record.coordinator.submit(.drop(record))
+            case .pending, .lost, .released:
+                // The keys of a lost lease stay until they expire, because its work may still be winding down.
+                break
             }
         }
     }
 }
 
+// MARK: - State
+
 extension Lease {
-    /// The name of the locked resource, without the key prefix. Of several resources, the first of ``resources``.
+    /// The name of the locked resource, without the key prefix. For a lease on several, the first of ``resources``.
     public var resource: String { record.resource }
 
-    /// Whether others may hold the lock too.
+    /// Whether the lock is held exclusively or shared with other holders.
     public var mode: LockMode { record.isShared ? .shared : .exclusive }
 
-    /// Whether you hold the lock now. If not, somebody else may hold it, so stop.
+    /// Whether you hold the lock at this moment. If not, another client may hold it, so stop the work.
     ///
-    /// Each call reads a clock that also counts the time when the machine was suspended.
+    /// The check is local. It reads a clock that keeps counting while the machine is suspended.
     public var isValid: Bool {
         let now = record.coordinator.environment.now()
         return record.isValid(at: now) && parts.allSatisfy { $0.record.isValid(at: now) }
     }
 
-    /// How long the lease stays valid if it is not extended; zero if it is over.
+    /// How long the lease stays valid if it is not extended; zero if it has ended.
     public var remainingValidity: Duration {
         let now = record.coordinator.environment.now()
         guard isValid else { return .zero }
-        return max(parts.reduce(record.validUntil) { min($0, $1.record.validUntil) } - now, .zero).duration
+        return max(earliest(\.validUntil) - now, .zero).duration
     }
 
-    /// When the lease ends. Extensions move this later.
+    /// The time at which the lease ends unless it is extended.
     ///
-    /// Ask again instead of keeping it. While the system corrects its clock, a time that is far away comes up to a twelfth too late.
-    public var validUntil: ContinuousClock.Instant { time(of: \.validUntil) }
+    /// Read it again instead of storing it: extensions move it later, and while the system slews its clock, a distant
+    /// instant can arrive late by up to a twelfth of the distance.
+    public var validUntil: ContinuousClock.Instant { continuousClockInstant(of: \.validUntil) }
 
-    /// When you must have stopped the work: the safety margin before ``validUntil``. Extensions move this later.
-    public var mustStopBy: ContinuousClock.Instant { time(of: \.stopAt) }
+    /// The time by which you must have stopped the work: ``validUntil`` minus the safety margin. Extensions move it
+    /// later.
+    public var mustStopBy: ContinuousClock.Instant { continuousClockInstant(of: \.stopAt) }
 
-    /// When the first of the parts has this end.
-    private func time(of end: (LeaseRecord) -> Instant) -> ContinuousClock.Instant {
-        let reference = ContinuousClock.now  // read first, so that the result is rather early than late
-        let first = parts.reduce(end(record)) { min($0, end($1.record)) }
-        return reference.advanced(by: (first - record.coordinator.environment.now()).duration)
+    /// The earliest value of a deadline among the locks of this lease.
+    private func earliest(_ deadline: (LeaseRecord) -> Instant) -> Instant {
+        parts.reduce(deadline(record)) { min($0, deadline($1.record)) }
     }
 
-    /// A number that is larger for every new holder of this lock. Extensions do not change it. It is 0 if fencing is off, or if the lock
-    /// was taken in ``LockMode/shared`` mode.
+    /// Converts the earliest value of a deadline from the clock of leases to `ContinuousClock`.
+    private func continuousClockInstant(of deadline: (LeaseRecord) -> Instant) -> ContinuousClock.Instant {
+        // Read first, so that a delay between the two clock readings makes the result early and never late.
+        let reference = ContinuousClock.now
+        let timeLeft = earliest(deadline) - record.coordinator.environment.now()
+        return reference.advanced(by: timeLeft.duration)
+    }
+
+    /// A number that is larger for every new holder of this lock, with which storage can reject writes of earlier
+    /// holders.
     ///
-    /// Send it with every write to the protected storage. The storage must reject a number that is smaller than the largest it has seen:
-    /// <doc:Fencing> shows how. <doc:Guarantees> says when the numbers rise.
+    /// Send it with every write to the protected storage. The storage must reject a token that is smaller than the
+    /// largest it has seen: <doc:Fencing> shows how, and <doc:Guarantees> says under which assumptions tokens rise.
+    ///
+    /// Extensions do not change the token. It is 0 if fencing is off, or if the lock was acquired in
+    /// ``LockMode/shared`` mode.
     public var fencingToken: UInt64 { record.fence }
 
-    /// Waits until you must stop the work, and says why; nil if the lease was released, or the waiting task cancelled.
+    /// Waits until the holder must stop its work, and returns the reason.
     ///
-    /// This returns at ``mustStopBy`` at the latest, even without a network. The lease is never extended after that.
-    public func waitForLoss() async -> LeaseLoss? { parts.isEmpty ? await record.verdict() : await firstLoss() }
+    /// The call returns at ``mustStopBy`` at the latest, even without a network. The lease is never extended after
+    /// that.
+    ///
+    /// - Returns: The reason for the loss, or nil if the lease was released or the waiting task was cancelled.
+    public func waitForLoss() async -> LeaseLoss? {
+        parts.isEmpty ? await record.verdict() : await waitForLossOfAnyPart()
+    }
+}
 
-    /// Extends the lease to `ttl` from now on.
+// MARK: - Extending
+
+extension Lease {
+    /// Extends the lease, so that the nodes keep the lock for `ttl` from now.
     ///
-    /// It asks all nodes once for each resource, and takes at most ``RedlockConfiguration/attemptTimeout`` for that. If an extension is under
-    /// way already, it first waits for its end. **Guaranteed:** the lease never gets shorter. If this throws anything but `lost`, the lease
-    /// is valid until its old end, and you can try again.
+    /// For each resource in turn, the call sends one request to all nodes and waits for at most
+    /// ``RedlockConfiguration/attemptTimeout``. If another extension is under way, the call first waits for that one.
     ///
-    /// - Parameter ttl: 10 ms to `maxTTL`. The default is the ttl of the request that took the lock. It cannot be longer than that if
-    ///   ``RedlockConfiguration/usesScripts`` is off.
-    /// - Throws: `lost` if the lease is over, was taken away, or its holder was already told to stop; `contended` if some nodes store
-    ///   another value, or `unreachable` if too few answered (both worth retrying at once); `invalidConfiguration` for an impossible ttl;
-    ///   `shutDown`.
+    /// **Guaranteed:** the lease never gets shorter. After any error but `lost`, it is still valid until its previous
+    /// end.
+    ///
+    /// - Parameter ttl: 10 ms to `maxTTL`. The default is the ttl with which the lock was acquired. If
+    ///   ``RedlockConfiguration/usesScripts`` is off, that original ttl is always used, and a longer one is an error.
+    /// - Throws: ``RedlockError`` with one of these codes:
+    ///   - `lost` if the lease has ended or was taken away, or if its holder was already told to stop.
+    ///   - `contended` if some nodes store another client's value. Worth retrying at once.
+    ///   - `unreachable` if too few nodes answered. Worth retrying at once.
+    ///   - `invalidConfiguration` if `ttl` cannot be used.
+    ///   - `shutDown` if the client was shut down.
     public func extend(to ttl: Duration? = nil) async throws(RedlockError) {
-        let ttl =
-            try ttl.map { ttl throws(RedlockError) in try record.coordinator.configuration.ttl(ttl, extending: record.ttl) } ?? record.ttl
-        try await change(.extensionRequested(ttl: ttl))
-        for part in parts.dropFirst() { try await part.change(.extensionRequested(ttl: ttl)) }
+        var newTTL = record.ttl
+        if let ttl { newTTL = try record.coordinator.configuration.ttl(ttl, extending: record.ttl) }
+        try await requestChange(.extensionRequested(ttl: newTTL))
+        for part in parts.dropFirst() { try await part.requestChange(.extensionRequested(ttl: newTTL)) }
     }
 
-    /// Asks the lane for a longer ttl, or for a larger fencing token.
-    func change(_ change: LeaseEvent) async throws(RedlockError) {
+    /// Submits an extension, or a raise of the fencing token, to the coordinator and waits for the result.
+    func requestChange(_ change: LeaseEvent) async throws(RedlockError) {
         let result = await record.coordinator.answer { .change(record, change, $0) }
         try result.get()
     }
 
-    /// Lets others share the lock, which this client has had alone until now.
+    /// Converts an exclusive lock into a shared one, without releasing it in between.
     ///
-    /// Stop changing the protected resource before you call this, because others may read it at any moment from then on. The lease stays
-    /// valid meanwhile, and is extended by the ttl that it was taken with. There is no way back: release the lock and take it again.
+    /// Stop changing the protected resource before you call this, because other clients may read it at any moment from
+    /// then on. The lease stays valid throughout, and is extended by the ttl with which it was acquired. A shared lock
+    /// cannot be upgraded: release it and acquire it again.
     ///
-    /// - Throws: the same as ``extend(to:)``. The lease is shared in any case, but if this fails, others may wait until it is extended.
+    /// - Throws: `invalidConfiguration` if ``RedlockConfiguration/usesScripts`` is off, in which case the lock stays
+    ///   exclusive; and the errors of ``extend(to:)``. After those, the lease counts as shared, but other clients may
+    ///   have to wait until its next successful extension.
     public func downgrade() async throws(RedlockError) {
         try record.coordinator.configuration.requireScripts(for: "a shared lock", otherwise: "keep the lock alone")
         record.share()
         for part in parts { part.record.share() }
         try await extend()
     }
+}
 
+// MARK: - Releasing
+
+extension Lease {
     /// Releases the lock.
     ///
-    /// This returns when a majority of the nodes has confirmed, and after ``RedlockConfiguration/attemptTimeout`` at the latest. The rest
-    /// happens in the background, even if the calling task is cancelled. A second call does nothing, and so does a call after the lease was
-    /// lost.
+    /// The call returns when a quorum of the nodes has confirmed, and after ``RedlockConfiguration/attemptTimeout`` at
+    /// the latest. The release continues in the background for the remaining nodes, even if the calling task is
+    /// cancelled. Releasing a lease that was already released or lost does nothing.
     public func release() async { await release(isUnused: false) }
 
-    /// Releases a lock under which nobody has worked. So it does not stay taken, whatever ``LeaseOptions/atLeast`` says.
+    /// Releases a lock under which no work was done. The lock is freed at once, whatever ``LeaseOptions/atLeast`` says.
     package func giveBack() async { await release(isUnused: true) }
 
-    /// Releases a single lock under which nobody has worked, and does not wait for the nodes.
+    /// Releases a single lock under which no work was done, without waiting for the nodes.
     func giveBackInBackground() {
         record.coordinator.submit(.release(record, isUnused: true, nil))
-        endSpan()
+        endHoldSpan()
     }
 
-    /// Releases the lock, and returns when that is written to the nodes. So nothing stays behind if the process ends now.
+    /// Releases the lock, and returns once the release is written to the connections, without waiting for confirmation.
+    /// The process can then exit without leaving the lock behind.
     package func writeRelease() async {
-        var lanes: [QuorumCoordinator] = []
-        for record in parts.isEmpty ? [record] : parts.map(\.record) {
+        let records = parts.isEmpty ? [record] : parts.map(\.record)
+        var coordinators: [QuorumCoordinator] = []
+        for record in records {
             record.coordinator.submit(.release(record, isUnused: false, nil))
-            if !lanes.contains(where: { $0 === record.coordinator }) { lanes.append(record.coordinator) }
+            if !coordinators.contains(where: { $0 === record.coordinator }) { coordinators.append(record.coordinator) }
         }
-        for coordinator in lanes {
+        for coordinator in coordinators {
             await coordinator.answer { .whenWritten($0) }
         }
-        endSpan()
+        endHoldSpan()
     }
 
     private func release(isUnused: Bool) async {
@@ -161,12 +232,14 @@ extension Lease {
                 for part in parts { group.addTask { await part.release(isUnused: isUnused) } }
             }
         }
-        // Not before, because the lane may be about to say that the lease was lost.
-        endSpan()
+        // The span ends last, because until here the coordinator may still report a loss that the span should record.
+        endHoldSpan()
     }
 }
 
 extension Lease: CustomStringConvertible {
-    /// The resource and the remaining validity.
-    public var description: String { "Lease(\(resources.joined(separator: ", ")), \(remainingValidity.milliseconds) ms left)" }
+    /// The locked resources and the remaining validity, such as `Lease(orders/42, 2500 ms left)`.
+    public var description: String {
+        "Lease(\(resources.joined(separator: ", ")), \(remainingValidity.milliseconds) ms left)"
+    }
 }

@@ -1,5 +1,19 @@
 extension Redlock {
-    /// Why a holder must stop.
+    /// The reason why the holder of a lease must stop its work, as ``Lease/waitForLoss()`` reports it.
+    ///
+    /// Compare a loss with the static values, such as ``unreachable``. Its ``description`` may add details of the
+    /// incident.
+    ///
+    /// ## Topics
+    ///
+    /// ### Reasons
+    ///
+    /// - ``refused``
+    /// - ``unreachable``
+    /// - ``paused``
+    /// - ``maximumHold``
+    /// - ``notExtended``
+    /// - ``shutDown``
     public struct LeaseLoss: Sendable, Hashable, CustomStringConvertible {
         private enum Reason: String, CaseIterable {
             case refused = "most nodes have another holder, or an operator took the lock away"
@@ -11,42 +25,48 @@ extension Redlock {
         }
 
         private let reason: Reason
-        /// What happened this time, if more is known than the reason.
-        private let story: String?
+        /// A description of this particular incident, which replaces the general text of the reason; nil if there is
+        /// none.
+        private let detail: String?
 
-        private init(_ reason: Reason, _ story: String? = nil) { (self.reason, self.story) = (reason, story) }
+        private init(_ reason: Reason, detail: String? = nil) {
+            self.reason = reason
+            self.detail = detail
+        }
 
-        /// The same loss, with what happened this time.
-        func saying(_ story: String) -> LeaseLoss { LeaseLoss(reason, story) }
+        /// Returns a loss with the same reason and a description of this particular incident.
+        func saying(_ detail: String) -> LeaseLoss { LeaseLoss(reason, detail: detail) }
     }
 }
 
 extension LeaseLoss {
-    /// The lock was taken away: an operator released it by force, or its keys were deleted or overwritten.
+    /// The nodes refused an extension: an operator released the lock by force, or its keys were deleted or overwritten.
     ///
-    /// Another client may already hold the lock, so ``Lease/isValid`` is false at once.
+    /// Another client may already hold the lock, so ``Lease/isValid`` becomes false at once.
     public static let refused = LeaseLoss(.refused)
-    /// Too few nodes agreed to an extension in time.
+    /// Too few nodes confirmed an extension before the holder had to stop.
     public static let unreachable = LeaseLoss(.unreachable)
-    /// The process was stopped, or its machine was suspended, until it was too late to extend the lease.
+    /// The process was paused, or its machine was suspended, until it was too late to extend the lease.
     public static let paused = LeaseLoss(.paused)
-    /// ``LeaseOptions/maximumHold`` is over.
+    /// The lease stopped extending itself because it had reached ``LeaseOptions/maximumHold``.
     public static let maximumHold = LeaseLoss(.maximumHold)
-    /// The lease does not extend itself, and its holder did not extend it in time.
+    /// The lease does not extend itself, and its holder did not extend it in time. Passing a `ttl` to `acquire` or
+    /// `tryAcquire` turns automatic extension off.
     public static let notExtended = LeaseLoss(.notExtended)
-    /// The client was shut down.
+    /// The client was shut down while the lease was held.
     public static let shutDown = LeaseLoss(.shutDown)
 
-    /// For metrics.
+    /// One loss for each reason, so that the metrics can create all of their counters in advance.
     static let all = Reason.allCases.map { LeaseLoss($0) }
+    /// The identifier of the reason, as metrics and traces report it.
     var name: String { "\(reason)" }
 
-    /// Compares the reasons, and not what happened in detail.
+    /// Compares two losses by their reasons, and ignores the details of the incidents.
     public static func == (a: LeaseLoss, b: LeaseLoss) -> Bool { a.reason == b.reason }
 
-    /// Hashes the reason.
+    /// Hashes the reason, and ignores the details of the incident.
     public func hash(into hasher: inout Hasher) { hasher.combine(reason) }
 
-    /// The reason in words.
-    public var description: String { story ?? reason.rawValue }
+    /// A readable explanation of the loss, with the details of the incident if they are known.
+    public var description: String { detail ?? reason.rawValue }
 }

@@ -1,72 +1,112 @@
 extension Redlock {
-    /// How one lease is kept. By default, it extends itself. Only if `acquire` or `tryAcquire` gets a `ttl` for a single lock or permit,
-    /// the caller extends it.
+    /// Options for one call: how its lease is extended, fenced and released.
+    ///
+    /// > Important: Calls with a body, such as `withLock`, default to ``extending``, with or without a `ttl`. `acquire`
+    /// > and `tryAcquire` for a single lock or permit default to ``manual`` if you pass a `ttl`, and to ``extending``
+    /// > otherwise.
+    ///
+    /// ## Topics
+    ///
+    /// ### Common options
+    ///
+    /// - ``extending``
+    /// - ``manual``
+    /// - ``reentrant-swift.type.property``
+    /// - ``extending(atLeast:)``
+    /// - ``init(extendsItself:maximumHold:safetyMargin:fencing:atLeast:waitingForNodes:waitsForRelease:reentrant:)``
+    ///
+    /// ### Acquiring
+    ///
+    /// - ``fencing``
+    /// - ``waitingForNodes``
+    /// - ``reentrant-swift.property``
+    ///
+    /// ### Holding
+    ///
+    /// - ``extendsItself``
+    /// - ``maximumHold``
+    /// - ``safetyMargin``
+    ///
+    /// ### Releasing
+    ///
+    /// - ``atLeast``
+    /// - ``waitsForRelease``
     public struct LeaseOptions: Sendable, Hashable {
-        /// Whether the lease extends itself until it is released. It does so every third of its ttl.
+        /// Whether the lease is extended automatically, every third of its ttl, until it is released.
         public var extendsItself: Bool
-        /// How long after the grant the lease may still extend itself; nil, the default, for no limit.
+        /// How long after the grant the lease may still extend itself. By default (nil), there is no limit.
         ///
-        /// The holder is told to stop when the last extension runs out. That can be almost one ttl later.
+        /// The holder is told to stop when the last extension runs out, which can be almost one ttl after this limit.
         public var maximumHold: Duration?
-        /// How long before the end of the lease its holder is told to stop; nil, the default, for a tenth of the ttl.
+        /// How long before the end of the lease its holder is told to stop. By default (nil), a tenth of the ttl.
         ///
-        /// Make it as long as your code needs to stop, and shorter than the ttl.
+        /// Make it as long as your code needs to stop. It must be shorter than the lease's validity, which is the ttl
+        /// minus the drift allowance.
         public var safetyMargin: Duration?
-        /// Whether the lease has a fencing token; nil, the default, for ``RedlockConfiguration/fencing``.
+        /// Whether the lease has a fencing token. By default (nil), ``RedlockConfiguration/fencing`` decides.
         public var fencing: Bool?
 
-        /// How long the lock stays taken after it was granted, even if it is released sooner. By default (nil), a release frees
-        /// it at once.
+        /// How long after the grant the lock stays taken, even if it is released sooner. By default (nil), a release
+        /// frees the lock at once.
         ///
-        /// At most `maxTTL`. The release does not wait for this, and returns at once. If the process ends meanwhile, the nodes keep the lock
-        /// for at least as long, counted from the request.
+        /// The time can be at most `maxTTL`, and a shorter ttl is raised to cover it. A release does not wait for the
+        /// time to pass: the nodes keep the key. If the process dies, they keep it for at least this long, counted from
+        /// the request.
         public var atLeast: Duration?
 
-        /// How long the call goes on while too few nodes can vote; nil, the default, for ``RedlockConfiguration/waitingForNodes``.
+        /// How long the call waits for the end of an outage, in which too few nodes can vote. By default (nil),
+        /// ``RedlockConfiguration/waitingForNodes`` decides.
         ///
-        /// `lead` does not use it, and waits for nodes forever.
+        /// `lead` ignores this option, and waits for the nodes forever.
         public var waitingForNodes: Duration?
 
-        /// Whether `withLock` returns only when the nodes have confirmed the release; nil, the default, for
-        /// ``RedlockConfiguration/waitsForRelease``.
+        /// Whether `withLock` returns only after a quorum has confirmed the release. By default (nil),
+        /// ``RedlockConfiguration/waitsForRelease`` decides.
         public var waitsForRelease: Bool?
 
-        /// Whether a call with a body, for one resource, may use the lease of a `withLock` around it that has this lock already. Off by
-        /// default: `withLock` then throws `nested`, because it would wait for itself forever.
+        /// Whether a call may reuse the lease of an enclosing `withLock` that already holds the same lock.
         ///
-        /// The lock is released when both bodies have ended. Nested calls that run at the same time share the lease, and do not exclude each
-        /// other. If that lease is over, the inner call throws `lost` and does not run its body.
+        /// This applies to calls with a body and a single resource. It is off by default, and a nested `withLock` then
+        /// throws `nested`, because it would wait for itself forever.
+        ///
+        /// The lock is released when all bodies have ended. Nested calls that run concurrently share the lease, and do
+        /// not exclude each other. If the lease has ended, the inner call throws `lost` without running its body.
         public var reentrant: Bool
 
-        /// Makes options.
+        /// Creates lease options. Each parameter sets the property of the same name.
         public init(
             extendsItself: Bool, maximumHold: Duration? = nil, safetyMargin: Duration? = nil, fencing: Bool? = nil,
             atLeast: Duration? = nil, waitingForNodes: Duration? = nil, waitsForRelease: Bool? = nil, reentrant: Bool = false
         ) {
-            self.reentrant = reentrant
-            self.waitingForNodes = waitingForNodes
-            self.waitsForRelease = waitsForRelease
             self.extendsItself = extendsItself
-            self.atLeast = atLeast
             self.maximumHold = maximumHold
             self.safetyMargin = safetyMargin
             self.fencing = fencing
+            self.atLeast = atLeast
+            self.waitingForNodes = waitingForNodes
+            self.waitsForRelease = waitsForRelease
+            self.reentrant = reentrant
         }
     }
 }
 
 extension LeaseOptions {
-    /// The caller extends the lease. Leases on several locks extend themselves in any case.
+    /// Options for a lease that you extend yourself, with ``Lease/extend(to:)``. A lease on several resources extends
+    /// itself even with these options.
     public static let manual = LeaseOptions(extendsItself: false)
-    /// The lease extends itself until it is released.
+    /// Options for a lease that extends itself until it is released.
     public static let extending = LeaseOptions(extendsItself: true)
-    /// The lease extends itself, and a `withLock` inside of another one uses its lease: see ``reentrant-swift.property``.
+    /// Options for a `withLock` that may reuse the lease of an enclosing one: see ``reentrant-swift.property``. A new
+    /// lease extends itself.
     public static let reentrant = LeaseOptions(extendsItself: true, reentrant: true)
-    /// The default for a single lock that is taken by hand.
+    /// The default options of `acquire` and `tryAcquire` for a single lock or permit: manual if the caller gave a ttl.
     static func usual(ttl: Duration?) -> LeaseOptions { ttl == nil ? .extending : .manual }
 
-    /// The lease extends itself, and the lock stays taken for ``atLeast``.
+    /// Options for a lease that extends itself, and whose lock stays taken for a minimum time even if it is released
+    /// sooner.
     ///
-    /// Use it for jobs that many machines start at the same time by their clocks, and that must run once.
+    /// Use them for a job that must run once, although many machines start it at the same time by their own clocks.
+    ///
+    /// - Parameter atLeast: How long after the grant the lock stays taken: see ``atLeast``.
     public static func extending(atLeast: Duration) -> LeaseOptions { LeaseOptions(extendsItself: true, atLeast: atLeast) }
 }

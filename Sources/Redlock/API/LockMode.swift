@@ -1,9 +1,9 @@
 extension Redlock {
-    /// Whether a client has a lock alone.
+    /// Whether a lock is held by one holder alone, as for a writer, or shared, as for readers.
     public enum LockMode: Sendable, Hashable {
-        /// Nobody else holds the lock, in either mode.
+        /// No other holder has the lock at the same time, in either mode.
         case exclusive
-        /// Others may hold the lock too, if all of them share it. Use it for work that only reads.
+        /// Other holders may have the lock at the same time, if all of them share it. Use it for work that only reads.
         case shared
     }
 }

@@ -1,22 +1,27 @@
 import RedlockCore
 
-/// What a call asks for.
+/// A caller's request for one lock, before it is validated and becomes a `LeaseRecord`.
 struct LockRequest: Sendable {
     /// What a request does when the `ServiceGroup` around its call begins to shut down.
     enum OnGracefulShutdown {
+        /// The request ignores the shutdown.
         case keepsWaiting
+        /// The request stops waiting, but is still granted if the lock is free.
         case takesOnlyFreeLock
-        /// Even a free lock is of no use, because a leader would have to stop at once.
+        /// The request is cancelled even if the lock is free, because a leader would have to step down at once.
         case stops
     }
 
+    /// The name that the caller gave, without the key prefix.
     let resource: String
     let key: LockKey
     var mode = LockMode.exclusive
     let ttl: Duration
+    /// How long to wait for a holder; nil for the client's setting.
     var waiting: Duration?
     var options: LeaseOptions
     var onGracefulShutdown = OnGracefulShutdown.takesOnlyFreeLock
-    /// Set if the request is one of several of the same call: when that began. The call then tells the metrics how it ended.
+    /// When the call began, if this is one of several requests of that call; otherwise nil. Such a call reports its own
+    /// outcome to the metrics, and sets each request's `waitingForNodes` itself.
     var callStartedAt: Instant?
 }

@@ -1,207 +1,281 @@
 import RedlockCore
 
-/// One call that takes several locks, all or none.
+/// The state of one call that acquires several locks, all or none.
 ///
-/// The call first asks for all locks at once. If one is taken, a call that waits gives the others back, and then waits for them one after
-/// the other. All clients have the same order, so none waits for another that waits for it.
+/// Every call first requests all of its locks at once, which takes one round trip if they are free. If one is refused,
+/// the call has to avoid deadlock or livelock:
 ///
-/// Calls that do not wait can tie: A gets `a`, B gets `b`, both give back, and nobody runs. So a call that has held some of its locks never
-/// gives up then, because it may be the reason for another call's refusal. It starts a new round by asking for one lock alone, the *pivot*,
-/// and for the others only if it gets that. A call whose pivot is refused holds nothing and gives up; whoever had the pivot either runs or
-/// tries again. The pivot is in turn the lock that was refused, which ends the call after one round trip if that lock has a real holder, and
-/// the first lock, which decides between calls for the same locks.
+/// **A call that waits** releases the locks that it got, and then waits for each lock in turn. All clients sort the
+/// names by their bytes, so no two calls can wait for each other.
+///
+/// **Calls that do not wait** can tie: A gets `a`, B gets `b`, both release, and neither runs. A call that held some of
+/// its locks may be the reason why another call was refused, so it retries instead of giving up. A retry requests one
+/// lock alone, the *pivot*, and the others only if the pivot is granted. A call whose pivot is refused has disturbed
+/// nobody and gives up; whoever has the pivot either runs or retries. Two pivots alternate:
+///
+/// * the lock that was refused, which ends the call after one round trip if that lock has a real holder;
+/// * the first lock in sort order, which picks one winner among calls for the same locks.
 struct LockSetAcquisition {
-    /// How many rounds a tie may take at most. Ties also end after two attempt timeouts.
-    private static let mostRounds = 12
+    /// The most rounds that a call spends on a tie. A tie also ends after two attempt timeouts.
+    private static let maximumTieRounds = 12
+    /// How many retries of a tie follow without backoff: one for each kind of pivot.
+    private static let immediateRetries = 2
 
-    /// The result of asking for some locks at once.
+    /// The result of requesting some locks concurrently.
     private struct Round {
         var granted: [Lease] = []
-        /// The first of the requests that found its lock taken.
+        /// The first request, in sort order, whose lock has a holder; nil if all locks were granted.
         var refusal: (request: LockRequest, error: RedlockError)?
     }
 
     private let redlock: Redlock
-    /// One for each name, in the order of their bytes.
+    /// One request for each distinct resource, sorted by the bytes of the names.
     private let requests: [LockRequest]
     private var limits: CallLimits
-    /// The leases that the call has so far.
+    /// The leases that the call has so far. `run` releases them if the call fails.
     private var held: [Lease] = []
+    /// Whether the call has found a lock held by someone else, for the metrics.
     private var wasRefused = false
 
-    /// - Parameter waiting: the call's `waiting`. A call that does not wait for holders spends it only on connecting and overload.
+    /// Validates the arguments of a call, and starts its time limits.
+    ///
+    /// - Parameter waiting: The call's `waiting`. A call that does not wait for holders spends this time only while the
+    ///   client connects or is overloaded.
     init(
-        _ resources: [String], _ mode: LockMode, ttl: Duration?, waiting: Duration?, options: LeaseOptions, of redlock: Redlock
+        _ resources: [String], _ mode: LockMode, ttl: Duration?, waiting: Duration?, options: LeaseOptions,
+        of redlock: Redlock
     ) throws(RedlockError) {
+        // The first lock must outlast the wait for the last.
         var options = options
         options.extendsItself = true
         var requests: [LockRequest] = []
-        for resource in resources.sorted(by: { $0.utf8.lexicographicallyPrecedes($1.utf8) }) {
+        for resource in resources.sorted(by: Self.isInLockOrder) {
             let request = try redlock.request(resource, mode, ttl: ttl, options)
-            if requests.last?.key != request.key { requests.append(request) }
+            let isDuplicate = requests.last?.key == request.key
+            if !isDuplicate { requests.append(request) }
         }
-        guard !requests.isEmpty else { throw RedlockError(.invalidConfiguration, "there is no resource to lock; name one or more") }
+        guard !requests.isEmpty else {
+            throw RedlockError(.invalidConfiguration, "there is no resource to lock; name one or more")
+        }
         self.redlock = redlock
         self.requests = requests
         limits = try CallLimits(of: redlock, waiting: waiting, options: options)
     }
 
-    /// Takes all locks, and returns them as one lease.
+    /// The order in which every client waits for locks: by the UTF-8 bytes of their names.
+    private static func isInLockOrder(_ first: String, _ second: String) -> Bool {
+        first.utf8.lexicographicallyPrecedes(second.utf8)
+    }
+
+    /// Acquires all locks, and returns them as one lease.
     ///
-    /// - Parameter waits: whether to wait for locks that are taken.
-    /// - Throws: `contended` if a lock is taken. Nothing is held after an error.
-    mutating func run(waits: Bool) async throws(RedlockError) -> Lease {
-        if waits { for request in requests { try redlock.refuseNesting(request) } }
+    /// - Throws: `contended` if a lock has a holder, and the other errors of `acquire`. Nothing is held after an error.
+    mutating func run(waitsForHolders: Bool) async throws(RedlockError) -> Lease {
+        if waitsForHolders {
+            for request in requests { try redlock.refuseNesting(request) }
+        }
         do throws(RedlockError) {
-            if waits { try await waitForAll() } else { try await tryAll(requests) }
-            let lease = try await joined()
+            if waitsForHolders {
+                try await waitForAll()
+            } else {
+                try await acquireWithoutWaiting(requests)
+            }
+            let lease = try await combineHeldLeases()
             redlock.noteEnd(of: limits.startedAt, wasTaken: wasRefused)
             return lease
         } catch {
-            await giveBack(held, awaitingNodes: error.code != .unreachable)
+            await rollBack(held, awaitingConfirmation: error.code != .unreachable)
             redlock.noteEnd(of: limits.startedAt, error, wasTaken: wasRefused || error.code == .contended)
-            guard waits, let request = requests.first(where: { $0.resource == error.resource }) else { throw error }
+            guard waitsForHolders, let request = requests.first(where: { $0.resource == error.resource }) else {
+                throw error
+            }
             throw redlock.explainNesting(error, request)
         }
     }
 
-    // MARK: Waiting
+    // MARK: Waiting for holders
 
-    private var mayWait: Bool { redlock.now < limits.giveUpAt }
+    private var hasTimeToWait: Bool { redlock.now < limits.giveUpAt }
 
+    /// Acquires all locks: at once if they are free, and otherwise one at a time in sort order.
     private mutating func waitForAll() async throws(RedlockError) {
-        guard mayWait else { return try await tryAll(requests) }
-        do throws(RedlockError) {
-            let round = try await askOutlastingOutage(requests)
-            guard round.refusal != nil else { return held += round.granted }
-            await giveBack(round.granted)
-        } catch {
-            // With a limit of its own, an outage has been waited for already.
-            let isFinal = error.code == .unreachable && limits.outageBudget != nil
-            guard error.isRetryable, mayWait, !isFinal else { throw error }
+        guard hasTimeToWait else {
+            try await acquireWithoutWaiting(requests)
+            return
         }
+        if try await acquireAllIfFree() { return }
         while held.count < requests.count {
-            // One round trip for each of the remaining locks would take the call far beyond its limit.
-            guard mayWait else { return try await tryAll(Array(requests[held.count...])) }
+            guard hasTimeToWait else {
+                // One round trip for each remaining lock would take the call far beyond its limit.
+                try await acquireWithoutWaiting(Array(requests[held.count...]))
+                return
+            }
             try await wait(for: requests[held.count])
         }
     }
 
-    /// Waits for one lock. After an outage, this returns without the lock if another client has it.
+    /// Requests all locks at once. Returns false, and holds nothing, if the call has to wait for them one at a time.
+    private mutating func acquireAllIfFree() async throws(RedlockError) -> Bool {
+        do throws(RedlockError) {
+            let round = try await requestOutlastingOutage(requests)
+            if round.refusal == nil {
+                held += round.granted
+                return true
+            }
+            await rollBack(round.granted)
+        } catch {
+            // If outages have a limit of their own, `unreachable` means that this limit is used up.
+            let isOutageLimitReached = error.code == .unreachable && limits.outageBudget != nil
+            guard error.isRetryable, hasTimeToWait, !isOutageLimitReached else { throw error }
+        }
+        return false
+    }
+
+    /// Waits for one lock and adds it to `held`. If an outage interrupts the wait and the lock still has a holder
+    /// afterwards, this returns without the lock, and the caller waits again.
     private mutating func wait(for request: LockRequest) async throws(RedlockError) {
         do throws(RedlockError) {
-            let part = limits.part(request, waiting: limits.waiting(at: redlock.now), waitingForNodes: limits.reportingOutages)
+            let waiting = limits.waiting(at: redlock.now)
+            let part = limits.part(request, waiting: waiting, waitingForNodes: limits.reportingOutages)
             held.append(try await redlock.acquire(part))
         } catch {
             guard limits.mayOutlast(error) else { throw error }
-            let round = try await outlastOutage(asking: [request])
+            let round = try await requestWhenOutageEnds([request])
             held += round.granted
         }
     }
 
-    // MARK: Trying
+    // MARK: Breaking ties
 
-    /// Takes all of these locks without waiting for a holder, and settles ties with other calls.
-    private mutating func tryAll(_ wanted: [LockRequest]) async throws(RedlockError) {
-        var round = try await askOutlastingOutage(wanted)
+    /// Acquires all `wanted` locks without waiting for a holder, and retries while the call may be tied with another.
+    private mutating func acquireWithoutWaiting(_ wanted: [LockRequest]) async throws(RedlockError) {
+        var round = try await requestOutlastingOutage(wanted)
         let tieEndsAt = redlock.now + redlock.configuration.attemptTimeout * 2
         var retries = 0
         while let refusal = round.refusal {
+            // A call that got nothing cannot have caused the refusal of another call.
             guard !round.granted.isEmpty else { throw refusal.error }
-            let releasedAt = redlock.now
-            await giveBack(round.granted)
+            let rollbackStartedAt = redlock.now
+            await rollBack(round.granted)
+
             retries += 1
-            guard retries == 1 || retries < Self.mostRounds && redlock.now < tieEndsAt else { throw refusal.error }
-            if retries > 2 { await backOff(retries, roundTrip: redlock.now - releasedAt, until: tieEndsAt) }
-            round = try await ask(wanted, pivot: retries.isMultiple(of: 2) ? wanted[0] : refusal.request)
+            let mayRetry = retries == 1 || (retries < Self.maximumTieRounds && redlock.now < tieEndsAt)
+            guard mayRetry else { throw refusal.error }
+            if retries > Self.immediateRetries {
+                await backOff(retries, roundTrip: redlock.now - rollbackStartedAt, until: tieEndsAt)
+            }
+            let pivot = retries.isMultiple(of: 2) ? wanted[0] : refusal.request
+            round = try await requestPivotFirst(wanted, pivot: pivot)
         }
         held += round.granted
     }
 
-    /// Waits a random time that grows with each retry, so that calls that tied do not ask at the same moment again.
+    /// Sleeps for a random time that grows with each retry, so that tied calls do not collide again.
     private func backOff(_ retries: Int, roundTrip: Nanoseconds, until end: Instant) async {
         let schedule = RetrySchedule(base: max(roundTrip, .milliseconds(1)), cap: redlock.configuration.attemptTimeout / 2)
         let delay = schedule.delay(afterFailures: retries, random: redlock.randomNumber()) ?? .zero
-        await redlock.pause(until: min(redlock.now + delay, end))
+        await redlock.sleep(until: min(redlock.now + delay, end))
     }
 
-    /// Asks for the pivot alone, and for the other locks only if the pivot is granted.
-    private mutating func ask(_ wanted: [LockRequest], pivot: LockRequest) async throws(RedlockError) -> Round {
-        let first = try await askOutlastingOutage([pivot])
-        guard first.refusal == nil else { return first }
+    /// Requests the pivot alone, and the other `wanted` locks only if the pivot is granted.
+    private mutating func requestPivotFirst(
+        _ wanted: [LockRequest], pivot: LockRequest
+    ) async throws(RedlockError) -> Round {
+        let pivotRound = try await requestOutlastingOutage([pivot])
+        guard pivotRound.refusal == nil else { return pivotRound }
         do throws(RedlockError) {
-            var round = try await askOutlastingOutage(wanted.filter { $0.key != pivot.key })
-            round.granted += first.granted
+            var round = try await requestOutlastingOutage(wanted.filter { $0.key != pivot.key })
+            round.granted += pivotRound.granted
             return round
         } catch {
-            held += first.granted
+            // `run` releases everything in `held`.
+            held += pivotRound.granted
             throw error
         }
     }
 
-    private mutating func askOutlastingOutage(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
-        let askedAt = redlock.now
+    // MARK: One round of requests
+
+    /// Requests the `wanted` locks at once. If that meets an outage and the call has a `waitingForNodes`, requests them
+    /// again when the outage ends.
+    private mutating func requestOutlastingOutage(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
+        let requestedAt = redlock.now
         do throws(RedlockError) {
-            let round = try await ask(wanted, waitingForNodes: limits.reportingOutages)
+            let round = try await requestConcurrently(wanted, waitingForNodes: limits.reportingOutages)
             if round.refusal != nil { wasRefused = true }
             return round
         } catch {
-            if error.code == .unreachable { limits.chargeOutage(from: askedAt, to: redlock.now) }
+            if error.code == .unreachable { limits.chargeOutage(from: requestedAt, to: redlock.now) }
             guard limits.mayOutlast(error) else { throw error }
-            return try await outlastOutage(asking: wanted)
+            return try await requestWhenOutageEnds(wanted)
         }
     }
 
-    /// Asks for these locks as soon as a quorum can vote, within what is left of `waitingForNodes`.
-    private mutating func outlastOutage(asking wanted: [LockRequest]) async throws(RedlockError) -> Round {
-        let askedAt = redlock.now
-        let round = try await ask(wanted, waitingForNodes: limits.outageBudget)
-        limits.chargeOutage(from: askedAt, to: redlock.now)
+    /// Requests the `wanted` locks as soon as a quorum can vote. Throws `unreachable` if the outage outlasts its
+    /// budget.
+    private mutating func requestWhenOutageEnds(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
+        let requestedAt = redlock.now
+        let round = try await requestConcurrently(wanted, waitingForNodes: limits.outageBudget)
+        limits.chargeOutage(from: requestedAt, to: redlock.now)
         limits.endOutage()
         return round
     }
 
-    /// Asks for these locks at the same time. After an error, it gives back those that it got.
-    private func ask(_ wanted: [LockRequest], waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Round {
+    /// Requests each of the `wanted` locks once, all at the same time. If a request fails for another reason than a
+    /// holder, this rolls back the granted locks and throws that error.
+    private func requestConcurrently(
+        _ wanted: [LockRequest], waitingForNodes: Nanoseconds?
+    ) async throws(RedlockError) -> Round {
         let waiting = redlock.timeToBegin(within: limits)
         let parts = wanted.map { limits.part($0, waiting: waiting, waitingForNodes: waitingForNodes) }
-        let results = await withTaskGroup(of: (index: Int, result: Result<Lease, RedlockError>).self) { [redlock] group in
+        let results = await results(ofRequesting: parts)
+        var round = Round(granted: results.compactMap { try? $0.get() })
+        for (request, result) in zip(wanted, results) {
+            guard case .failure(let error) = result else { continue }
+            guard error.code == .contended else {
+                await rollBack(round.granted, awaitingConfirmation: error.code != .unreachable)
+                throw error
+            }
+            if round.refusal == nil { round.refusal = (request: request, error: error) }
+        }
+        return round
+    }
+
+    /// Runs each request in a child task, and returns the results in the order of `parts`.
+    private func results(ofRequesting parts: [LockRequest]) async -> [Result<Lease, RedlockError>] {
+        await withTaskGroup(of: (index: Int, result: Result<Lease, RedlockError>).self) { [redlock] group in
             for (index, part) in parts.enumerated() {
                 group.addTask {
                     do throws(RedlockError) {
-                        return (index, .success(try await redlock.attempt(part)))
+                        return (index, .success(try await redlock.acquireWithoutWaiting(part)))
                     } catch {
                         return (index, .failure(error))
                     }
                 }
             }
-            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.index < $1.index }.map(\.result)
+            let finished = await group.reduce(into: []) { $0.append($1) }
+            return finished.sorted { $0.index < $1.index }.map(\.result)
         }
-        var round = Round(granted: results.compactMap { try? $0.get() })
-        for (request, result) in zip(wanted, results) {
-            guard case .failure(let error) = result else { continue }
-            guard error.code == .contended else {
-                await giveBack(round.granted, awaitingNodes: error.code != .unreachable)
-                throw error
-            }
-            if round.refusal == nil { round.refusal = (request, error) }
-        }
-        return round
     }
 
     // MARK: Leases
 
-    /// Releases locks that are of no use without the others.
+    /// Releases locks that are useless without the others.
     ///
-    /// - Parameter awaitingNodes: whether to wait until a quorum has confirmed, which it cannot during an outage.
-    private func giveBack(_ leases: [Lease], awaitingNodes: Bool = true) async {
+    /// - Parameter awaitingConfirmation: Whether to wait until a quorum has confirmed, which it cannot during an
+    ///   outage.
+    private func rollBack(_ leases: [Lease], awaitingConfirmation: Bool = true) async {
         guard !leases.isEmpty else { return }
-        if awaitingNodes { return await Lease(leases).giveBack() }
-        for lease in leases { lease.giveBackInBackground() }
+        if awaitingConfirmation {
+            await Lease(leases).giveBack()
+        } else {
+            for lease in leases { lease.giveBackInBackground() }
+        }
     }
 
-    private func joined() async throws(RedlockError) -> Lease {
-        let lease = Lease(held.sorted { $0.resource.utf8.lexicographicallyPrecedes($1.resource.utf8) })
+    /// Combines the held leases into one with a common fencing token. Throws if one of them has ended meanwhile.
+    private func combineHeldLeases() async throws(RedlockError) -> Lease {
+        let lease = Lease(held.sorted { Self.isInLockOrder($0.resource, $1.resource) })
         try await lease.agreeOnFencingToken()
         guard lease.isValid else { throw lease.lossError ?? lease.record.lostError("it ran out during the wait") }
         return lease

@@ -3,15 +3,16 @@ import RedlockCore
 import RedlockNode
 import Synchronization
 
-/// Sends read-only commands to the nodes again and again: which permits are free, or who leads.
+/// Polls the nodes with read-only commands, to learn which permits of a semaphore are free or who leads an election.
 ///
-/// Only nodes whose votes count are asked, because a quarantined node may have lost keys, or kept some that nobody holds. A node that is
-/// silent or has fallen behind is left out, so that questions do not pile up on its connection.
+/// Only nodes whose votes count are polled, because a quarantined node may have lost keys, or kept keys that nobody
+/// holds. A node that is silent or has fallen behind is skipped, so that polls do not pile up on its connection.
 final class NodePoll: Sendable {
-    /// How many polls a node may leave unanswered before it is left out.
-    private static let longestBacklog = 4
+    /// The number of unanswered polls at which a node is skipped.
+    private static let maximumBacklog = 4
 
     private let coordinator: QuorumCoordinator
+    /// How long each node has to answer one poll.
     private let timeout: Nanoseconds
     /// The number of unanswered polls, by the index of the node.
     private let backlog: Mutex<[Int]>
@@ -22,26 +23,28 @@ final class NodePoll: Sendable {
         backlog = Mutex(Array(repeating: 0, count: coordinator.nodes.count))
     }
 
-    /// Sends `commands`, and collects the nodes' answers in the order of their arrival.
+    /// Sends `commands` to every responsive node, and collects the answers in the order of their arrival.
     ///
     /// - Parameters:
-    ///   - parse: turns one node's replies into its answer; nil if they are errors.
-    ///   - isDecided: whether these answers suffice, so that no other node is waited for.
-    /// - Returns: the answers; fewer than `isDecided` needs if the other nodes gave none, or the task was cancelled.
+    ///   - parse: Turns one node's replies into its answer, or returns nil if the replies are errors.
+    ///   - isDecided: Whether the answers so far suffice, so that the remaining nodes need not be awaited.
+    /// - Returns: The answers. They may not satisfy `isDecided` if nodes failed or the task was cancelled. There are
+    ///   none if the client is closed, or if fewer than a quorum of the nodes can be polled.
     func ask<Answer>(
         _ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool
     ) async -> [Answer] {
         guard !coordinator.mailbox.isClosed else { return [] }
         let nodes = await responsiveVoters()
         guard nodes.count >= coordinator.configuration.quorum.needed else { return [] }
-        let (arrivals, arrival) = AsyncStream.makeStream(of: [RESPValue]?.self)
+        let (arrivals, continuation) = AsyncStream.makeStream(of: [RESPValue]?.self)
         for node in nodes {
             backlog.withLock { $0[node.id.index] += 1 }
-            // Unstructured, because a command cannot be cancelled, and the caller must not wait for the slowest node.
+            // An unstructured task, because a command cannot be cancelled, and a task group would wait for the slowest
+            // node.
             Task(executorPreference: coordinator.environment.taskExecutor) { [self] in
                 let replies = try? await node.commands(commands, timeout: timeout)
                 backlog.withLock { $0[node.id.index] -= 1 }
-                arrival.yield(replies)
+                continuation.yield(replies)
             }
         }
         var answers: [Answer] = []
@@ -53,15 +56,18 @@ final class NodePoll: Sendable {
         return answers
     }
 
+    /// The nodes whose votes count and whose backlog is below the limit. Hops to the event loop, which owns the nodes'
+    /// health.
     private func responsiveVoters() async -> [NodeClient] {
         await withUnsafeContinuation { (continuation: UnsafeContinuation<[NodeClient], Never>) in
             let call = SuspendedCall(continuation, in: coordinator.environment)
             coordinator.eventLoop.execute {
                 let voters = self.coordinator.withState { $0.nodeGroup.readableNodes(at: $0.environment.now()) } ?? .empty
-                call.resume(returning: self.coordinator.nodes.filter { voters.contains($0.id) && self.keepsUp($0) })
+                let responsive = self.coordinator.nodes.filter { voters.contains($0.id) && self.isKeepingUp($0) }
+                call.resume(returning: responsive)
             }
         }
     }
 
-    private func keepsUp(_ node: NodeClient) -> Bool { backlog.withLock { $0[node.id.index] } < Self.longestBacklog }
+    private func isKeepingUp(_ node: NodeClient) -> Bool { backlog.withLock { $0[node.id.index] } < Self.maximumBacklog }
 }

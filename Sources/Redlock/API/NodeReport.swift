@@ -2,37 +2,38 @@ import RedlockCore
 import RedlockNode
 
 extension Redlock {
-    /// What one node answered in the attempt that failed. An error has one report for each node, in the configured order.
+    /// One node's part in a failed attempt. ``RedlockError/nodes`` has a report for each node, in the configured order.
     public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
-        /// One node's answer.
+        /// How one node voted in an attempt, or why it did not.
         public enum Outcome: String, Sendable, Hashable {
-            /// It granted the lock. The attempt still failed, and the grant was undone.
+            /// The node granted the request, but the attempt as a whole failed. A key that it stored for a new lock is
+            /// rolled back.
             case granted
-            /// It stores another client's lock.
+            /// The node refused the request, because it stores another client's lock.
             case refused
-            /// It could not serve the request, or its vote was ignored; `reason` says why.
+            /// The node could not serve the request, or its vote was ignored. The report's `reason` says why.
             case failed
-            /// It did not answer in time, or the connection broke. It may have stored the lock.
+            /// The node did not answer in time, or its connection broke. It may have stored the lock.
             case unknown
-            /// Nothing was sent to it: it was down, or too many others were.
+            /// No request was sent to the node, because it was down, or because too many other nodes were.
             case notAsked
         }
 
         /// The node's URL as configured, without password and query.
         public let node: String
-        /// What it answered.
+        /// How the node voted, or why it did not.
         public let outcome: Outcome
-        /// Why, and how to fix it, if that is known.
+        /// The cause of the outcome and how to fix it; nil if nothing more is known.
         public let reason: String?
 
-        /// Makes a report, for an error of your own.
+        /// Creates a report, for example for a ``RedlockError`` that a fake throws in your tests.
         public init(node: String, outcome: Outcome, reason: String? = nil) {
             self.node = node
             self.outcome = outcome
             self.reason = reason
         }
 
-        /// One line: the node, the outcome, the reason.
+        /// One line with the node's URL, and the outcome or its reason.
         public var description: String {
             guard let reason else { return "\(node) \(outcome.rawValue)" }
             return outcome == .failed || outcome == .notAsked ? "\(node) \(reason)" : "\(node) \(outcome.rawValue): \(reason)"
@@ -41,19 +42,29 @@ extension Redlock {
 }
 
 extension NodeReport {
-    /// The report on `node` as of the end of the attempt that `tally` counted.
-    init(_ node: NodeClient, fault: NodeFault?, in tally: VotingRound?) {
+    /// Creates the report on `node` for a voting round that has ended.
+    ///
+    /// - Parameters:
+    ///   - fault: What is currently wrong with the node, if anything.
+    ///   - round: The votes of the round; nil if no request was sent.
+    init(_ node: NodeClient, fault: NodeFault?, in round: VotingRound?) {
+        let url = node.endpoint.description
         let fault = fault?.detail
-        let failure = fault ?? node.lastLockError?.detail
-        let (outcome, reason): (Outcome, String?) =
-            switch tally {
-            case .some(let tally) where tally.granted.contains(node.id): (.granted, nil)
-            case .some(let tally) where tally.refused.contains(node.id): (.refused, nil)
-            case .some(let tally) where tally.failed.contains(node.id): (.failed, failure ?? "could not serve the request")
-            case .some(let tally) where tally.unknown.contains(node.id): (.unknown, node.isUp ? "did not answer in time" : fault)
-            case .some(let tally) where tally.outstanding.contains(node.id): (.unknown, nil)  // the others had decided before it answered
-            case .some, nil: (.notAsked, fault)
-            }
-        self.init(node: node.endpoint.description, outcome: outcome, reason: reason)
+        switch round {
+        case .some(let round) where round.granted.contains(node.id):
+            self.init(node: url, outcome: .granted)
+        case .some(let round) where round.refused.contains(node.id):
+            self.init(node: url, outcome: .refused)
+        case .some(let round) where round.failed.contains(node.id):
+            let reason = fault ?? node.lastLockError?.detail ?? "could not serve the request"
+            self.init(node: url, outcome: .failed, reason: reason)
+        case .some(let round) where round.unknown.contains(node.id):
+            self.init(node: url, outcome: .unknown, reason: node.isUp ? "did not answer in time" : fault)
+        case .some(let round) where round.outstanding.contains(node.id):
+            // The other nodes decided the round before this one answered.
+            self.init(node: url, outcome: .unknown)
+        case .some, nil:
+            self.init(node: url, outcome: .notAsked, reason: fault)
+        }
     }
 }

@@ -1,26 +1,33 @@
 import RedlockCore
 import RedlockNode
 
-/// How bodies run under locks, whatever kind of lock it is.
+// Running a body under a lease, for every kind of lock. A call opens a `HeldScope`, runs the body in it, and closes the
+// scope. Closing releases the lock, and decides whether the body's result stands or the call must throw `lost`.
+
 extension Redlock {
-    /// Takes the lock, or uses the lease of the `withLock` around this call.
-    func enter(_ request: LockRequest) async throws(RedlockError) -> HeldScope {
-        if let scope = try reenter(request) { return scope }
-        return try await enter(try await acquire(request), request.options)
+    // MARK: Opening a scope
+
+    /// Acquires the lock and opens a scope for a body. A reentrant request joins the lease of an enclosing `withLock`.
+    func acquireScope(for request: LockRequest) async throws(RedlockError) -> HeldScope {
+        if let scope = try reentrantScope(for: request) { return scope }
+        let lease = try await acquire(request)
+        return try await enter(lease, request.options)
     }
 
-    /// Uses the lease of the `withLock` around this call, if there is one and the call allows that.
-    func reenter(_ request: LockRequest) throws(RedlockError) -> HeldScope? {
-        guard request.options.reentrant, let scope = HeldScope.holding(request.key, in: coordinator(of: request.key)) else { return nil }
+    /// Opens a scope under the lease of an enclosing `withLock`. Returns nil if the request is not reentrant, or if no
+    /// enclosing call holds its lock.
+    func reentrantScope(for request: LockRequest) throws(RedlockError) -> HeldScope? {
+        guard request.options.reentrant else { return nil }
+        guard let scope = HeldScope.holding(request.key, in: coordinator(of: request.key)) else { return nil }
         try refuseEnded(scope.lease)
         try refuseUpgrade(scope.lease, request)
-        return scope.nested()
+        return scope.makeNestedScope()
     }
 
-    /// The same with a lease that was just taken.
+    /// Opens the outermost scope of a lease that was just granted. If the lease has already ended, because the caller
+    /// was resumed late, this releases it and throws.
     func enter(_ lease: Lease, _ options: LeaseOptions) async throws(RedlockError) -> HeldScope {
         do throws(RedlockError) {
-            // The caller may have been resumed late.
             try refuseEnded(lease)
         } catch {
             await lease.giveBack()
@@ -29,56 +36,7 @@ extension Redlock {
         return HeldScope(lease, waitsForRelease: options.waitsForRelease ?? configuration.settings.waitsForRelease)
     }
 
-    /// Carries the result of a body out of its task. That is safe: the task has ended, and Swift refuses bodies that return what belongs to an
-    /// actor.
-    private struct Outcome<Value>: @unchecked Sendable { let value: Value }
-
-    /// The executor preference for each unstructured task of the client. It keeps them on the thread of a test in virtual time.
-    var taskExecutor: (any TaskExecutor)? { coordinators[0].environment.taskExecutor }
-
-    /// Runs a body in a task of its own, which is cancelled when the holder must stop.
-    func run<Result>(
-        in scope: HeldScope, _ body: @escaping @Sendable (Lease) async throws -> Result
-    ) async throws -> Result {
-        let lease = scope.lease
-        let work = Task(executorPreference: taskExecutor) { Outcome(value: try await scope.run { try await body(lease) }) }
-        let stopping = lease.record.whenToldToStop { work.cancel() }
-        let others = lease.parts.dropFirst().map { ($0.record, $0.record.whenToldToStop { work.cancel() }) }
-        let outcome = await withTaskCancellationHandler {
-            await work.result
-        } onCancel: {
-            work.cancel()
-        }
-        lease.record.forget(stopping)
-        for (record, stopping) in others { record.forget(stopping) }
-        switch outcome {
-        case .success(let result):
-            if let error = await leave(scope) { throw error }
-            return result.value
-        case .failure(let error):
-            throw await leave(scope, after: error) ?? error
-        }
-    }
-
-    /// Releases the lock after the last body.
-    ///
-    /// - Parameter failure: what the body has thrown.
-    /// - Returns: what the caller must learn in place of the body's result: `lost` if the lease ended before the body did.
-    func leave(_ scope: HeldScope, after failure: (any Error)? = nil) async -> (any Error)? {
-        let lease = scope.lease
-        // Read before the release, which ends the lease in any case. The outermost body may have released it already.
-        let finishedInTime = lease.isValid || scope.isOutermost && lease.isReleased
-        let loss = lease.lossError
-        if scope.leave() { scope.waitsForRelease ? await lease.release() : await lease.writeRelease() }
-        // After a loss, the body was cancelled. Many libraries report that with errors of their own, which nobody can tell apart.
-        if let failure, let loss { return loss.causing(failure) }
-        if finishedInTime { return failure }
-        let why = "the body finished after the end of validity, so its result cannot be relied on"
-        let lost = loss?.adding(why) ?? lease.record.lostError(why)
-        return failure.map(lost.causing) ?? lost
-    }
-
-    /// A body must not begin under a lease that is over, or about to be.
+    /// Throws if the lease is over or its holder was told to stop, because no body may begin under such a lease.
     private func refuseEnded(_ lease: Lease) throws(RedlockError) {
         switch lease.record.phase {
         case .held where lease.isValid: return
@@ -90,39 +48,73 @@ extension Redlock {
         }
     }
 
-    /// Two clients that share a lock and both want it alone would wait for each other forever.
-    private func refuseUpgrade(_ lease: Lease, _ request: LockRequest) throws(RedlockError) {
-        guard lease.mode == .shared, request.mode == .exclusive else { return }
-        throw RedlockError(
-            .nested,
-            "this task shares \"\(NodeFault.safe(request.resource))\" with others and cannot have it alone; release it first, then lock it again",
-            resource: request.resource)
+    // MARK: Running the body
+
+    /// Carries a body's result, which need not be `Sendable`, out of the body's task. That is safe because the task has
+    /// ended, and because Swift rejects a body that returns state of an actor.
+    private struct BodyResult<Value>: @unchecked Sendable {
+        let value: Value
     }
 
-    /// Waiting for a lock that this task already holds would take forever.
-    func refuseNesting(_ request: LockRequest) throws(RedlockError) {
-        guard let scope = holder(of: request), scope.isSurelyWaiting else { return }
-        try refuseUpgrade(scope.lease, request)
-        let advice =
-            request.options.reentrant
-            ? ".reentrant is for calls with a body and one name, so lock only the other names here, or all of them outside"
-            : "use withLock(options: .reentrant), or start a Task for work that should wait"
-        throw RedlockError(
-            .nested, "this task already holds \"\(NodeFault.safe(request.resource))\" and would wait for itself forever; \(advice)",
-            resource: request.resource)
+    /// Runs `body` in a task of its own, and then closes `scope`. The task is cancelled when the holder must stop, or
+    /// when the caller is cancelled.
+    func run<Result>(
+        in scope: HeldScope, _ body: @escaping @Sendable (Lease) async throws -> Result
+    ) async throws -> Result {
+        let lease = scope.lease
+        let bodyTask = Task(executorPreference: taskExecutor) {
+            BodyResult(value: try await scope.run { try await body(lease) })
+        }
+        // A lease on several resources shares its record with its first part. Losing any part cancels the body.
+        let observerID = lease.record.whenToldToStop { bodyTask.cancel() }
+        let observersOfOtherParts = lease.parts.dropFirst().map { part in
+            (record: part.record, id: part.record.whenToldToStop { bodyTask.cancel() })
+        }
+        let outcome = await withTaskCancellationHandler {
+            await bodyTask.result
+        } onCancel: {
+            bodyTask.cancel()
+        }
+        lease.record.forget(observerID)
+        for observer in observersOfOtherParts { observer.record.forget(observer.id) }
+
+        switch outcome {
+        case .success(let result):
+            if let error = await closeScope(scope) { throw error }
+            return result.value
+        case .failure(let error):
+            throw await closeScope(scope, after: error) ?? error
+        }
     }
 
-    /// Says so if the lock was not granted because a `withLock` around the call holds it.
-    func explainNesting(_ error: RedlockError, _ request: LockRequest) -> RedlockError {
-        guard error.code == .contended, holder(of: request) != nil else { return error }
-        return RedlockError(
-            .nested,
-            "the withLock around this call held \"\(NodeFault.safe(request.resource))\" all the time; if its body waits for this call, use withLock(options: .reentrant), otherwise wait longer",
-            resource: request.resource, nodes: error.nodes, attempts: error.attempts, elapsed: error.elapsed)
-    }
+    // MARK: Closing the scope
 
-    /// The `withLock` around this call that holds the lock.
-    func holder(of request: LockRequest) -> HeldScope? {
-        HeldScope.holding(request.key, in: coordinator(of: request.key)).flatMap { $0.lease.isValid ? $0 : nil }
+    /// Closes the scope of a body that has ended, and releases the lock if no other body runs under the lease.
+    ///
+    /// - Parameter bodyError: The error that the body threw, if any.
+    /// - Returns: The error that the call must throw, or nil if the body's result stands. The error is `lost` or
+    ///   `shutDown` if the lease ended before the body did, or if the body failed after it was told to stop.
+    func closeScope(_ scope: HeldScope, after bodyError: (any Error)? = nil) async -> (any Error)? {
+        let lease = scope.lease
+        // Read before the release, which ends the lease in any case. The outermost body may release the lease itself.
+        let finishedInTime = lease.isValid || (scope.isOutermost && lease.isReleased)
+        let lossError = lease.lossError
+
+        let wasLastBody = scope.close()
+        if wasLastBody {
+            if scope.waitsForRelease {
+                await lease.release()
+            } else {
+                await lease.writeRelease()
+            }
+        }
+
+        // A loss cancels the body, and many libraries report cancellation with errors of their own. Those cannot be
+        // told from real failures, so the loss is reported and carries the body's error.
+        if let bodyError, let lossError { return lossError.withUnderlyingError(bodyError) }
+        if finishedInTime { return bodyError }
+        let reason = "the body finished after the end of validity, so its result cannot be relied on"
+        let lateError = lossError?.adding(reason) ?? lease.record.lostError(reason)
+        return bodyError.map(lateError.withUnderlyingError) ?? lateError
     }
 }

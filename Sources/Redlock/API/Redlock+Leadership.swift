@@ -2,22 +2,35 @@ import Logging
 import RedlockCore
 import RedlockNode
 
+// Leader election. The leader is the holder of an exclusive lock with a fencing token, and the other candidates wait in
+// that lock's wait queue. Observers take no lock: they poll the lock's key on the nodes.
+
 extension Redlock {
-    /// The time in which one process leads.
+    /// One uninterrupted period in which this process is the leader. `lead` passes it to its body.
     public struct LeaderTerm: Sendable {
-        /// The lease behind it, which says how long the term lasts.
+        /// The lease on the leadership lock. The term lasts as long as this lease is valid.
         public let lease: Lease
     }
 
-    /// Who leads, as the nodes know it.
+    /// The current leader of an election, as a quorum of the nodes reports it.
     public struct Leader: Sendable, Hashable {
-        /// The name that the leader's client has in ``RedlockConfiguration/holderName``; nil if it has none.
+        /// The ``RedlockConfiguration/holderName`` of the leader's client; nil if that client has none.
         public let name: String?
-        /// The fencing token of the leader's term. If nodes disagree for a moment, it may be a little too large or too small.
+        /// The fencing token of the leader's term. While the nodes disagree, it may be slightly too large or too small.
         public let fencingToken: UInt64
     }
+}
 
-    /// Runs `body` whenever this process is elected, until the calling task is cancelled, its service shuts down, or `body` throws.
+// MARK: - Leading
+
+extension Redlock {
+    /// The `waiting` of each request of a candidate: long enough that only a real outage ends it with `unreachable`.
+    private static let electionWait = Duration.seconds(10)
+    /// The least time between the starts of two terms of one call, so that a body that returns or fails at once does
+    /// not keep the nodes busy.
+    private static let minimumTermInterval = Nanoseconds.seconds(1)
+
+    /// Takes part in a leader election, and runs `body` each time this process is elected.
     ///
     /// ```swift
     /// try await redlock.lead("scheduler", ttl: .seconds(10)) { term in
@@ -25,137 +38,199 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// **Guaranteed:** the same as with `withLock`: the body is cancelled before another process can lead. After a crash there is a new
-    /// leader within the `ttl` and 1.5 s, and after an orderly end within two round trips. A process that loses the lead, or cannot
-    /// reach the nodes, waits for the next election, however long an outage lasts.
+    /// The call returns when its task is cancelled, or when a `ServiceGroup` around it begins to shut down. Both also
+    /// cancel the body. An error that the body throws during such a shutdown is logged and not thrown, because many
+    /// libraries report cancellation with errors of their own. A process that loses the lead, or cannot reach the
+    /// nodes, waits for the next election, however long an outage lasts.
+    ///
+    /// **Guaranteed:** as with `withLock`, the body is cancelled before another process can lead. After a crash there
+    /// is a new leader within the `ttl` plus 1.5 s, and after an orderly end within two round trips.
+    ///
+    /// **Not guaranteed:** a single leader after a forced release, which the old leader notices only at its next
+    /// extension, or if the body ignores cancellation or its process is paused. Send ``LeaderTerm/fencingToken`` with
+    /// every write.
     ///
     /// - Parameters:
-    ///   - resource: what the process leads.
-    ///   - ttl: how long the nodes wait for a leader that has died: 10 ms to `maxTTL`. By default 30 s, or `maxTTL` if that is less.
-    ///   - options: how the lease is kept. It always has a fencing token.
-    ///   - body: the work of the leader. If it returns, processes that wait are elected before this one is elected again. Each term of a
-    ///     process begins at least a second after its last one.
-    /// - Throws: what the body throws; `shutDown`, `nested` or `invalidConfiguration`. It returns when the task is cancelled, or when a
-    ///   `ServiceGroup` around it begins to shut down. The body is cancelled then, too. An error that it throws in a shutdown is logged, because
-    ///   many libraries report a cancellation with errors of their own.
+    ///   - resource: The name of the election, which is the name of the lock that the leader holds.
+    ///   - ttl: How long the nodes keep the lock of a leader that has died: 10 ms to `maxTTL`. By default 30 s, or
+    ///     `maxTTL` if that is less.
+    ///   - options: How the lease is kept. By default, it extends itself. It always has a fencing token.
+    ///   - body: The work of the leader. If it returns, waiting processes are elected before this one is elected again.
+    ///     Each term of a call begins at least a second after its previous term began.
+    /// - Throws: The error of `body`, which ends this process's candidacy, unless the body failed because the lead was
+    ///   lost; and ``RedlockError`` with `shutDown`, `nested` or `invalidConfiguration`.
     public func lead(
         _ resource: String, ttl: Duration? = nil, options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (LeaderTerm) async throws -> Void
     ) async throws {
-        var options = options
-        options.fencing = true
-        options.reentrant = false
-        options.waitingForNodes = nil
-        // Long enough for an outage to count as one. The place in line stays the same.
-        var request = try request(resource, ttl: ttl, waiting: .seconds(10), options)
-        request.callStartedAt = now
-        request.onGracefulShutdown = .stops
-        var hasWarned = false
-        var nextTerm = now
+        var request = try electionRequest(resource, ttl: ttl, options: options)
+        var hasWarnedOfOutage = false
+        var nextTermAt = now
         while true {
-            // Work that returns or fails at once must not keep the nodes busy.
-            await pause(until: nextTerm)
+            await sleep(until: nextTermAt)
             guard !Task.isCancelled, !GracefulShutdown.hasBegun else { return }
             var isElected = false
             do {
-                let lease = try await acquire(request)
-                // A service that shuts down can be elected when its own leader steps down.
-                guard !GracefulShutdown.hasBegun else { return await lease.giveBack() }
-                let scope = try await enter(lease, options)
+                guard let scope = try await awaitElection(request) else { return }
                 isElected = true
-                hasWarned = false
-                nextTerm = now + .seconds(1)
+                hasWarnedOfOutage = false
+                nextTermAt = now + Self.minimumTermInterval
                 noteEnd(of: request.callStartedAt ?? now, wasTaken: false)
+                // After its term, this process joins the wait queue at the back.
                 defer { request.callStartedAt = now }
-                try await GracefulShutdown.cancel { try await self.run(in: scope) { try await body(LeaderTerm(lease: $0)) } }
+                try await GracefulShutdown.cancel {
+                    try await self.run(in: scope) { try await body(LeaderTerm(lease: $0)) }
+                }
             } catch {
-                // Many libraries report that they were cancelled with errors of their own.
+                // Any error may be a library's way to report cancellation.
                 if Task.isCancelled { return }
                 if GracefulShutdown.hasBegun {
-                    if isElected, !(error is CancellationError || RedlockError.Code.cancelled ~= error) {
-                        warn("the work of a leader ended with an error when its service shut down: \(error)", resource)
-                    }
+                    if isElected { logErrorDuringShutdown(error, ofLeaderOf: resource) }
                     return
                 }
-                // An error of the body is for the caller, unless the body had to stop because the lead was lost.
-                guard let lock = error as? RedlockError, lock.resource == resource, lock.code == .lost || !isElected && lock.isRetryable
-                else { throw error }
-                if lock.code == .unreachable, !hasWarned { warn("nobody can be elected, because too few servers can vote", resource) }
-                hasWarned = lock.code == .unreachable
+                // Candidacy goes on after a lost term or a failed election. Other errors are for the caller.
+                guard let lockError = error as? RedlockError, lockError.resource == resource else { throw error }
+                guard lockError.code == .lost || (!isElected && lockError.isRetryable) else { throw error }
+
+                let isOutage = lockError.code == .unreachable
+                if isOutage, !hasWarnedOfOutage {
+                    logWarning("nobody can be elected, because too few servers can vote", about: resource)
+                }
+                hasWarnedOfOutage = isOutage
             }
         }
     }
 
-    /// Who leads now, and after each change.
+    /// Builds the request that a candidate repeats until it is elected.
+    private func electionRequest(
+        _ resource: String, ttl: Duration?, options: LeaseOptions
+    ) throws(RedlockError) -> LockRequest {
+        var options = options
+        options.fencing = true
+        options.reentrant = false
+        options.waitingForNodes = nil
+        var request = try request(resource, ttl: ttl, waiting: Self.electionWait, options)
+        // The wait queue is ordered by this time, so a repeated request keeps its position.
+        request.callStartedAt = now
+        request.onGracefulShutdown = .stops
+        return request
+    }
+
+    /// Waits for the leadership lock, and opens the scope of the term. Returns nil if the service is shutting down.
+    private func awaitElection(_ request: LockRequest) async throws(RedlockError) -> HeldScope? {
+        let lease = try await acquire(request)
+        // A candidate can be elected during a shutdown, when the leader in its own service steps down.
+        guard !GracefulShutdown.hasBegun else {
+            await lease.giveBack()
+            return nil
+        }
+        return try await enter(lease, request.options)
+    }
+
+    /// Logs the error with which a leader's body ended during a graceful shutdown, unless it is plainly a cancellation.
+    private func logErrorDuringShutdown(_ error: any Error, ofLeaderOf resource: String) {
+        if error is CancellationError || RedlockError.Code.cancelled ~= error { return }
+        logWarning("the work of a leader ended with an error when its service shut down: \(error)", about: resource)
+    }
+}
+
+// MARK: - Observing the leader
+
+extension Redlock {
+    /// How long an observer may be unable to determine the leader before it logs a warning.
+    private static let unknownLeaderWarningDelay = Nanoseconds.seconds(5)
+
+    /// Observes an election: yields the current leader, and then each change of leader.
     ///
     /// ```swift
     /// for await leader in redlock.leader(of: "scheduler") { print(leader?.name ?? "nobody leads") }
     /// ```
     ///
-    /// An element is nil if nobody leads. While too few nodes can vote, there are no new elements. The sequence ends when its task is
-    /// cancelled, or when its service or the client shuts down. Use it for people and dashboards only: when you read an element, another
-    /// process may lead already.
+    /// Use it for people and dashboards only: by the time you read an element, another process may lead. While too few
+    /// nodes can vote, there are no new elements.
     ///
     /// - Parameters:
-    ///   - resource: the name that was given to `lead`.
-    ///   - interval: how often to ask the nodes. A leader that led for less may be left out.
-    public func leader(of resource: String, every interval: Duration = .seconds(1)) -> some AsyncSequence<Leader?, Never> & Sendable {
-        AsyncStream { [self] continuation in
+    ///   - resource: The name of the election, as given to `lead`.
+    ///   - interval: How often to poll the nodes. A term that is shorter than this may be missed.
+    /// - Returns: A sequence whose elements are the leader, or nil while nobody leads. It ends when its task is
+    ///   cancelled, or when its service or the client shuts down. If `resource` is not a valid name, a warning is
+    ///   logged and the sequence is empty.
+    public func leader(
+        of resource: String, every interval: Duration = .seconds(1)
+    ) -> some AsyncSequence<Leader?, Never> & Sendable {
+        AsyncStream<Leader?> { [self] continuation in
             let key: LockKey
-            do throws(RedlockError) { key = try configuration.key(resource) } catch {
-                warn("nobody can lead under this name: \(error.message)", resource)
-                return continuation.finish()
+            do throws(RedlockError) {
+                key = try configuration.key(resource)
+            } catch {
+                logWarning("nobody can lead under this name: \(error.message)", about: resource)
+                continuation.finish()
+                return
             }
             let poll = NodePoll(on: coordinator(of: key), timeout: max(configuration.attemptTimeout, .seconds(1)))
-            let polling = Task(executorPreference: taskExecutor) { [self] in
-                var last: Leader??
-                var knownAt = now
-                var hasWarned = false
-                while !Task.isCancelled && !isClosed && !GracefulShutdown.hasBegun {
-                    if let leader = await leader(of: key, asking: poll) {
-                        if last != .some(leader) { continuation.yield(leader) }
-                        last = .some(leader)
-                        knownAt = now
-                        hasWarned = false
-                    } else if !hasWarned, now - knownAt > .seconds(5) {
-                        warn("too few servers answer to say who leads", resource)
-                        hasWarned = true
-                    }
-                    await pause(until: now + Nanoseconds(interval))
-                }
+            let pollingTask = Task(executorPreference: taskExecutor) { [self] in
+                await pollLeader(of: resource, key: key, using: poll, every: interval) { continuation.yield($0) }
                 continuation.finish()
             }
-            continuation.onTermination = { _ in polling.cancel() }
+            continuation.onTermination = { _ in pollingTask.cancel() }
         }
     }
 
-    func warn(_ message: Logger.Message, _ resource: String) {
-        coordinator(of: LockKey(resource)).logger.log(.warning, message, resource: resource)
+    /// Polls the nodes until the task, its service or the client ends, and reports the first leader and every change.
+    private func pollLeader(
+        of resource: String, key: LockKey, using poll: NodePoll, every interval: Duration, onChange: (Leader?) -> Void
+    ) async {
+        var lastReported = LeaderStatus.unknown
+        var lastKnownAt = now
+        var hasWarned = false
+        while !Task.isCancelled && !isClosed && !GracefulShutdown.hasBegun {
+            let status = await readLeader(of: key, using: poll)
+            if case .known(let leader) = status {
+                if status != lastReported { onChange(leader) }
+                lastReported = status
+                lastKnownAt = now
+                hasWarned = false
+            } else if !hasWarned, now - lastKnownAt > Self.unknownLeaderWarningDelay {
+                logWarning("too few servers answer to say who leads", about: resource)
+                hasWarned = true
+            }
+            await sleep(until: now + Nanoseconds(interval))
+        }
     }
 
-    /// The holder that a quorum of the nodes agrees about. `.some(nil)` if there is none, and `.none` if too few nodes answered to say.
-    private func leader(of key: LockKey, asking poll: NodePoll) async -> Leader?? {
+    /// Reads the lock's key and fencing counter from the nodes, and returns the holder on which a quorum agrees.
+    private func readLeader(of key: LockKey, using poll: NodePoll) async -> LeaderStatus {
         let quorum = configuration.quorum
         let commands = [key.name, key.fenceName].map { [Array("GET".utf8), Array($0.utf8)] }
         let readings = await poll.ask(commands, parse: LeaderReading.init) { readings in
-            let isUnanimous = readings.contains { reading in readings.count { $0 == reading } >= quorum.needed }
-            return isUnanimous || readings.showNoLeader(in: quorum)
+            readings.haveIdenticalQuorum(quorum) || readings.proveNoLeader(in: quorum)
         }
-        if readings.showNoLeader(in: quorum) { return .some(nil) }
+        if readings.proveNoLeader(in: quorum) { return .known(nil) }
         let agreeing = readings.ofMostCommonHolder
-        guard agreeing.count >= quorum.needed, let holder = agreeing[0].holder else { return .none }
-        // A quorum has stored the number of the term. Nodes that were late may have a larger one.
-        return Leader(name: LockValue(holder).name, fencingToken: agreeing.map(\.fence).sorted(by: >)[quorum.needed - 1])
+        guard agreeing.count >= quorum.needed, let holder = agreeing[0].holder else { return .unknown }
+        // The term's token is the largest counter that a quorum has reached. Nodes that granted late may have a larger
+        // one.
+        let fencingToken = agreeing.map(\.fence).sorted(by: >)[quorum.needed - 1]
+        return .known(Leader(name: LockValue(holder).name, fencingToken: fencingToken))
     }
 }
 
-/// What one node has stored about a leadership.
+/// The conclusion from one poll of the nodes.
+private enum LeaderStatus: Equatable {
+    /// The answers prove who leads, or, with nil, that nobody does.
+    case known(Leader?)
+    /// Too few nodes answered to decide.
+    case unknown
+}
+
+/// What one node has stored for a leadership lock.
 private struct LeaderReading: Equatable {
-    /// The value of the lock's key; nil if there is none.
+    /// The value of the lock's key; nil if the node does not have the key.
     var holder: [UInt8]?
+    /// The node's fencing counter for the lock; 0 if it has no holder or no counter.
     var fence: UInt64 = 0
 
-    /// Reads the replies to `GET` for the key and for its fencing counter; nil if the node refused the first.
+    /// Parses the replies to `GET` for the key and for its fencing counter. Fails if the first reply is an error.
     init?(_ replies: [RESPValue]) {
         guard replies.count == 2 else { return nil }
         if case .error = replies[0] { return nil }
@@ -166,10 +241,20 @@ private struct LeaderReading: Equatable {
 }
 
 extension [LeaderReading] {
+    /// The readings of the holder whose key the most nodes have; empty if no node has the key.
     fileprivate var ofMostCommonHolder: [LeaderReading] {
-        compactMap(\.holder).map { holder in filter { $0.holder == holder } }.max { $0.count < $1.count } ?? []
+        let readingsByHolder = compactMap(\.holder).map { holder in filter { $0.holder == holder } }
+        return readingsByHolder.max { $0.count < $1.count } ?? []
     }
 
-    /// Whether nobody has a quorum, whatever the nodes have that did not answer.
-    fileprivate func showNoLeader(in quorum: Quorum) -> Bool { ofMostCommonHolder.count + (quorum.nodes - count) < quorum.needed }
+    /// Whether a quorum of the nodes reports the same holder and the same fencing counter.
+    fileprivate func haveIdenticalQuorum(_ quorum: Quorum) -> Bool {
+        contains { reading in count { $0 == reading } >= quorum.needed }
+    }
+
+    /// Whether no holder can have a quorum, even if all nodes that did not answer have its key.
+    fileprivate func proveNoLeader(in quorum: Quorum) -> Bool {
+        let unanswered = quorum.nodes - count
+        return ofMostCommonHolder.count + unanswered < quorum.needed
+    }
 }

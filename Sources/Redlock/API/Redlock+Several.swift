@@ -1,4 +1,5 @@
-/// Several resources at once, all or nothing.
+// Locking several resources at once, all or none. `LockSetAcquisition` has the algorithm.
+
 extension Redlock {
     /// Runs `body` while holding the locks on all `resources`, and releases them when the body ends.
     ///
@@ -8,34 +9,47 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// **Guaranteed:** the same as with one resource. The body is cancelled as soon as one of the locks cannot be kept. One
-    /// ``Lease/fencingToken`` is for all resources: it is larger than that of every earlier holder of any of them. Calls for overlapping
-    /// resources never wait for each other forever, in whatever order the names are given.
-    /// **Not guaranteed:** that nothing is locked while this waits. If another client holds one of the locks, this waits for them one after
-    /// the other, in the order of their bytes, and keeps those that it has.
+    /// **Guaranteed:** everything that `withLock` guarantees for one resource. The body is cancelled as soon as any of
+    /// the locks cannot be kept. One ``Lease/fencingToken`` covers all resources: it is larger than the token of every
+    /// earlier holder of any of them. Calls for overlapping resources never deadlock, in whatever order the names are
+    /// given.
+    ///
+    /// **Not guaranteed:** that nothing is locked while the call waits. If another client holds one of the locks, the
+    /// call waits for them one at a time, sorted by their bytes, and keeps those that it already has.
     ///
     /// - Parameters:
-    ///   - resources: the names to lock, in any order. A name that is there twice counts once.
-    ///   - mode: whether to hold the locks alone, which is the default, or to share them.
-    ///   - ttl: how long the nodes keep the locks if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL` if that is less.
-    ///   - waiting: how long to wait for all of them together. The default is ``RedlockConfiguration/waiting``.
-    ///   - options: how the leases are kept. They extend themselves in any case, because the first must outlast the wait for the last.
-    ///   - body: the work to do under the locks.
-    /// - Returns: what the body returns.
-    /// - Throws: the same as `withLock` with one resource; `invalidConfiguration` if there is no name.
+    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
+    ///   - ttl: How long the nodes keep the locks if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL`
+    ///     if that is less.
+    ///   - waiting: How long to wait for all locks together. The default is ``RedlockConfiguration/waiting``.
+    ///   - options: How the leases are kept. They always extend themselves, because the first lock must outlast the
+    ///     wait for the last.
+    ///   - body: The work to do under the locks. It receives one lease that stands for all of them.
+    /// - Returns: The result of `body`.
+    /// - Throws: The errors of `withLock` for one resource, including `lost` after the body has done its work; and
+    ///   `invalidConfiguration` if `resources` is empty.
     public func withLock<Result>(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (Lease) async throws -> Result
     ) async throws -> Result {
         let lease = try await acquire(resources, mode, ttl: ttl, waiting: waiting, options: options)
-        return try await run(in: try await enter(lease, options), body)
+        let scope = try await enter(lease, options)
+        return try await run(in: scope, body)
     }
 
-    /// Runs `body` if all `resources` are free, and does nothing if one is taken.
+    /// Runs `body` under exclusive locks if all `resources` are free, and returns nil without waiting if one has a
+    /// holder.
     ///
-    /// - Returns: what the body returns; nil if one of the locks is taken. The body has not run then, and nothing is held.
-    /// - Throws: the same as `withLock`. `contended` is always an error of the body.
+    /// - Parameters:
+    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
+    ///   - options: How the leases are kept. They always extend themselves.
+    ///   - body: The work to do under the locks.
+    /// - Returns: The result of `body`, or nil if a lock has a holder. The body has not run then, and nothing is held.
+    /// - Throws: The errors of `withLock`, including `lost` after the body has done its work. A `contended` error
+    ///   always comes from the body.
     @discardableResult
     public func withLockIfAvailable<Result>(
         _ resources: [String], ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -44,38 +58,75 @@ extension Redlock {
         try await withLockIfAvailable(resources, .exclusive, ttl: ttl, options: options, body)
     }
 
-    /// The same in a mode: see <doc:Family>.
+    /// Runs `body` if all `resources` are available in the given mode, and returns nil without waiting if one is not.
+    ///
+    /// - Parameters:
+    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - mode: Whether to hold the locks exclusively or to share them: see <doc:LockTypes>.
+    ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
+    ///   - options: How the leases are kept. They always extend themselves.
+    ///   - body: The work to do under the locks.
+    /// - Returns: The result of `body`, or nil if a lock is not available. The body has not run then, and nothing is
+    ///   held.
+    /// - Throws: The errors of `withLock`, including `lost` after the body has done its work. A `contended` error
+    ///   always comes from the body.
     @discardableResult
     public func withLockIfAvailable<Result>(
         _ resources: [String], _ mode: LockMode, ttl: Duration? = nil, options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (Lease) async throws -> Result
     ) async throws -> Result? {
         guard let lease = try await tryAcquire(resources, mode, ttl: ttl, options: options) else { return nil }
-        return try await run(in: try await enter(lease, options), body)
+        let scope = try await enter(lease, options)
+        return try await run(in: scope, body)
     }
 
-    /// Waits for the locks on all `resources`, and takes them.
+    /// Acquires the locks on all `resources`, waiting for them if necessary, and returns one lease that you must
+    /// release.
     ///
-    /// This is `withLock` by hand: it guarantees the same, and the lease extends itself until you release it.
+    /// Unlike a lease on a single resource, this lease extends itself until you release it, even if you pass a `ttl`.
+    ///
+    /// **Guaranteed:** the call holds all locks when it returns, and none when it throws. Calls for overlapping
+    /// resources never deadlock, and one ``Lease/fencingToken`` covers all resources.
+    ///
+    /// **Not guaranteed:** that nothing is locked while the call waits.
+    ///
+    /// - Parameters:
+    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
+    ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
+    ///   - waiting: How long to wait for all locks together. The default is ``RedlockConfiguration/waiting``.
+    ///   - options: How the leases are kept. They always extend themselves.
+    /// - Returns: One lease that stands for all of the locks.
+    /// - Throws: The errors of ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``; `lost` if one lock was lost
+    ///   during the wait for another; and `invalidConfiguration` if `resources` is empty.
     public func acquire(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending
     ) async throws(RedlockError) -> Lease {
         var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: waiting, options: options, of: self)
-        return try await acquisition.run(waits: true)
+        return try await acquisition.run(waitsForHolders: true)
     }
 
-    /// Tries once to take the locks on all `resources`, without waiting for them.
+    /// Tries to acquire the locks on all `resources` without waiting for their holders, and returns one lease for all.
     ///
-    /// If several calls ask at the same moment and each gets only some of its locks, they give those back and ask again until one has all.
+    /// If concurrent calls each get only some of their locks, they release those and retry, for up to two attempt
+    /// timeouts, until one call has all.
     ///
-    /// - Returns: a lease that extends itself until you release it, or nil if another client holds one of the locks. Nothing is held then.
+    /// - Parameters:
+    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
+    ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
+    ///   - options: How the leases are kept. They always extend themselves.
+    /// - Returns: A lease that extends itself until you release it, or nil if a lock has a holder. Nothing is held
+    ///   then.
+    /// - Throws: The errors of ``acquire(_:_:ttl:waiting:options:)-([String],_,_,_,_)``, except `contended` and
+    ///   `nested`.
     public func tryAcquire(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, options: LeaseOptions = .extending
     ) async throws(RedlockError) -> Lease? {
         var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: nil, options: options, of: self)
         do {
-            return try await acquisition.run(waits: false)
+            return try await acquisition.run(waitsForHolders: false)
         } catch  where error.code == .contended {
             return nil
         }

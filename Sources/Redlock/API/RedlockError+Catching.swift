@@ -1,25 +1,26 @@
-// `catch RedlockError.contended` catches errors with this code, as `catch URLError.timedOut` does in Foundation.
+// Patterns for `catch` clauses: `catch RedlockError.contended` matches the errors with that code, as
+// `catch URLError.timedOut` does in Foundation.
 
 extension RedlockError {
-    /// Catches ``Code/contended``.
+    /// The `catch` pattern for ``Code/contended``: another client holds the lock.
     public static var contended: Code { .contended }
-    /// Catches ``Code/unreachable``.
+    /// The `catch` pattern for ``Code/unreachable``: too few nodes can vote.
     public static var unreachable: Code { .unreachable }
-    /// Catches ``Code/expired``.
+    /// The `catch` pattern for ``Code/expired``: the lock was granted too late to be of use.
     public static var expired: Code { .expired }
-    /// Catches ``Code/lost``.
+    /// The `catch` pattern for ``Code/lost``: the lease has ended, possibly after the work was done.
     public static var lost: Code { .lost }
-    /// Catches ``Code/nested``.
+    /// The `catch` pattern for ``Code/nested``: the call would wait for its own lock.
     public static var nested: Code { .nested }
-    /// Catches ``Code/cancelled``.
+    /// The `catch` pattern for ``Code/cancelled``: the wait for the lock was cancelled.
     public static var cancelled: Code { .cancelled }
-    /// Catches ``Code/shutDown``.
+    /// The `catch` pattern for ``Code/shutDown``: the client was shut down.
     public static var shutDown: Code { .shutDown }
-    /// Catches ``Code/invalidConfiguration``.
+    /// The `catch` pattern for ``Code/invalidConfiguration``: a setting or an argument cannot be used.
     public static var invalidConfiguration: Code { .invalidConfiguration }
 }
 
 extension RedlockError.Code {
-    /// Whether `error` is a ``RedlockError`` with this code.
+    /// Matches a ``RedlockError`` that has this code, so that a code can be the pattern of a `catch` clause.
     public static func ~= (code: Self, error: any Error) -> Bool { (error as? RedlockError)?.code == code }
 }

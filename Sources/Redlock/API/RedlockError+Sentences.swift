@@ -2,7 +2,11 @@ import RedlockCore
 import RedlockNode
 
 extension RedlockError.Code {
-    /// What happened to a lock, and what to do.
+    /// The standard message for an error with this code: what happened to the lock on `resource`, and what to do.
+    ///
+    /// - Parameters:
+    ///   - holder: The name of the client that holds the lock, if it is known.
+    ///   - forEver: Whether the lock's key belongs to another program, so that waiting will never help.
     func sentence(about resource: String, heldBy holder: String? = nil, forEver: Bool = false) -> String {
         let name = "\"\(NodeFault.safe(resource))\""
         return switch self {
@@ -19,6 +23,7 @@ extension RedlockError.Code {
 }
 
 extension AcquireFailure {
+    /// The public error code for this failure to acquire a lock.
     var code: RedlockError.Code {
         switch self {
         case .contended: .contended
@@ -30,6 +35,7 @@ extension AcquireFailure {
 }
 
 extension ExtensionFailure {
+    /// The public error code for this failure to extend a lease.
     var code: RedlockError.Code {
         switch self {
         case .contended: .contended
@@ -40,10 +46,12 @@ extension ExtensionFailure {
 }
 
 extension LeaseRecord {
-    func lostError(_ because: String) -> RedlockError {
-        RedlockError(.lost, RedlockError.Code.lost.sentence(about: resource), resource: resource).adding(because)
+    /// A `lost` error for this lease, with `reason` appended to the standard message.
+    func lostError(_ reason: String) -> RedlockError {
+        RedlockError(.lost, RedlockError.Code.lost.sentence(about: resource), resource: resource).adding(reason)
     }
 
+    /// The error for a request on this lease that fails because the client was shut down.
     var shutDownError: RedlockError {
         RedlockError(.shutDown, RedlockError.Code.shutDown.sentence(about: resource), resource: resource)
     }

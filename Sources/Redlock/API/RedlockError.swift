@@ -6,71 +6,117 @@ public import FoundationEssentials
 public import Foundation
 #endif
 
-/// Why a lock was not obtained, not extended, or not kept.
+/// An error that says why a lock was not acquired, not extended, or not kept.
 ///
-/// It never contains passwords or lock tokens, so you can log it. You can also make one yourself, for a fake in your tests.
+/// Catch errors by their code:
+///
+/// ```swift
+/// do {
+///     try await redlock.withLock("orders/42") { try await charge(order: 42) }
+/// } catch RedlockError.contended {
+///     // Another client holds the lock, and the body has not run.
+/// } catch RedlockError.lost {
+///     // The lease ended early. The body may have done some or all of its work.
+/// }
+/// ```
+///
+/// An error never contains passwords or lock tokens, so it is safe to log. You can also create one yourself, for a fake
+/// in your tests.
+///
+/// ## Topics
+///
+/// ### Inspecting an error
+///
+/// - ``code-swift.property``
+/// - ``Code-swift.struct``
+/// - ``message``
+/// - ``resource``
+/// - ``nodes``
+/// - ``attempts``
+/// - ``elapsed``
+/// - ``underlyingError``
+///
+/// ### Catching errors by code
+///
+/// - ``contended``
+/// - ``unreachable``
+/// - ``expired``
+/// - ``lost``
+/// - ``nested``
+/// - ``cancelled``
+/// - ``shutDown``
+/// - ``invalidConfiguration``
+///
+/// ### Creating an error
+///
+/// - ``init(_:_:resource:nodes:attempts:elapsed:underlyingError:)``
 public struct RedlockError: Error, Sendable {
-    /// The kind of failure.
+    /// The kind of failure that a ``RedlockError`` reports.
     public struct Code: Sendable, Hashable, CustomStringConvertible {
         private enum Value: String { case contended, unreachable, expired, lost, nested, cancelled, shutDown, invalidConfiguration }
         private let value: Value
 
-        /// Another client holds the lock, or tried to take it at the same time. Worth retrying.
+        /// Another client holds the lock, or tried to acquire it at the same time. Worth retrying.
         public static let contended = Code(value: .contended)
-        /// Too few nodes can vote: they are down, silent or recently restarted. Worth retrying when they are back.
+        /// Too few nodes can vote, because they are down, silent or quarantined after a restart. Worth retrying when
+        /// they are back.
         public static let unreachable = Code(value: .unreachable)
         /// The nodes granted the lock so late that its ttl was used up. Worth retrying with a longer ttl.
         public static let expired = Code(value: .expired)
-        /// The lease is over, and another client may hold the lock. Stop the work.
+        /// The lease has ended, and another client may hold the lock. Stop the work.
+        ///
+        /// `withLock` can throw this after its body has done some or all of its work. The error means that the work was
+        /// not protected to its end, not that it did not happen.
         public static let lost = Code(value: .lost)
-        /// A `withLock` around this call holds the lock, so the call would wait for itself forever. Use
+        /// An enclosing `withLock` holds the lock, so the call would wait for itself forever. Use
         /// `withLock(options: .reentrant)`.
         public static let nested = Code(value: .nested)
-        /// The task was cancelled while it waited, or the service began to end. The lock is not held.
+        /// The task was cancelled while it waited for the lock, or its service began to shut down. The lock is not
+        /// held.
         ///
-        /// Callers look for this code, so the error can't be a `CancellationError`. If a framework looks for one, begin your `catch` with
-        /// `try Task.checkCancellation()`.
+        /// The error is not a `CancellationError`, because callers match on this code. If a framework expects a
+        /// `CancellationError`, begin your `catch` with `try Task.checkCancellation()`.
         public static let cancelled = Code(value: .cancelled)
-        /// The client was shut down.
+        /// The client was shut down, so it neither grants nor extends locks.
         public static let shutDown = Code(value: .shutDown)
-        /// The request or the configuration cannot work. The message says what to change.
+        /// A setting or an argument cannot be used. The error's message says what to change.
         public static let invalidConfiguration = Code(value: .invalidConfiguration)
 
-        /// The name of the code.
+        /// The name of the code, such as `contended`.
         public var description: String { value.rawValue }
     }
 
-    /// The kind of failure.
+    /// The kind of failure, which says whether a retry can help.
     public let code: Code
-    /// What happened and what to do about it, in one sentence, without the nodes.
+    /// What happened and what to do about it, in one sentence, without the answers of the nodes.
     public let message: String
-    /// The lock that this error concerns; nil if it concerns the configuration.
+    /// The name of the lock that this error concerns; nil if it concerns no lock, as for an invalid setting.
     public let resource: String?
-    /// What each node answered in the last attempt. Empty if no node was involved.
+    /// How each node voted in the last attempt. Empty if no node was involved.
     public let nodes: [NodeReport]
-    /// The number of attempts.
+    /// How many attempts were made to acquire the lock.
     public let attempts: Int
-    /// The time since the request began.
+    /// The time from the start of the call until the failure.
     public let elapsed: Duration
-    /// The error of a `withLock` body that failed after it was told to stop; nil in all other cases.
+    /// The error of a `withLock` body that failed after its lease was lost; nil in all other cases.
     ///
-    /// The text of this error only names its type, because the body's error may contain secrets.
+    /// The description of a `RedlockError` names only the type of this error, because its text may contain secrets.
     public let underlyingError: (any Error)?
 
-    /// Makes an error.
+    /// Creates an error, for example for a fake in your tests.
     ///
     /// ```swift
     /// throw RedlockError(.contended, "a fake client holds the lock", resource: "orders/42")
     /// ```
     ///
     /// - Parameters:
-    ///   - code: the kind of failure.
-    ///   - message: what happened and what to do about it.
-    ///   - resource: the lock that the error concerns.
-    ///   - nodes: what each node answered.
-    ///   - attempts: the number of attempts.
-    ///   - elapsed: the time since the request began.
-    ///   - underlyingError: the error of the `withLock` body.
+    ///   - code: The kind of failure.
+    ///   - message: What happened and what to do about it.
+    ///   - resource: The name of the lock that the error concerns.
+    ///   - nodes: How each node voted.
+    ///   - attempts: How many attempts were made.
+    ///   - elapsed: The time since the call began.
+    ///   - underlyingError: The error of the `withLock` body.
     public init(
         _ code: Code, _ message: String, resource: String? = nil, nodes: [NodeReport] = [], attempts: Int = 0, elapsed: Duration = .zero,
         underlyingError: (any Error)? = nil
@@ -86,21 +132,23 @@ public struct RedlockError: Error, Sendable {
 }
 
 extension RedlockError {
-    /// The same error with a further clause in its message.
-    func adding(_ clause: String) -> RedlockError { with("\(message): \(clause)") }
-
-    /// Whether a call that waits for its lock goes on.
+    /// Whether a call that still has time to wait retries after this error.
     var isRetryable: Bool { [.contended, .unreachable, .expired].contains(code) }
 
-    /// The same error, with what the body threw after it was told to stop.
-    func causing(_ error: any Error) -> RedlockError { with(message, underlyingError: error) }
+    /// Returns a copy with `clause` appended to the message.
+    func adding(_ clause: String) -> RedlockError { copy(message: "\(message): \(clause)") }
 
-    /// The same error about what the caller knows, and not about the lock behind it.
+    /// Returns a copy that carries the error which a body threw after its lease was lost.
+    func withUnderlyingError(_ error: any Error) -> RedlockError { copy(message: message, underlyingError: error) }
+
+    /// Returns a copy that refers to `name` wherever this error refers to `lock`. So callers see the name of their
+    /// semaphore, and not the internal lock of one permit.
     func naming(_ name: String, insteadOf lock: String) -> RedlockError {
-        with(message.replacing("\"\(NodeFault.safe(lock))\"", with: "\"\(NodeFault.safe(name))\""), resource: name)
+        let message = message.replacing("\"\(NodeFault.safe(lock))\"", with: "\"\(NodeFault.safe(name))\"")
+        return copy(message: message, resource: name)
     }
 
-    private func with(_ message: String, resource: String? = nil, underlyingError: (any Error)? = nil) -> RedlockError {
+    private func copy(message: String, resource: String? = nil, underlyingError: (any Error)? = nil) -> RedlockError {
         RedlockError(
             code, message, resource: resource ?? self.resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
             underlyingError: underlyingError ?? self.underlyingError)
@@ -108,7 +156,7 @@ extension RedlockError {
 }
 
 extension RedlockError: Equatable, Hashable {
-    /// Compares everything. Underlying errors are equal if their types and descriptions are.
+    /// Compares all properties of two errors. Underlying errors are equal if their types and descriptions are.
     public static func == (a: RedlockError, b: RedlockError) -> Bool {
         a.code == b.code && a.message == b.message && a.resource == b.resource && a.nodes == b.nodes && a.attempts == b.attempts
             && a.elapsed == b.elapsed && a.underlyingText == b.underlyingText
@@ -125,53 +173,59 @@ extension RedlockError: Equatable, Hashable {
 }
 
 extension RedlockError: CustomStringConvertible, CustomDebugStringConvertible {
-    /// One line that says what happened, where, and what to do.
+    /// One line with the code, the message, and the nodes that caused the failure.
     public var description: String { "\(code): \(details)" }
 
-    /// The same without the code.
+    /// The error's one-line description without the leading code.
     var details: String {
         var text = message
         if attempts > 0 { text += " (\(attempts) \(attempts == 1 ? "attempt" : "attempts") in \(elapsed.milliseconds) ms)" }
-        // If another client holds the lock, the nodes say nothing else.
-        if code != .contended { text += answers.map { "; " + $0 }.joined() }
-        // Every body that stops when it is told to throws this one.
-        if let underlyingError, !(underlyingError is CancellationError) { text += "; the body then threw \(type(of: underlyingError))" }
+        // If another client holds the lock, the nodes' reports add nothing to the message.
+        if code != .contended { text += nodeSummaries.map { "; " + $0 }.joined() }
+        // `CancellationError` is not worth mentioning, because every body that obeys its cancellation throws it.
+        if let underlyingError, !(underlyingError is CancellationError) {
+            text += "; the body then threw \(type(of: underlyingError))"
+        }
         return text
     }
 
-    /// What the nodes answered: once for all that answered the same, and without those that did their part.
-    private var answers: [String] {
-        var groups: [(first: NodeReport, nodes: [String])] = []
-        for node in nodes where node.outcome != .granted && (node.reason != nil || node.outcome == .refused) {
-            if let reason = node.reason, message.contains(reason) { continue }
-            if let index = groups.firstIndex(where: { $0.first.outcome == node.outcome && $0.first.reason == node.reason }) {
-                groups[index].nodes.append(node.node)
+    /// One text for each group of nodes that failed in the same way. Omits nodes that granted the request, and reasons
+    /// that the message already gives.
+    private var nodeSummaries: [String] {
+        var groups: [(report: NodeReport, urls: [String])] = []
+        for report in nodes where report.outcome != .granted {
+            guard report.reason != nil || report.outcome == .refused else { continue }
+            if let reason = report.reason, message.contains(reason) { continue }
+            if let index = groups.firstIndex(where: { $0.report.outcome == report.outcome && $0.report.reason == report.reason }) {
+                groups[index].urls.append(report.node)
             } else {
-                groups.append((node, [node.node]))
+                groups.append((report: report, urls: [report.node]))
             }
         }
-        return groups.map { first, nodes in
-            nodes.count == 1 ? "\(first)" : "\(nodes.joined(separator: ", ")): \(first.reason ?? first.outcome.rawValue)"
+        return groups.map { report, urls in
+            urls.count == 1 ? "\(report)" : "\(urls.joined(separator: ", ")): \(report.reason ?? report.outcome.rawValue)"
         }
     }
 
-    /// The same with a line for every node.
+    /// The code and the message, followed by a table with one line for each node.
     public var debugDescription: String {
         let width = nodes.map(\.node.count).max() ?? 0
-        let rows = nodes.map { node in
-            "  \(node.node)\(String(repeating: " ", count: width - node.node.count))  \(node.outcome.rawValue)\(node.reason.map { ": \($0)" } ?? "")"
+        let rows = nodes.map { report in
+            let padding = String(repeating: " ", count: width - report.node.count)
+            let reason = report.reason.map { ": \($0)" } ?? ""
+            return "  \(report.node)\(padding)  \(report.outcome.rawValue)\(reason)"
         }
         return (["\(code): \(message)"] + rows).joined(separator: "\n")
     }
 }
 
 extension RedlockError: LocalizedError {
-    /// The message, so that `localizedDescription` says it.
+    /// The error's ``message``, which `localizedDescription` returns.
     public var errorDescription: String? { message }
 }
 
 extension Duration {
-    /// Whole milliseconds, rounded down.
+    /// The duration in whole milliseconds, without the fraction.
     var milliseconds: Int64 {
         let (seconds, attoseconds) = components
         return seconds.multipliedReportingOverflow(by: 1_000).partialValue + attoseconds / 1_000_000_000_000_000

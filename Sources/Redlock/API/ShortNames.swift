@@ -1,26 +1,27 @@
-// The module and the class are both called Redlock, so Swift looks up `Redlock.Lease` in the class. A service with a `Lease` of its own
-// needs that name. All others use the short one.
+// The module and the class are both named Redlock, so Swift looks up `Redlock.Lease` in the class and never in the
+// module. The types are therefore nested in the class, where a service with a `Lease` of its own can still name them.
+// These aliases give everyone else the short names.
 
-/// The short name of ``Redlock/Lease``.
+/// A lock that you hold for a limited time; short for ``Redlock/Lease``.
 public typealias Lease = Redlock.Lease
-/// The short name of ``Redlock/LeaseOptions``.
+/// Options for how a lease is extended, fenced and released; short for ``Redlock/LeaseOptions``.
 public typealias LeaseOptions = Redlock.LeaseOptions
-/// The short name of ``Redlock/LeaseLoss``.
+/// The reason why the holder of a lease must stop; short for ``Redlock/LeaseLoss``.
 public typealias LeaseLoss = Redlock.LeaseLoss
-/// The short name of ``Redlock/LockMode``.
+/// Whether a lock is exclusive or shared; short for ``Redlock/LockMode``.
 public typealias LockMode = Redlock.LockMode
-/// The short name of ``Redlock/Leader``.
+/// The current leader of an election; short for ``Redlock/Leader``.
 public typealias Leader = Redlock.Leader
-/// The short name of ``Redlock/LeaderTerm``.
+/// One period in which this process is the leader; short for ``Redlock/LeaderTerm``.
 public typealias LeaderTerm = Redlock.LeaderTerm
-/// The short name of ``Redlock/HolderName``.
+/// The name that operators see as the holder of a client's locks; short for ``Redlock/HolderName``.
 public typealias HolderName = Redlock.HolderName
-/// The short name of ``Redlock/NodeReport``.
+/// One node's part in a failed attempt; short for ``Redlock/NodeReport``.
 public typealias NodeReport = Redlock.NodeReport
 
 extension Redlock {
-    /// The same as ``RedlockConfiguration``.
+    /// The settings of a client; another name for ``RedlockConfiguration``.
     public typealias Configuration = RedlockConfiguration
-    /// The same as ``RedlockSemaphore``.
+    /// A distributed semaphore; another name for ``RedlockSemaphore``.
     public typealias Semaphore = RedlockSemaphore
 }

@@ -1,4 +1,4 @@
 extension Redlock {
-    /// The version of this library and its commands. The tag of a release has the same name.
+    /// The version of this library and its commands, which is also the name of the release's tag.
     public static let version = "0.1.0"
 }

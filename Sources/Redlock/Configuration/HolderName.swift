@@ -4,38 +4,43 @@ import RedlockNode
 extension Redlock {
     /// The name that operators see as the holder of a client's locks.
     ///
-    /// `redlock inspect`, `list` and `watch` show it, also while the client waits for a lock. Locking never depends on names.
+    /// `redlock inspect`, `list` and `watch` show the name, also for a client that waits for a lock. Locking never
+    /// depends on names.
     ///
-    /// > Important: Anyone who can read the key sees the name, and anyone who can write it can fake one.
+    /// > Important: Anyone who can read a lock's key sees the name, and anyone who can write the key can fake one.
     ///
     /// ```swift
     /// configuration.holderName = .process("billing")  // billing@web-3:4711
     /// ```
     public struct HolderName: Sendable, Hashable, ExpressibleByStringLiteral, CustomStringConvertible {
-        /// The name: 1 to 128 bytes of printable UTF-8. `Redlock.init` checks it.
+        /// The name as text: 1 to 128 bytes of printable UTF-8, which `Redlock.init` validates.
         public let text: String
 
-        /// Any name.
+        /// Creates a holder name from any text. `Redlock.init` validates it.
         public init(_ text: String) { self.text = text }
 
-        /// Any name, from a string literal.
+        /// Creates a holder name from a string literal.
         public init(stringLiteral text: String) { self.text = text }
     }
 }
 
 extension HolderName {
-    /// The name of this process: `label@host:pid`, or `host:pid` without a label.
+    /// Creates a holder name that identifies this process: `label@host:pid`, or `host:pid` without a label.
     ///
-    /// The result is always valid: unprintable characters become `?`, and a long label is cut.
+    /// The result is always valid: unprintable characters become `?`, and a long label is truncated.
+    ///
+    /// - Parameter label: The name of your service, for example.
     public static func process(_ label: String? = nil) -> HolderName {
-        let place = printable(System.hostName, atMost: 64) + ":\(System.processID)"
-        let label = label.map { printable($0, atMost: LockValue.nameLimit - place.utf8.count - 1) } ?? ""
-        return HolderName(label.isEmpty ? place : "\(label)@\(place)")
+        let hostAndPID = printable(System.hostName, atMost: 64) + ":\(System.processID)"
+        let bytesLeftForLabel = LockValue.nameLimit - hostAndPID.utf8.count - "@".utf8.count
+        let label = label.map { printable($0, atMost: bytesLeftForLabel) } ?? ""
+        return HolderName(label.isEmpty ? hostAndPID : "\(label)@\(hostAndPID)")
     }
 
-    /// The name itself.
+    /// The holder name as text.
     public var description: String { text }
 
+    /// Returns `text` with `?` for each invisible character, truncated to at most `limit` bytes of UTF-8.
     private static func printable(_ text: String, atMost limit: Int) -> String {
         var result = ""
         for scalar in text.unicodeScalars {

@@ -1,31 +1,35 @@
 import RedlockNode
 
 extension RedlockConfiguration {
-    /// How a client logs in to a node.
+    /// How a client logs in to a node: with a fixed password, or with credentials from a provider.
     public struct Authentication: Sendable {
         let login: NodeEndpoint.Login
 
-        /// Always the same credentials.
+        /// Logs in with fixed credentials.
         ///
         /// - Parameters:
-        ///   - password: the password.
-        ///   - username: the user of the server's access control list; nil, the default, for the server's default user.
+        ///   - password: The password.
+        ///   - username: The ACL user; nil, the default, for the server's default user.
         public static func password(_ password: String, username: String? = nil) -> Authentication {
             Authentication(login: .credentials(NodeEndpoint.Credentials(user: username, password: password)))
         }
 
-        /// Credentials that change: passwords that are rotated, or short-lived tokens of a cloud.
+        /// Logs in with credentials that change, such as rotated passwords or a cloud's short-lived tokens.
         ///
         /// ```swift
         /// node.authentication = .provider { try await vault.credentials(for: "locks") }
         /// ```
         ///
-        /// The client asks before each connection, also when it reconnects. A connection that is up keeps its login. The provider may block
-        /// its thread. It has ``Connection/timeout`` to answer, and is cancelled after that. If it fails, the node counts as down, errors
-        /// say so, and the client tries again as after any lost connection. There is never more than one call at a time for each
-        /// connection. While one hangs, the client tries the credentials from before.
+        /// The client calls the provider before each connection, including reconnections. An established connection
+        /// keeps its login. The provider may block its thread. It has ``Connection/timeout`` to answer, and is
+        /// cancelled after that. If it fails, the node counts as down, errors say so, and the client retries as after
+        /// any lost connection.
         ///
-        /// - Parameter provider: fetches the credentials. Errors and logs name the type of its error, but not what is in it.
+        /// Each connection has at most one call of the provider running. While that call hangs, the client tries the
+        /// previous credentials.
+        ///
+        /// - Parameter provider: Fetches the current credentials. Errors and logs name the type of its error, but never
+        ///   the error's content.
         public static func provider(_ provider: @escaping @Sendable () async throws -> Credentials) -> Authentication {
             let provider = UserObject(provider)
             return Authentication(
@@ -36,22 +40,22 @@ extension RedlockConfiguration {
         }
     }
 
-    /// A user and a password, as a provider answers them.
+    /// A user name and a password, as a credentials provider returns them.
     public struct Credentials: Sendable, CustomStringConvertible, CustomReflectable {
-        /// The user of the server's access control list; nil for the server's default user.
+        /// The ACL user; nil for the server's default user.
         public var username: String?
-        /// The password, or a token in its place.
+        /// The password, or an access token in its place.
         public var password: String
 
-        /// Makes credentials.
+        /// Creates credentials for an ACL user, or for the server's default user if `username` is nil.
         public init(username: String? = nil, password: String) {
             self.username = username
             self.password = password
         }
 
-        /// Shows nothing, because it would end in logs.
+        /// A placeholder that hides the credentials, because descriptions end up in logs.
         public var description: String { "Credentials(…)" }
-        /// Has no children, or `dump` would show the password.
+        /// A mirror without children, so that `dump` does not show the password.
         public var customMirror: Mirror { Mirror(self, children: []) }
     }
 }

@@ -3,22 +3,24 @@ public import Configuration
 import RedlockNode
 
 extension RedlockConfiguration {
-    /// Reads the settings from your service's own configuration.
+    /// Creates a configuration from your service's `ConfigReader`.
     ///
     /// ```swift
     /// let config = ConfigReader(provider: EnvironmentVariablesProvider())
     /// let redlock = try Redlock(configuration: RedlockConfiguration(configReader: config.scoped(to: "redlock")))
     /// ```
     ///
-    /// With this scope, the variables are those of the `redlock` command: `REDLOCK_NODES`, `REDLOCK_PASSWORD`, `REDLOCK_MAX_TTL` and so on.
+    /// With this scope, the environment variables are those of the `redlock` command: `REDLOCK_NODES`,
+    /// `REDLOCK_PASSWORD`, `REDLOCK_MAX_TTL` and so on.
     ///
     /// ## Configuration keys
     ///
     /// - `nodes` (string array, required, secret): the URLs, see ``Node/init(url:)``.
     /// - `user`, `password` (string, optional, secret): the login for all nodes whose URL has none.
-    /// - `tls.ca`, `tls.cert`, `tls.key`, `tls.server-name`, `tls.min-version` (string, optional): TLS options for all nodes. Those in a
-    ///   URL win.
-    /// - `max-ttl` (duration, optional, default: `60s`): see ``maxTTL``. A duration is `500ms`, `10s`, `1.5s`, `2m` or `1h`.
+    /// - `tls.ca`, `tls.cert`, `tls.key`, `tls.server-name`, `tls.min-version` (string, optional): TLS options for all
+    ///   nodes. Options in a node's URL take precedence.
+    /// - `max-ttl` (duration, optional, default: `60s`): see ``maxTTL``. Write durations like `500ms`, `10s`, `1.5s`,
+    ///   `2m` or `1h`.
     /// - `prefix` (string, optional, default: empty): see ``keyPrefix``.
     /// - `drift` (number, optional, default: `0.01`): see ``driftFactor``.
     /// - `quarantine` (bool, optional, default: `true`): see ``quarantinesRestartedNodes``.
@@ -33,36 +35,50 @@ extension RedlockConfiguration {
     /// - `holder-name` (string, optional, default: none): see ``holderName``.
     /// - `lanes` (int, optional, default: `1`): see ``lanes``.
     ///
-    /// - Parameter configReader: where the keys are. Values are read once.
-    /// - Throws: `invalidConfiguration` for a value that cannot be used. The message names its key, and says what to write.
+    /// - Parameter configReader: The source of the keys. Values are read once, so later changes have no effect.
+    /// - Throws: ``RedlockError`` with `invalidConfiguration` if a value cannot be used. The message names the key, and
+    ///   says what to write.
     public init(configReader: ConfigReader) throws(RedlockError) {
-        let urls = Setting.urls(in: configReader.text("nodes", isSecret: true) ?? "")
-        guard !urls.isEmpty else {
-            throw RedlockError(.invalidConfiguration, "there are no nodes in the configuration; set the key nodes to a list of URLs")
-        }
-        let login = try configReader.login()
-        let tls: NodeEndpoint.TLSOptions?
-        do { tls = try Setting.tlsOptions { configReader.text("tls." + $0) } } catch {
-            throw RedlockError(.invalidConfiguration, "the configuration cannot be used: \(error)")
-        }
-        var nodes: [Node] = []
-        for (index, url) in urls.enumerated() {
-            do { nodes.append(Node(try NodeEndpoint(url).completed(login: login, tls: tls))) } catch {
-                throw RedlockError(.invalidConfiguration, "node \(index + 1) in the configuration cannot be used: \(error)")
-            }
-        }
-        self.init(nodes: nodes)
+        self.init(nodes: try configReader.nodes())
         for setting in Setting.all {
             guard let text = configReader.text(of: setting) else { continue }
-            do { try setting.read(text, &self) } catch {
-                throw RedlockError(.invalidConfiguration, "\(setting.name) is \"\(NodeFault.safe(text))\" in the configuration; \(error)")
+            do {
+                try setting.read(text, &self)
+            } catch {
+                throw RedlockError(
+                    .invalidConfiguration, "\(setting.name) is \"\(NodeFault.safe(text))\" in the configuration; \(error)")
             }
         }
     }
 }
 
 extension ConfigReader {
-    /// A value as text, whatever type its provider gives it. A typed getter would take a value of another type for none.
+    /// Reads the nodes' URLs, and completes each with the common login and TLS options.
+    fileprivate func nodes() throws(RedlockError) -> [RedlockConfiguration.Node] {
+        let urls = Setting.urls(in: text("nodes", isSecret: true) ?? "")
+        guard !urls.isEmpty else {
+            throw RedlockError(.invalidConfiguration, "there are no nodes in the configuration; set the key nodes to a list of URLs")
+        }
+        let login = try login()
+        let tls: NodeEndpoint.TLSOptions?
+        do {
+            tls = try Setting.tlsOptions { text("tls." + $0) }
+        } catch {
+            throw RedlockError(.invalidConfiguration, "the configuration cannot be used: \(error)")
+        }
+        var nodes: [RedlockConfiguration.Node] = []
+        for (index, url) in urls.enumerated() {
+            do {
+                nodes.append(RedlockConfiguration.Node(try NodeEndpoint(url).completed(login: login, tls: tls)))
+            } catch {
+                throw RedlockError(.invalidConfiguration, "node \(index + 1) in the configuration cannot be used: \(error)")
+            }
+        }
+        return nodes
+    }
+
+    /// Reads a value as text, whatever type its provider gives it; nil if it is missing or blank. A single typed getter
+    /// would treat a value of another type as missing.
     fileprivate func text(_ name: String, isSecret: Bool = false) -> String? {
         let key = ConfigKey(name)
         if let text = string(forKey: key, isSecret: isSecret) { return text.withoutSurroundings.isEmpty ? nil : text }
@@ -72,7 +88,8 @@ extension ConfigReader {
         return stringArray(forKey: key, isSecret: isSecret)?.joined(separator: ",")
     }
 
-    /// The value of a setting as text. The JSON provider converts between booleans and numbers, so only the setting knows which is meant.
+    /// Reads the value of a setting as text. The JSON provider converts between booleans and numbers, so `0` and `1`
+    /// are read again as booleans if the setting is a flag.
     fileprivate func text(of setting: Setting) -> String? {
         let key = ConfigKey(setting.name)
         let text = text(setting.name)
@@ -80,9 +97,12 @@ extension ConfigReader {
         return "\(flag)"
     }
 
+    /// Reads the login for nodes whose URL has none; nil if none is configured. Throws if a key implies a password that
+    /// is missing.
     fileprivate func login() throws(RedlockError) -> NodeEndpoint.Login? {
         if let password = text("password", isSecret: true) {
-            return .credentials(.init(user: text("user", isSecret: true)?.withoutSurroundings, password: Setting.password(in: password)))
+            let user = text("user", isSecret: true)?.withoutSurroundings
+            return .credentials(.init(user: user, password: Setting.password(in: password)))
         }
         for name in ["user", "password-env", "password-file"] where text(name) != nil {
             throw RedlockError(

@@ -9,34 +9,41 @@ extension RedlockConfiguration {
     /// }
     /// ```
     ///
-    /// A URL says the same in one string, and can stand wherever a node is expected. `Redlock.init` checks both.
+    /// A string literal with a URL can stand wherever a node is expected. Creating a node never throws: `Redlock.init`
+    /// reports an invalid address or URL.
     public struct Node: Sendable {
+        /// The parsed address and login, or the reason why they are invalid, which `Redlock.init` reports.
         package var endpoint: Result<NodeEndpoint, NodeEndpointError>
 
-        /// Makes a node from a URL: `redis://[user:password@]host[:port][/db]`, `rediss://…` for TLS (`?ca=FILE`, `?cert=FILE&key=FILE`,
-        /// `?servername=NAME`, `?tls=1.3` for that version only), or `redis+unix:///path[?db=N]`.
+        /// Creates a node from a URL.
+        ///
+        /// - Parameter url: A URL in one of these forms:
+        ///   - `redis://[user:password@]host[:port][/db]` for plain TCP.
+        ///   - `rediss://…` for TLS, with the optional query items `ca=FILE`, `cert=FILE&key=FILE`, `servername=NAME`,
+        ///     and `tls=1.3` to allow only that version.
+        ///   - `redis+unix:///path[?db=N]` for a Unix domain socket.
         public init(url: String) {
             endpoint = Result { () throws(NodeEndpointError) in try NodeEndpoint(url) }
         }
 
-        /// Makes a node that listens on a port.
+        /// Creates a node that listens on a TCP port.
         ///
         /// - Parameters:
-        ///   - host: a name, or an IP address without brackets.
-        ///   - port: 6379 by default.
-        ///   - database: the number of the database; 0 by default.
-        ///   - authentication: how to log in; nil if the server asks for nothing.
-        ///   - tls: how to encrypt the connection; nil for a plain one.
+        ///   - host: A host name, or an IP address without brackets.
+        ///   - port: The port; 6379 by default.
+        ///   - database: The number of the database; 0 by default.
+        ///   - authentication: How to log in; nil if the server requires no login.
+        ///   - tls: How to encrypt the connection; nil for no encryption.
         public init(host: String, port: Int = 6379, database: Int = 0, authentication: Authentication? = nil, tls: TLS? = nil) {
             self.init(.host(host, port: port), database, authentication, tls)
         }
 
-        /// Makes a node that listens on a Unix domain socket.
+        /// Creates a node that listens on a Unix domain socket.
         ///
         /// - Parameters:
-        ///   - unixDomainSocketPath: the full path of the socket.
-        ///   - database: the number of the database; 0 by default.
-        ///   - authentication: how to log in; nil if the server asks for nothing.
+        ///   - unixDomainSocketPath: The absolute path of the socket.
+        ///   - database: The number of the database; 0 by default.
+        ///   - authentication: How to log in; nil if the server requires no login.
         public init(unixDomainSocketPath: String, database: Int = 0, authentication: Authentication? = nil) {
             self.init(.unixSocket(path: unixDomainSocketPath), database, authentication, nil)
         }
@@ -48,7 +55,7 @@ extension RedlockConfiguration {
 
         package init(_ endpoint: NodeEndpoint) { self.endpoint = .success(endpoint) }
 
-        /// How to log in; nil if the server asks for nothing. Set it to replace what the URL says.
+        /// How to log in to this node; nil if the server requires no login. Setting it replaces the login from the URL.
         public var authentication: Authentication? {
             get { (try? endpoint.get())?.login.map(Authentication.init) }
             set {
@@ -63,10 +70,10 @@ extension RedlockConfiguration {
 }
 
 extension RedlockConfiguration.Node: ExpressibleByStringInterpolation, CustomStringConvertible {
-    /// Makes a node from a URL, as ``init(url:)`` does.
+    /// Creates a node from a string literal with a URL, as ``init(url:)`` does.
     public init(stringLiteral url: String) { self.init(url: url) }
 
-    /// The URL without login and query, so you can log it.
+    /// The node's URL without login and query, which is safe to log. For an invalid node, the reason why it is invalid.
     public var description: String {
         switch endpoint {
         case .success(let endpoint): endpoint.description

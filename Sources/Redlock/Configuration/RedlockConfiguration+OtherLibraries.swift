@@ -1,28 +1,29 @@
 extension RedlockConfiguration {
-    /// A library whose clients store locks as this one does. On the same nodes, and with the same keys, they exclude each other.
+    /// Another lock library that stores locks as this one does. Clients of both exclude each other if they use the same
+    /// nodes and keys.
     ///
-    /// <doc:RightLock> says what else to look at in a mixed fleet.
+    /// <doc:Comparison> says what else to check when you mix libraries.
     @available(*, deprecated, message: "set keyPrefix, which is empty for most libraries, and redlock: for pottery and RedLock.net")
     public struct OtherLibrary: Sendable, Hashable {
         let keyPrefix: String
 
-        /// node-redlock for JavaScript.
+        /// The key format of node-redlock for JavaScript.
         public static let nodeRedlock = OtherLibrary(keyPrefix: "")
-        /// pottery for Python.
+        /// The key format of pottery for Python.
         public static let pottery = OtherLibrary(keyPrefix: "redlock:")
-        /// `redis.Redis.lock` of redis-py. It uses a single server, so that must be the only node.
+        /// The key format of `redis.Redis.lock` in redis-py, which uses a single server, so that must be the only node.
         public static let redisPy = OtherLibrary(keyPrefix: "")
-        /// redlock-py for Python.
+        /// The key format of redlock-py for Python.
         public static let redlockPy = OtherLibrary(keyPrefix: "")
-        /// redlock-rb for Ruby.
+        /// The key format of redlock-rb for Ruby.
         public static let redlockRb = OtherLibrary(keyPrefix: "")
-        /// RedLock.net for .NET, with its usual key format.
+        /// The default key format of RedLock.net for .NET.
         public static let redLockNet = OtherLibrary(keyPrefix: "redlock:")
-        /// redsync for Go.
+        /// The key format of redsync for Go.
         public static let redsync = OtherLibrary(keyPrefix: "")
     }
 
-    /// Uses the same keys as another library, by setting ``keyPrefix``.
+    /// Sets ``keyPrefix`` so that this client uses the same keys as another library.
     @available(*, deprecated, message: "set keyPrefix, which is empty for most libraries, and redlock: for pottery and RedLock.net")
     public mutating func useKeys(of library: OtherLibrary) {
         keyPrefix = library.keyPrefix

@@ -3,145 +3,201 @@ import RedlockNode
 
 /// The settings of a ``Redlock`` client. Everything but the nodes has a default.
 ///
-/// Clients that share locks must have the same ``nodes``, ``keyPrefix``, ``maxTTL``, ``driftFactor`` and ``quarantinesRestartedNodes``:
-/// see <doc:Guarantees>.
-/// <doc:ChoosingSettings> says which settings are worth a look.
+/// Clients that share locks must agree on ``nodes``, ``keyPrefix``, ``maxTTL``, ``driftFactor`` and
+/// ``quarantinesRestartedNodes``: see <doc:Guarantees>. <doc:ChoosingSettings> says when to change a default.
+///
+/// ## Topics
+///
+/// ### Creating a configuration
+///
+/// - ``init(nodes:)-([String])``
+/// - ``init(nodes:)-([RedlockConfiguration.Node])``
+///
+/// ### Nodes and connections
+///
+/// - ``nodes``
+/// - ``Node``
+/// - ``Authentication``
+/// - ``Credentials``
+/// - ``TLS``
+/// - ``connection-swift.property``
+/// - ``Connection-swift.struct``
+/// - ``Retry-swift.struct``
+///
+/// ### Settings that all clients must share
+///
+/// - ``keyPrefix``
+/// - ``maxTTL``
+/// - ``driftFactor``
+/// - ``quarantinesRestartedNodes``
+///
+/// ### Waiting and timeouts
+///
+/// - ``waiting``
+/// - ``waitingForNodes``
+/// - ``waitsThroughShutdown``
+/// - ``waitsForRelease``
+/// - ``attemptTimeout``
+///
+/// ### Features and throughput
+///
+/// - ``fencing``
+/// - ``usesScripts``
+/// - ``holderName``
+/// - ``lanes``
+///
+/// ### Deprecated
+///
+/// - ``retry-swift.property``
+/// - ``useKeys(of:)``
+/// - ``OtherLibrary``
 public struct RedlockConfiguration: Sendable {
-    /// The nodes: independent Redis or Valkey servers without failover. 3 or 5 are usual; at most 32.
+    /// The nodes that vote on locks: independent Redis or Valkey servers without failover. 3 or 5 are usual, and 32 the
+    /// most.
     ///
     /// ``Node/init(url:)`` lists the forms of a URL.
     public var nodes: [Node]
 
-    /// Added before each resource name to make its key on the nodes. Empty by default, as in most Redlock libraries. <doc:RightLock>
-    /// lists the others.
+    /// The text that is put before each resource name to form its key on the nodes: at most 1024 bytes.
+    ///
+    /// The prefix is empty by default, as in most Redlock libraries. <doc:Comparison> lists those that use one.
     public var keyPrefix: String = ""
 
-    /// How much faster one clock may run than another, as a fraction. 0.01 by default, at most 0.5.
+    /// How much faster one machine's clock may run than another's, as a fraction. 0.01 (1 %) by default, at most 0.5.
     ///
-    /// This part of the ttl, plus 2 ms, is subtracted from the validity of each lease. So is a thirteenth of the ttl, for clocks that chrony
-    /// slews, which therefore needs no larger factor.
+    /// The validity of each lease is its ttl minus a drift allowance: this fraction of the ttl, plus 2 ms, plus a
+    /// thirteenth of the ttl. The thirteenth covers clocks that chrony slews, so slewing needs no larger factor.
     public var driftFactor: Double = 0.01
 
-    /// The longest ttl that a lease may have. 60 s by default, at most a day.
+    /// The longest ttl that a lease may have. 60 s by default; from 10 ms to a day.
     ///
-    /// The votes of a restarted node are ignored for this long. So keep it small, and extend leases instead.
+    /// A restarted node is quarantined for this long, plus drift, and its votes are ignored meanwhile. So keep the
+    /// value small, and extend leases for longer work.
     public var maxTTL: Duration = .seconds(60)
 
     /// Whether to ignore the votes of nodes that started less than ``maxTTL`` ago. On by default.
     ///
-    /// A restarted node may have forgotten a lock that is still held. If its vote counted, two clients could hold that lock.
-    /// Turn this off only if all nodes save every write (`appendfsync always`). New nodes don't need it: run `redlock admit`, and their
-    /// votes count at once. A node whose clock jumps forward is ignored in any case.
+    /// A restarted node may have forgotten a lock that is still held. If its vote counted, two clients could hold that
+    /// lock. Turn the quarantine off only if all nodes save every write (`appendfsync always`). To let brand-new nodes
+    /// vote at once, run `redlock admit` instead. A node whose clock is stepped forward has its votes delayed or
+    /// ignored in any case.
     public var quarantinesRestartedNodes: Bool = true
 
-    /// How long `acquire` and `withLock` wait for a lock if the call does not say. 10 s by default.
+    /// How long `acquire` and `withLock` wait for a lock, unless the call passes its own `waiting`. 10 s by default.
     public var waiting: Duration = .seconds(10)
 
-    /// How long `acquire` and `withLock` go on while too few nodes can vote. By default (nil), as long as they wait for another holder.
+    /// How long a call waits for the end of an outage, in which too few nodes can vote. By default (nil), an outage has
+    /// no limit of its own, and counts towards ``waiting``.
     ///
-    /// With `.zero`, they throw `unreachable` at once if no lock can be taken anyway. A client that has just been made still has
-    /// ``Connection/timeout`` to connect, and a connection that breaks is first made anew.
+    /// If this is set, each outage may last this long, and ``waiting`` limits only the time spent waiting for other
+    /// holders. `tryAcquire` and `withLockIfAvailable` then wait for the nodes too, but never for a holder. `lead`
+    /// waits for both forever.
     ///
-    /// If this is set, ``waiting`` limits only how long they wait for other holders: the time of an outage does not count. `tryAcquire` and
-    /// `withLockIfAvailable` then wait for nodes, too, but never for a holder. `lead` waits for both forever.
+    /// With `.zero`, calls throw `unreachable` at once during an outage. A new client still has ``Connection/timeout``
+    /// to connect, and a broken connection is first re-established.
     public var waitingForNodes: Duration?
 
-    /// Whether calls go on waiting for a lock when the `ServiceGroup` around them begins to shut down. Off by default: they then throw
-    /// `cancelled` at once, so the service ends soon.
+    /// Whether calls keep waiting for a lock after their `ServiceGroup` has begun to shut down. Off by default: waiting
+    /// calls then throw `cancelled` at once, so that the service ends soon.
     ///
-    /// Turn this on for services whose requests must not be refused while a new version takes their place. The group's
-    /// `maximumGracefulShutdownDuration` then ends the waits. Keep ``waiting`` shorter than that. It does not apply to `lead`.
+    /// Turn this on for a service that must not refuse requests while a new version replaces it. The group's
+    /// `maximumGracefulShutdownDuration` then ends the waits, so keep ``waiting`` shorter than that. `lead` always
+    /// stops.
     public var waitsThroughShutdown: Bool = false
 
-    /// Whether `withLock` returns only when a majority of the nodes has confirmed the release. On by default.
+    /// Whether `withLock` returns only after a quorum of the nodes has confirmed the release. On by default.
     ///
-    /// If it is off, `withLock` returns as soon as the release is written, which saves a round trip. This client still sees its own order: its
-    /// next call for the lock finds it free. ``Redlock/Redlock/shutdown(grace:)`` waits until the nodes have confirmed. Don't turn this off if you tell
-    /// another process that it is its turn after `withLock` has returned, because it may find the lock still taken.
+    /// If this is off, `withLock` returns as soon as the release is written to the connections, which saves a round
+    /// trip. The client's own next call for the lock is still handled after the release, and
+    /// ``Redlock/Redlock/shutdown(grace:)`` still waits for the confirmation. Leave this on if you notify another
+    /// process that the lock is free after `withLock` returns, because that process could find the lock still taken.
     public var waitsForRelease: Bool = true
 
-    /// How long one attempt to take or extend a lock may take. 500 ms by default, and never more than half of the ttl.
+    /// How long one attempt to acquire or extend a lock may take. 500 ms by default, and capped at half of the lease's
+    /// ttl.
     ///
-    /// An attempt ends as soon as a quorum has answered, so this matters only if most nodes are slow.
+    /// An attempt ends as soon as a quorum has answered, so the timeout matters only if most nodes are slow.
     public var attemptTimeout: Duration = .milliseconds(500)
 
-    /// The waits between attempts, if the client cannot stand in line for a lock.
+    /// The backoff between attempts while too few nodes answer, or while the client cannot use a lock's wait queue.
     package var backoff = Retry()
 
-    /// The connections to the nodes.
+    /// The timeout, the reconnection backoff and the client name of the connections to the nodes.
     public var connection = Connection()
 
-    /// Whether leases have a fencing token, if the call does not say. On by default. See ``Redlock/Lease/fencingToken``.
+    /// Whether leases have a ``Redlock/Lease/fencingToken``, unless a call's options say otherwise. On by default.
     ///
     /// Without fencing tokens, the nodes do less work for each lock.
     public var fencing: Bool = true
 
     /// Whether the client may run Lua scripts on the nodes. On by default.
     ///
-    /// Turn this off only if the nodes' user is not allowed to: no `EVAL`, no `SCRIPT LOAD`. Every node must then be Valkey 8.1 or
-    /// Redis 8.4, or later, and ``fencing`` must be off too. <doc:ChoosingSettings> says what else does not work.
-    /// Clients never turn it off by themselves, because they would silently lose their fencing tokens.
+    /// Turn this off only if the client's ACL user may not run `EVAL` and `SCRIPT LOAD`. Every node must then be Valkey
+    /// 8.1 or Redis 8.4, or later, and ``fencing`` must be off too. <doc:ChoosingSettings> lists what else needs
+    /// scripts. A client never falls back to this mode by itself, because it would silently lose its fencing tokens.
     public var usesScripts: Bool = true
 
     /// The name that operators see as the holder of this client's locks. None by default. See ``Redlock/HolderName``.
     public var holderName: HolderName?
 
-    /// How many event loops this client uses. 1 by default, at most 64. Each has its own connection to every node. With more than 8, and more
-    /// than the machine has cores, some share a thread.
+    /// How many quorum coordinators share this client's locks, each on an event loop. 1 by default, at most 64.
     ///
-    /// One event loop serves tens of thousands of locks per second.
+    /// One coordinator serves tens of thousands of locks per second. Each has its own connection to every node. A
+    /// process has at most as many of the library's threads as it has cores, or 8 if that is more, and further
+    /// coordinators share them.
     public var lanes: Int = 1
 
-    /// Makes a configuration with defaults for everything but the URLs of the nodes.
+    /// Creates a configuration with the default settings from the URLs of the nodes.
     public init(nodes urls: [String]) {
         self.init(nodes: urls.map(Node.init(url:)))
     }
 
-    /// Makes a configuration with defaults for everything but the nodes.
+    /// Creates a configuration with the default settings for the given nodes.
     @_disfavoredOverload  // so that an empty list is not ambiguous
     public init(nodes: [Node]) {
         self.nodes = nodes
     }
 
-    /// The waits between attempts while too few nodes answer, or while they do not let this client stand in line.
-    ///
-    /// Each is random, and the longest possible wait doubles with every failure.
+    /// An exponential backoff: each delay is random, and its upper bound doubles with every failure.
     public struct Retry: Sendable {
-        /// The longest possible wait after the first failure. 1 ms by default.
+        /// The longest delay after the first failure. 1 ms by default.
         public var base: Duration
-        /// The longest possible wait after any number of failures. 200 ms by default.
+        /// The longest delay after any number of failures. 200 ms by default.
         public var cap: Duration
 
-        /// Makes waits. The defaults are those for locks.
+        /// Creates a backoff. The defaults are those that the client uses between attempts to acquire a lock.
         public init(base: Duration = .milliseconds(1), cap: Duration = .milliseconds(200)) {
             self.base = base
             self.cap = cap
         }
     }
 
-    /// Settings of the connections. There is one for each node and lane.
+    /// The settings of the connections to the nodes. Each of the client's `lanes` has one connection to each node.
     public struct Connection: Sendable {
-        /// How long connecting may take, with TLS and login. 1 s by default.
+        /// How long establishing a connection may take, including TLS and login. 1 s by default.
         public var timeout: Duration = .seconds(1)
-        /// The waits before the client connects again to a node that is down. At most 20 ms after the first failure and 1 s after many, by
+        /// The backoff before the client reconnects to a node that is down. By default, at most 20 ms after the first
+        /// failure, and at most 1 s after many.
+        ///
+        /// Half of each delay is fixed, and the other half random. Raise the cap if so many clients share the nodes
+        /// that their connection attempts would overload a restarted node.
+        public var reconnect = Retry(base: .milliseconds(20), cap: .seconds(1))
+        /// How long a node may leave requests unanswered before the client reconnects. The limit grows while the node
+        /// is slow.
+        package var longestSilence: Duration = .seconds(5)
+        /// How many requests for new locks may be unanswered at one node.
+        ///
+        /// Extensions have four times this capacity, so new requests never crowd them out. The limit bounds the memory
+        /// that a frozen node costs to a few MiB, plus the lengths of the keys.
+        package var requestLimit: Int = 4096
+        /// The client's name in the server's `CLIENT LIST`: 1 to 128 ASCII characters without spaces. `redlock` by
         /// default.
         ///
-        /// Half of each wait is fixed. Raise the cap if so many clients share the nodes that their attempts would keep a restarted node
-        /// busy.
-        public var reconnect = Retry(base: .milliseconds(20), cap: .seconds(1))
-        /// How long a node may leave requests unanswered before the client reconnects. Longer while it is slow.
-        package var longestSilence: Duration = .seconds(5)
-        /// How many requests for new locks may wait for one node.
-        ///
-        /// Up to four times as many extensions may wait, so new requests never crowd them out. This limits the memory that a frozen
-        /// node costs to a few MiB, plus the lengths of the keys.
-        package var requestLimit: Int = 4096
-        /// The client's name in the server's `CLIENT LIST`, without spaces. `redlock` by default.
-        ///
-        /// The client adds the settings that all clients must share, so that `redlock doctor` can find a client that differs.
+        /// The client appends the settings that all clients must share, so that `redlock doctor` can find a client that
+        /// differs.
         public var clientName: String = "redlock"
 
-        /// The defaults.
+        /// Creates the default connection settings.
         public init() {}
     }
 }

@@ -1,9 +1,10 @@
 package import RedlockCore
 package import RedlockNode
 
-/// A configuration that was checked, in the units of the rules.
+/// A `RedlockConfiguration` that has passed validation, converted to the types and units of `RedlockCore`. It also
+/// validates the arguments of each call. Every failure is an `invalidConfiguration` error that names the remedy.
 struct ValidatedConfiguration: Sendable {
-    /// What needs no other units.
+    /// The user's configuration, for the settings that need no conversion.
     let settings: RedlockConfiguration
     let endpoints: [NodeEndpoint]
     let quorum: Quorum
@@ -12,14 +13,18 @@ struct ValidatedConfiguration: Sendable {
     let waiting: Nanoseconds
     let waitingForNodes: Nanoseconds?
     let attemptTimeout: Nanoseconds
+    /// The backoff between attempts to acquire a lock.
     let retry: RetrySchedule
     let fences: FencingParameters
-    /// What all clients of the same locks must share.
+    /// The settings on which all clients of the same locks must agree, for comparison with other clients.
     let leaseParameters: SharedSettings
+    /// The options for each `NodeClient`.
     let client: NodeClientOptions
 
-    /// A shorter lock could not protect any work: drift takes 2 ms, and a round trip the rest.
+    /// The shortest ttl. A shorter lease could protect no work: the drift allowance takes 2 ms, and a round trip the
+    /// rest.
     static let minTTL = Nanoseconds.milliseconds(10)
+    private static let visibleASCII = UInt8(ascii: "!")...UInt8(ascii: "~")
 
     init(_ settings: RedlockConfiguration) throws(RedlockError) {
         self.settings = settings
@@ -27,7 +32,7 @@ struct ValidatedConfiguration: Sendable {
         quorum = Quorum(nodes: endpoints.count)
         try Self.require(
             settings.keyPrefix.utf8.count <= 1024, "keyPrefix has \(settings.keyPrefix.utf8.count) bytes; at most 1024 are allowed")
-        // Removing it here would lock other keys than clients of earlier versions do.
+        // A suspicious prefix is rejected and not cleaned up, which would lock other keys than earlier versions do.
         if let fault = settings.keyPrefix.faultInCode { throw Self.invalid("keyPrefix \(fault)") }
 
         try Self.require(
@@ -42,27 +47,32 @@ struct ValidatedConfiguration: Sendable {
         waiting = try Self.positive(settings.waiting, "waiting", orZero: true)
         waitingForNodes = try Self.positiveIfSet(settings.waitingForNodes, "waitingForNodes", orZero: true)
         attemptTimeout = try Self.positive(settings.attemptTimeout, "attemptTimeout")
-        retry = try Self.schedule(settings.backoff, "retry")
+        retry = try Self.retrySchedule(settings.backoff, "retry")
         try Self.require((1...64).contains(settings.lanes), "lanes is \(settings.lanes); it must be 1 to 64")
         if let fault = settings.holderName.flatMap({ LockValue.fault(ofName: $0.text) }) { throw Self.invalid("holderName \(fault)") }
 
         fences = settings.fences
         leaseParameters = settings.terms(of: endpoints)
-        client = try Self.client(settings, leaseParameters)
+        client = try Self.nodeClientOptions(settings, leaseParameters)
         if settings.fencing { try requireScripts(for: "a fencing token", otherwise: "set fencing to false") }
     }
 
+    /// Validates the nodes: their number, their addresses, and that no server is listed twice.
     private static func endpoints(_ nodes: [RedlockConfiguration.Node]) throws(RedlockError) -> [NodeEndpoint] {
         try require(!nodes.isEmpty, "there are no nodes; add the URLs of 3 or 5 independent Redis servers")
         try require(
-            nodes.count <= NodeSet.capacity, "there are \(nodes.count) nodes; at most \(NodeSet.capacity) are allowed, and 3 or 5 are usual"
-        )
+            nodes.count <= NodeSet.capacity,
+            "there are \(nodes.count) nodes; at most \(NodeSet.capacity) are allowed, and 3 or 5 are usual")
         var endpoints: [NodeEndpoint] = []
-        var seen: [[UInt8]: Int] = [:]
+        var indexByIdentity: [[UInt8]: Int] = [:]
         for (index, node) in nodes.enumerated() {
             let endpoint: NodeEndpoint
-            do { endpoint = try node.endpoint.get() } catch { throw invalid("node \(index + 1) cannot be used: \(error)") }
-            if let first = seen.updateValue(index, forKey: endpoint.identity) {
+            do {
+                endpoint = try node.endpoint.get()
+            } catch {
+                throw invalid("node \(index + 1) cannot be used: \(error)")
+            }
+            if let first = indexByIdentity.updateValue(index, forKey: endpoint.identity) {
                 throw invalid("nodes \(first + 1) and \(index + 1) are the same server (\(endpoint)), which would vote twice; list it once")
             }
             endpoints.append(endpoint)
@@ -70,79 +80,99 @@ struct ValidatedConfiguration: Sendable {
         return endpoints
     }
 
-    private static func client(_ settings: RedlockConfiguration, _ terms: SharedSettings) throws(RedlockError) -> NodeClientOptions {
+    private static func nodeClientOptions(
+        _ settings: RedlockConfiguration, _ shared: SharedSettings
+    ) throws(RedlockError) -> NodeClientOptions {
         let connection = settings.connection
         var client = NodeClientOptions()
         client.connectTimeout = try positive(connection.timeout, "connection.timeout")
         client.stallTimeout = try positive(connection.longestSilence, "connection.stallTimeout")
-        client.reconnect = try schedule(connection.reconnect, "connection.reconnect")
+        client.reconnect = try retrySchedule(connection.reconnect, "connection.reconnect")
         try require(
             (1...1_000_000).contains(connection.requestLimit),
             "connection.inFlightLimit is \(connection.requestLimit); it must be 1 to 1,000,000")
         client.inFlightLimit = connection.requestLimit
         client.replacementTimeout = max(Nanoseconds(settings.attemptTimeout) / 4, .milliseconds(20))
-        let isPlainWord = !connection.clientName.isEmpty && connection.clientName.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
+        let isVisibleASCII = !connection.clientName.isEmpty && connection.clientName.utf8.allSatisfy(Self.visibleASCII.contains)
         try require(
-            isPlainWord && connection.clientName.utf8.count <= 128, "connection.clientName must be 1 to 128 ASCII characters without spaces"
-        )
-        client.clientName = terms.name(behind: connection.clientName)
-        (client.longestLock, client.quarantine) = (settings.longestLock, settings.quarantine)
+            isVisibleASCII && connection.clientName.utf8.count <= 128,
+            "connection.clientName must be 1 to 128 ASCII characters without spaces")
+        client.clientName = shared.name(behind: connection.clientName)
+        client.longestLock = settings.longestLock
+        client.quarantine = settings.quarantine
         client.drift = settings.drift
         client.handshakeKind = settings.handshakeKind
         return client
     }
 
-    /// The terms of one request. Without time to wait there is a single try: it is repeated within its own time, and only if connections
-    /// broke under it or nobody got the lock.
-    func leaseParameters(_ request: LockRequest, startedAt: Instant, giveUpAt: Instant?) throws(RedlockError) -> LeaseParameters {
+    /// Validates a request, and derives the parameters of its `LeaseMachine`.
+    ///
+    /// - Parameter giveUpAt: The end of the wait for a holder. If it is nil or not after `startedAt`, the request does
+    ///   not wait. Its attempt is then repeated only within one attempt timeout, and only if connections broke or
+    ///   nobody got the lock.
+    func leaseParameters(
+        _ request: LockRequest, startedAt: Instant, giveUpAt: Instant?
+    ) throws(RedlockError) -> LeaseParameters {
         let options = request.options
-        let ttl = max(try self.ttl(request.ttl), try leastTTL(options.atLeast))
-        let validity = drift.validity(of: ttl)
-        let margin = try Self.positiveIfSet(options.safetyMargin, "safetyMargin", orZero: true) ?? ttl / 10
-        try Self.require(
-            margin < validity,
-            "safetyMargin is \(margin), but the lease is valid for only \(validity); use a smaller margin or a longer ttl"
-        )
+        let ttl = max(try self.ttl(request.ttl), try ttlCovering(options.atLeast))
+        let safetyMargin = try safetyMargin(options.safetyMargin, ttl: ttl)
         let maximumHold = try Self.positiveIfSet(options.maximumHold, "maximumHold")
-        let timeout = min(attemptTimeout, ttl / 2)
-        // Those who share a lock change nothing that a fencing token would protect.
+        // Holders of a shared lock write nothing that a fencing token would protect.
         let fencing = request.mode == .exclusive && (options.fencing ?? settings.fencing)
         if fencing { try requireScripts(for: "a fencing token", otherwise: "set fencing to false") }
         if request.mode == .shared { try requireScripts(for: "a shared lock", otherwise: "take the lock alone") }
-        let end = giveUpAt.flatMap { $0 > startedAt ? $0 : nil }
-        var terms = LeaseParameters(quorum: quorum, ttl: ttl, attemptTimeout: timeout)
-        terms.drift = drift
-        terms.retry = retry
-        terms.safetyMargin = margin
-        terms.giveUpAt = end ?? startedAt + timeout
-        terms.waits = end != nil
-        terms.queues = end != nil && settings.usesScripts
-        terms.restores = settings.usesScripts
-        terms.fencing = fencing
-        if options.extendsItself { terms.autoExtension = AutoExtension(maximumHold: maximumHold) }
-        // A call with several requests decides for each of them.
-        terms.waitingForNodes =
-            try Self.positiveIfSet(options.waitingForNodes, "waitingForNodes", orZero: true)
-            ?? (request.callStartedAt == nil ? waitingForNodes : nil)
-        return terms
+        let timeout = min(attemptTimeout, ttl / 2)
+        let endOfWait = giveUpAt.flatMap { $0 > startedAt ? $0 : nil }
+
+        var parameters = LeaseParameters(quorum: quorum, ttl: ttl, attemptTimeout: timeout)
+        parameters.drift = drift
+        parameters.retry = retry
+        parameters.safetyMargin = safetyMargin
+        parameters.giveUpAt = endOfWait ?? startedAt + timeout
+        parameters.waits = endOfWait != nil
+        parameters.queues = endOfWait != nil && settings.usesScripts
+        parameters.restores = settings.usesScripts
+        parameters.fencing = fencing
+        if options.extendsItself { parameters.autoExtension = AutoExtension(maximumHold: maximumHold) }
+        // A call with several requests sets the limit of each one itself, so the client's setting does not apply to
+        // them.
+        let defaultWaitingForNodes = request.callStartedAt == nil ? waitingForNodes : nil
+        parameters.waitingForNodes =
+            try Self.positiveIfSet(options.waitingForNodes, "waitingForNodes", orZero: true) ?? defaultWaitingForNodes
+        return parameters
     }
 
-    /// Fails if this client may not run the scripts that something needs.
-    func requireScripts(for thing: String, otherwise remedy: String) throws(RedlockError) {
-        try Self.require(settings.usesScripts, "\(thing) needs scripts, but usesScripts is false; \(remedy), or let the client use scripts")
+    /// Validates a lease's safety margin, which defaults to a tenth of its ttl.
+    private func safetyMargin(_ duration: Duration?, ttl: Nanoseconds) throws(RedlockError) -> Nanoseconds {
+        let validity = drift.validity(of: ttl)
+        let margin = try Self.positiveIfSet(duration, "safetyMargin", orZero: true) ?? ttl / 10
+        try Self.require(
+            margin < validity,
+            "safetyMargin is \(margin), but the lease is valid for only \(validity); use a smaller margin or a longer ttl")
+        return margin
     }
 
-    /// The ttl of an extension.
+    /// Throws if `feature` cannot be used because `usesScripts` is off. The error suggests `remedy`.
+    func requireScripts(for feature: String, otherwise remedy: String) throws(RedlockError) {
+        try Self.require(
+            settings.usesScripts, "\(feature) needs scripts, but usesScripts is false; \(remedy), or let the client use scripts")
+    }
+
+    /// Validates the ttl of an extension of a lease that was acquired with the `original` ttl.
     ///
-    /// Without scripts, a node takes each ttl as it comes, even if a late request brings an earlier one. So it has to be always the same.
-    func ttl(_ duration: Duration, extending ttl: Nanoseconds) throws(RedlockError) -> Nanoseconds {
-        let longer = try self.ttl(duration)
-        if longer > ttl { try requireScripts(for: "a longer ttl than the lease began with", otherwise: "begin with the longest ttl") }
-        return settings.usesScripts ? longer : ttl
+    /// Without scripts, a node applies each ttl as it arrives, so a delayed request with a shorter ttl would shorten
+    /// the lease. Every extension therefore uses the original ttl.
+    func ttl(_ duration: Duration, extending original: Nanoseconds) throws(RedlockError) -> Nanoseconds {
+        let requested = try ttl(duration)
+        if requested > original {
+            try requireScripts(for: "a longer ttl than the lease began with", otherwise: "begin with the longest ttl")
+        }
+        return settings.usesScripts ? requested : original
     }
 
-    /// The nodes must keep the lock for the time that it has to stay taken, even if this process dies.
-    private func leastTTL(_ atLeast: Duration?) throws(RedlockError) -> Nanoseconds {
+    /// The shortest ttl that keeps a lock taken for `atLeast` despite clock drift, even if this process dies. Capped at
+    /// `maxTTL`.
+    private func ttlCovering(_ atLeast: Duration?) throws(RedlockError) -> Nanoseconds {
         guard let atLeast else { return .zero }
         let span = try Self.positive(atLeast, "atLeast", orZero: true)
         try Self.require(
@@ -150,7 +180,7 @@ struct ValidatedConfiguration: Sendable {
         return min(.milliseconds((span + drift.drift(over: span)).wholeMilliseconds + 1), maxTTL)
     }
 
-    /// A ttl in whole milliseconds, as the nodes count it.
+    /// Validates a ttl, and rounds it down to whole milliseconds, the unit of the nodes.
     func ttl(_ duration: Duration) throws(RedlockError) -> Nanoseconds {
         let ttl = Nanoseconds.milliseconds(Nanoseconds(duration).wholeMilliseconds)
         try Self.require(
@@ -164,6 +194,7 @@ struct ValidatedConfiguration: Sendable {
         return ttl
     }
 
+    /// Validates the name of a resource, and returns its key on the nodes, with the prefix.
     func key(_ resource: String) throws(RedlockError) -> LockKey {
         try Self.require(!resource.isEmpty, "the name of the resource is empty")
         let key = LockKey(settings.keyPrefix.isEmpty ? resource : settings.keyPrefix + resource)
@@ -174,6 +205,7 @@ struct ValidatedConfiguration: Sendable {
         return key
     }
 
+    /// Validates a call's `waiting`. Returns the client's setting if the call has none.
     func waiting(_ duration: Duration?) throws(RedlockError) -> Nanoseconds {
         try Self.positiveIfSet(duration, "waiting", orZero: true) ?? waiting
     }
@@ -182,11 +214,13 @@ struct ValidatedConfiguration: Sendable {
         try duration.map { duration throws(RedlockError) in try positive(duration, name, orZero: orZero) }
     }
 
-    private static func schedule(_ retry: RedlockConfiguration.Retry, _ name: String) throws(RedlockError) -> RetrySchedule {
+    private static func retrySchedule(_ retry: RedlockConfiguration.Retry, _ name: String) throws(RedlockError) -> RetrySchedule {
         try require(retry.base <= retry.cap, "\(name).base (\(retry.base)) is longer than \(name).cap (\(retry.cap))")
         return RetrySchedule(base: try positive(retry.base, "\(name).base"), cap: try positive(retry.cap, "\(name).cap"))
     }
 
+    /// Validates that the setting called `name` is positive, or zero if `orZero` allows it, and converts it to
+    /// nanoseconds.
     private static func positive(_ duration: Duration, _ name: String, orZero: Bool = false) throws(RedlockError) -> Nanoseconds {
         try require(
             duration > .zero || orZero && duration == .zero,
@@ -201,24 +235,29 @@ struct ValidatedConfiguration: Sendable {
     private static func invalid(_ message: String) -> RedlockError { RedlockError(.invalidConfiguration, message) }
 }
 
-/// What clients and the `redlock` command make of the same settings.
+// MARK: - Derived values, shared with the `redlock` command
+
 extension RedlockConfiguration {
     package var drift: DriftBound { DriftBound(factor: driftFactor) }
     package var fences: FencingParameters { FencingParameters(quarantine: longestLock) }
 
-    /// Q: every lease that was granted before this time is over.
+    /// The longest time that a node can keep a lock: `maxTTL` plus drift, called Q in Protocol.md. Every lease that was
+    /// granted longer ago has ended.
     package var longestLock: Nanoseconds { Nanoseconds(maxTTL) + drift.drift(over: Nanoseconds(maxTTL)) }
 
-    /// Votes count only if a node has been up for this long; nil counts every vote.
+    /// How long a node must have been up before its votes count; nil if restarted nodes are not quarantined.
     package var quarantine: Nanoseconds? { quarantinesRestartedNodes ? longestLock : nil }
 
-    /// How far the clocks of two nodes may be apart (A5). Also nodes that save every write forget counters that are not used.
-    package var clockTolerance: Nanoseconds { quarantinesRestartedNodes ? fences.clockTolerance : fences.timeToLive - fences.hintClamp * 2 }
+    /// How far apart the clocks of two nodes may be while fencing tokens still rise (assumption A5). There is a limit
+    /// even without the quarantine, because nodes that save every write still expire unused fencing counters.
+    package var clockTolerance: Nanoseconds {
+        quarantinesRestartedNodes ? fences.clockTolerance : fences.timeToLive - fences.hintClamp * 2
+    }
 
-    /// How a client greets a node.
+    /// The handshake for new connections, which depends on whether the client may use scripts.
     package var handshakeKind: NodeClientOptions.HandshakeKind { usesScripts ? .full : .withoutScripts(prefix: keyPrefix) }
 
-    /// What all clients of the same locks must share.
+    /// The settings on which all clients of the same locks must agree, for a client with these nodes.
     package func terms(of nodes: [NodeEndpoint]) -> SharedSettings {
         SharedSettings(
             maxTTL: Nanoseconds(maxTTL), drift: drift, nodes: nodes, prefix: keyPrefix, quarantines: quarantinesRestartedNodes)

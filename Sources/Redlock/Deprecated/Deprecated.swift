@@ -1,9 +1,10 @@
-// Names that have a better one now. They go on working.
+// Deprecated names and overloads. Each one works, and forwards to its replacement.
 
 extension Redlock {
-    /// The same with ``LeaseOptions/atLeast`` and ``LeaseOptions/reentrant-swift.property`` as parameters.
+    /// Runs `body` while holding a lock, with `atLeast` and `reentrant` as parameters. Set ``LeaseOptions/atLeast`` and
+    /// ``LeaseOptions/reentrant-swift.property`` in `options` instead.
     @available(*, deprecated, message: "use options: .extending(atLeast: …) or .reentrant")
-    @_disfavoredOverload  // so that calls without these parameters are not of this one
+    @_disfavoredOverload  // so that calls without these parameters resolve to the current overload
     public func withLock<Result>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil, atLeast: Duration? = nil,
         options: LeaseOptions = .extending, reentrant: Bool = false,
@@ -11,19 +12,22 @@ extension Redlock {
     ) async throws -> Result {
         var options = options
         if let atLeast { options.atLeast = atLeast }
-        return try await withLock(resource, mode, ttl: ttl, waiting: waiting, options: options.with(reentrant), body)
+        options = options.turningOnReentrancy(if: reentrant)
+        return try await withLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// The former name of `withUninterruptedLock`.
+    /// Runs a short `body` under a lock without cancelling it after a loss. Use `withUninterruptedLock` instead.
     @available(*, deprecated, renamed: "withUninterruptedLock(_:_:ttl:waiting:options:_:)")
     public func withLock<Result>(
         uninterrupted resource: String, _ mode: LockMode = .exclusive, ttl: Duration, waiting: Duration? = nil,
         options: LeaseOptions = .extending, reentrant: Bool = false, _ body: (Lease) async throws -> Result
     ) async throws -> Result {
-        try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options.with(reentrant), body)
+        let options = options.turningOnReentrancy(if: reentrant)
+        return try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// The same for a body that needs no lease.
+    /// Runs a `body` without parameters while holding a lock, with `reentrant` as a parameter. Use
+    /// `options: .reentrant` instead.
     @available(*, deprecated, message: "use options: .reentrant")
     @_disfavoredOverload
     public func withLock<Result>(
@@ -31,31 +35,36 @@ extension Redlock {
         options: LeaseOptions = .extending, reentrant: Bool,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (()) async throws -> Result
     ) async throws -> Result {
-        try await withLock(resource, mode, ttl: ttl, waiting: waiting, options: options.with(reentrant), body)
+        let options = options.turningOnReentrancy(if: reentrant)
+        return try await withLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// The same with ``LeaseOptions/reentrant-swift.property`` as a parameter.
+    /// Runs a short `body` under a lock without cancelling it after a loss, with `reentrant` as a parameter. Use
+    /// `options: .reentrant` instead.
     @available(*, deprecated, message: "use options: .reentrant")
     public func withUninterruptedLock<Result: ~Copyable>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending, reentrant: Bool, _ body: (Lease) async throws -> Result
     ) async throws -> Result {
-        try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options.with(reentrant), body)
+        let options = options.turningOnReentrancy(if: reentrant)
+        return try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// The same for a body that needs no lease.
+    /// Runs a short `body` without parameters under a lock, with `reentrant` as a parameter. Use `options: .reentrant`
+    /// instead.
     @available(*, deprecated, message: "use options: .reentrant")
     @_disfavoredOverload
     public func withUninterruptedLock<Result: ~Copyable>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending, reentrant: Bool, _ body: (()) async throws -> Result
     ) async throws -> Result {
-        try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options.with(reentrant), body)
+        let options = options.turningOnReentrancy(if: reentrant)
+        return try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 }
 
 extension LeaseOptions {
-    fileprivate func with(_ reentrant: Bool) -> LeaseOptions {
+    fileprivate func turningOnReentrancy(if reentrant: Bool) -> LeaseOptions {
         var options = self
         options.reentrant = options.reentrant || reentrant
         return options
@@ -63,31 +72,31 @@ extension LeaseOptions {
 }
 
 extension Lease {
-    /// The former name of ``waitForLoss()``.
+    /// The reason why the holder must stop, once it must; nil after a release. Use ``waitForLoss()`` instead.
     @available(*, deprecated, renamed: "waitForLoss()")
     public var loss: LeaseLoss? { get async { await waitForLoss() } }
 }
 
 extension Fenced {
-    /// The ``fencingToken`` as a signed number.
+    /// The fencing token as an `Int64`. Use `fencingToken` instead, which is an `Int64` wherever Swift expects one.
     @available(*, deprecated, renamed: "fencingToken")
     public var signedFencingToken: Int64 { fencingToken }
 }
 
 extension LeaderTerm {
-    /// The former name of ``fencingToken``.
+    /// The fencing token of this term. Use ``fencingToken`` instead.
     @available(*, deprecated, renamed: "fencingToken")
     public var number: UInt64 { fencingToken }
 }
 
 extension Leader {
-    /// The former name of ``fencingToken``.
+    /// The fencing token of the leader's term. Use ``fencingToken`` instead.
     @available(*, deprecated, renamed: "fencingToken")
     public var term: UInt64 { fencingToken }
 }
 
 extension RedlockConfiguration {
-    /// The waits between attempts, if the client cannot stand in line for a lock. The defaults fit.
+    /// The backoff between attempts when the client cannot use a lock's wait queue. The defaults need no tuning.
     @available(*, deprecated, message: "the defaults fit, so leave this out")
     public var retry: Retry {
         get { backoff }
@@ -96,14 +105,15 @@ extension RedlockConfiguration {
 }
 
 extension RedlockConfiguration.Connection {
-    /// How long a node may leave requests unanswered before the client reconnects. 5 s by default, and longer while it is slow.
+    /// How long a node may leave requests unanswered before the client reconnects. 5 s by default, and longer while the
+    /// node is slow.
     @available(*, deprecated, message: "the default fits, so leave this out")
     public var stallTimeout: Duration {
         get { longestSilence }
         set { longestSilence = newValue }
     }
 
-    /// How many requests for new locks may wait for one node. 4096 by default.
+    /// How many requests for new locks may be unanswered at one node. 4096 by default.
     @available(*, deprecated, message: "the default fits, so leave this out")
     public var inFlightLimit: Int {
         get { requestLimit }

@@ -1,17 +1,21 @@
-// Names that people try first. They don't exist, and the compiler's message says what does.
+// Compiler hints for names that people try first. These declarations are not stubs or unfinished features.
+//
+// Each one is marked `unavailable`, so code that uses it does not compile, and the compiler's message names the API to
+// use instead. The `fatalError()` bodies only satisfy the type checker, and can never run. CompilerMessageTests checks
+// the messages.
 
 extension Redlock {
-    /// Is called `acquire`.
+    /// A compiler hint that the method which takes a lock is named `acquire`.
     @available(*, unavailable, renamed: "acquire(_:)")
     public func lock(_ resource: String) async throws(RedlockError) -> Lease { fatalError() }
 
-    /// Each lock has its own ttl.
+    /// A compiler hint that the ttl belongs to each lock, and not to the client.
     @available(*, unavailable, message: "use Redlock(nodes:), and give the ttl to withLock or acquire")
     public convenience init(nodes: [String], ttl: Duration) throws(RedlockError) { fatalError() }
 }
 
 extension RedlockError {
-    /// Has two codes, for two reasons.
+    /// A compiler hint that a wait which times out throws `contended` or `unreachable`, depending on the cause.
     @available(*, unavailable, message: "use .contended if another client has the lock, and .unreachable if too few nodes answer")
     public static var timedOut: Code { fatalError() }
 }

@@ -1,49 +1,53 @@
 import Synchronization
 
-/// A write was rejected, because a later holder has already written.
+/// The error of a fencing guard that rejects a write, because a later holder of the lock has already used the resource.
 ///
-/// The lease of this writer is over. Stop the work.
+/// The writer's lease has ended, so stop the work. A write without a fencing token is also rejected with this error.
 public struct StaleFencingToken: Error, Sendable, Hashable, CustomStringConvertible {
-    /// The resource that should have been written.
+    /// The name of the resource whose write was rejected.
     public let resource: String
-    /// The token of the write; 0 if it had none.
+    /// The fencing token of the rejected write; 0 if it had none.
     public let token: UInt64
-    /// The largest token that the resource has seen, if known.
+    /// The largest fencing token that the resource has seen, if it is known.
     public let largest: UInt64?
 
-    /// Makes an error, for your own guards.
+    /// Creates the error, for a fencing guard of your own.
     public init(resource: String, token: UInt64, largest: UInt64?) {
         self.resource = resource
         self.token = token
         self.largest = largest
     }
 
-    /// One line that says what happened and what to do.
+    /// One line that says which write was rejected, and why.
     public var description: String {
         guard token > 0 else { return "the write to \"\(resource)\" came without a fencing token; lock with fencing on" }
-        return
-            "the write to \"\(resource)\" with fencing token \(token) is refused: \(largest.map { "\($0)" } ?? "a larger one") has been seen; the lock was lost"
+        let seen = largest.map { "\($0)" } ?? "a larger one"
+        return "the write to \"\(resource)\" with fencing token \(token) is refused: \(seen) has been seen; the lock was lost"
     }
 }
 
-/// Rejects writes of holders whose lease is over, for a resource that lives in this process.
+/// Protects a resource in this process from writes of holders whose lease has ended.
 ///
-/// It remembers the largest ``Redlock/Lease/fencingToken`` of each resource, and rejects smaller ones. <doc:Fencing> explains why, and shows the
-/// same for Redis and SQL.
+/// The guard remembers the largest ``Redlock/Lease/fencingToken`` of each resource, and rejects smaller ones.
+/// <doc:Fencing> explains why, and shows the same protection for Redis and SQL.
 ///
 /// ```swift
 /// let guardian = FencingGuard()
 /// try guardian.write("orders/42", fencingToken: lease.fencingToken) { file.append(line) }
 /// ```
 public final class FencingGuard: Sendable {
+    /// The guard's state for one resource.
     private struct Fence {
+        /// The largest fencing token accepted so far.
         var largest: UInt64 = 0
-        /// Whether an effect that may suspend is under way.
-        var isBusy = false
-        /// The writes that wait for its end.
-        var waiting: [AsyncStream<Void>.Continuation] = []
+        /// Whether an async write is running. The mutex cannot be held across its suspensions, so this flag excludes
+        /// others.
+        var hasAsyncWrite = false
+        /// The async writes that wait for the running one to end.
+        var waiters: [AsyncStream<Void>.Continuation] = []
 
-        mutating func check(_ resource: String, _ token: UInt64) throws(StaleFencingToken) {
+        /// Records `token` as the largest so far, or throws if it is 0 or smaller than the largest.
+        mutating func accept(_ resource: String, _ token: UInt64) throws(StaleFencingToken) {
             guard token > 0, token >= largest else { throw StaleFencingToken(resource: resource, token: token, largest: largest) }
             largest = token
         }
@@ -51,25 +55,27 @@ public final class FencingGuard: Sendable {
 
     private let fences = Mutex<[String: Fence]>([:])
 
-    /// Makes a guard that has not seen any token.
+    /// Creates a guard that has not seen any fencing token.
     public init() {}
 
     /// Runs `effect`, unless a later holder has already written to `resource`.
     ///
-    /// No other write through this guard can happen between the check and the effect. A holder may write any number of times.
+    /// No other write through this guard can happen between the check and the effect. A holder may write any number of
+    /// times.
     ///
     /// - Parameters:
-    ///   - resource: the name of what is written.
-    ///   - token: the ``Redlock/Lease/fencingToken`` of the writer.
-    ///   - effect: what to do. Keep it short, because it runs under a mutex.
-    /// - Throws: ``StaleFencingToken`` if a later holder has written, or if `fencingToken` is 0; and what `effect` throws. ``RedlockError``
-    ///   with `contended` if a write that may suspend is under way.
+    ///   - resource: The name of the protected resource.
+    ///   - token: The writer's ``Redlock/Lease/fencingToken``.
+    ///   - effect: The write. It runs under the guard's mutex, so keep it short, and do not use the guard inside it.
+    /// - Returns: The result of `effect`.
+    /// - Throws: ``StaleFencingToken`` if a later holder has written, or if the token is 0; ``RedlockError`` with
+    ///   `contended` if an async write to `resource` is running; and the error of `effect`.
     public func write<Result: Sendable>(
         _ resource: String, fencingToken token: UInt64, _ effect: () throws -> Result
     ) throws -> Result {
         try fences.withLock { fences in
-            try fences[resource, default: Fence()].check(resource, token)
-            guard fences[resource]?.isBusy != true else {
+            try fences[resource, default: Fence()].accept(resource, token)
+            guard fences[resource]?.hasAsyncWrite != true else {
                 throw RedlockError(
                     .contended, "an async write to \"\(resource)\" is under way; make this one async, too, so that it can wait",
                     resource: resource)
@@ -78,50 +84,68 @@ public final class FencingGuard: Sendable {
         }
     }
 
-    /// The same for an effect that may suspend. Other writes to `resource` wait until it has ended.
+    /// Runs an async `effect`, unless a later holder has already written to `resource`.
     ///
-    /// - Throws: the same, and `CancellationError` if the task is cancelled while it waits.
-    @_disfavoredOverload  // so that other effects need no `await`
+    /// Async writes to one resource run one at a time. A write that had to wait is checked again before it begins.
+    ///
+    /// - Parameters:
+    ///   - resource: The name of the protected resource.
+    ///   - token: The writer's ``Redlock/Lease/fencingToken``.
+    ///   - effect: The write, which may suspend.
+    /// - Returns: The result of `effect`.
+    /// - Throws: ``StaleFencingToken`` if a later holder has written or is waiting to, or if the token is 0;
+    ///   `CancellationError` if the task is cancelled while it waits; and the error of `effect`.
+    @_disfavoredOverload  // so that a synchronous effect needs no `await`
     public func write<Result>(
         _ resource: String, fencingToken token: UInt64, _ effect: () async throws -> Result
     ) async throws -> Result {
-        while let end = try begin(resource, token) {
-            for await _ in end {}
+        while let otherWriteEnds = try beginAsyncWrite(resource, token) {
+            for await _ in otherWriteEnds {}
             try Task.checkCancellation()
         }
-        defer { end(resource) }
+        defer { endAsyncWrite(resource) }
         return try await effect()
     }
 
-    /// Begins an effect that may suspend. If another one is under way, returns a stream that ends with it.
-    private func begin(_ resource: String, _ token: UInt64) throws -> AsyncStream<Void>? {
+    /// Checks the token, and marks an async write as running.
+    ///
+    /// - Returns: nil if the write may begin. If another write is running, a stream that finishes when that write ends.
+    private func beginAsyncWrite(_ resource: String, _ token: UInt64) throws -> AsyncStream<Void>? {
         try fences.withLock { fences in
-            try fences[resource, default: Fence()].check(resource, token)
-            guard fences[resource]?.isBusy == true else {
-                fences[resource]?.isBusy = true
+            try fences[resource, default: Fence()].accept(resource, token)
+            guard fences[resource]?.hasAsyncWrite == true else {
+                fences[resource]?.hasAsyncWrite = true
                 return nil
             }
-            let (end, finish) = AsyncStream.makeStream(of: Void.self)
-            fences[resource]?.waiting.append(finish)
-            return end
+            let (otherWriteEnds, waiter) = AsyncStream.makeStream(of: Void.self)
+            fences[resource]?.waiters.append(waiter)
+            return otherWriteEnds
         }
     }
 
-    private func end(_ resource: String) {
-        let waiting = fences.withLock { fences in
-            fences[resource]?.isBusy = false
-            defer { fences[resource]?.waiting = [] }
-            return fences[resource]?.waiting ?? []
+    /// Marks the async write as ended, and wakes all waiting writes, which then compete to begin.
+    private func endAsyncWrite(_ resource: String) {
+        let waiters = fences.withLock { fences in
+            fences[resource]?.hasAsyncWrite = false
+            defer { fences[resource]?.waiters = [] }
+            return fences[resource]?.waiters ?? []
         }
-        for write in waiting { write.finish() }
+        for waiter in waiters { waiter.finish() }
     }
 
-    /// Forgets the token of a resource that nobody writes any more, because the guard remembers every name.
+    /// Discards the largest token of a resource that is no longer written, to free the memory that the guard keeps for
+    /// it.
     ///
-    /// A writer that was paused since then can write once more. So wait for longer than any process can be paused.
+    /// A stale writer that is still paused can then write once more. So after the last write, wait for longer than any
+    /// process can be paused.
     public func forget(_ resource: String) {
         fences.withLock { fences in
-            if fences[resource]?.isBusy == true { fences[resource]?.largest = 0 } else { fences[resource] = nil }
+            if fences[resource]?.hasAsyncWrite == true {
+                // The entry stays, because the running write and its waiters need it.
+                fences[resource]?.largest = 0
+            } else {
+                fences[resource] = nil
+            }
         }
     }
 }

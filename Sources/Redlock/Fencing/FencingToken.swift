@@ -1,11 +1,14 @@
-/// Has a fencing token: a ``Redlock/Lease``, a permit, or the term of a leader.
+/// A value that carries a fencing token: a ``Redlock/Lease``, a semaphore's permit, or the term of a leader.
 public protocol Fenced {
-    /// A number that is larger for every new holder. It is a `UInt64`, and an `Int64` where Swift expects one, as for SQL drivers.
+    /// A number that is larger for every new holder, with which storage can reject writes of earlier holders.
+    ///
+    /// The token is a `UInt64`, and is also available as an `Int64` wherever Swift expects one, as SQL drivers do.
     var fencingToken: UInt64 { get }
 }
 
 extension Fenced {
-    /// The same number as SQL drivers take it. The compiler chooses this one only where it must.
+    /// The fencing token as an `Int64`, for SQL drivers. The compiler chooses this overload only where `UInt64` does
+    /// not fit.
     @_documentation(visibility: internal)
     @_disfavoredOverload
     public var fencingToken: Int64 { Int64(clamping: fencingToken as UInt64) }
@@ -14,12 +17,15 @@ extension Fenced {
 extension Lease: Fenced {}
 
 extension RedlockSemaphore.Permit: Fenced {
-    /// A number that is larger for every new holder of this permit: see ``Redlock/Lease/fencingToken``. Each permit has its own numbers.
+    /// A number that is larger for every new holder of this permit: see ``Redlock/Lease/fencingToken``.
+    ///
+    /// Each slot of a semaphore has its own sequence of tokens, so do not compare the tokens of different slots.
     public var fencingToken: UInt64 { lease.fencingToken }
 }
 
 extension LeaderTerm: Fenced {
-    /// The number of the term. It is larger than that of every earlier one. Send it along with whatever the leader changes, as
-    /// ``Lease/fencingToken``.
+    /// The fencing token of this term, which is larger than that of every earlier term.
+    ///
+    /// Send it with every write of the leader, as ``Lease/fencingToken`` describes.
     public var fencingToken: UInt64 { lease.fencingToken }
 }

@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// A lock that a client takes for its own.
+/// A snapshot of a lock that a client believes it holds, for the simulator's traces.
 package struct HeldLock: Hashable, Sendable {
     package let key: LockKey
     package let token: LockToken
@@ -10,13 +10,16 @@ package struct HeldLock: Hashable, Sendable {
 }
 
 extension Redlock {
-    /// The locks that this client holds. Only for a simulator, which runs a client on one thread.
+    /// The locks that this client believes it holds. Reads the coordinators' state without a hop to their event loops,
+    /// so it is only for the simulator, which runs a client on one thread.
     package var heldLocks: [HeldLock] {
         coordinators.flatMap { coordinator in
-            (coordinator.withState { Array($0.leases.all) } ?? []).compactMap { record in
-                record.runtime.machine.holding.map {
-                    HeldLock(key: record.key, token: $0.token, validUntil: $0.validUntil, fence: $0.fence, isShared: record.isShared)
-                }
+            let records = coordinator.withState { Array($0.leases.all) } ?? []
+            return records.compactMap { record -> HeldLock? in
+                guard let holding = record.runtime.machine.holding else { return nil }
+                return HeldLock(
+                    key: record.key, token: holding.token, validUntil: holding.validUntil, fence: holding.fence,
+                    isShared: record.isShared)
             }
         }
     }

@@ -5,35 +5,42 @@ import Synchronization
 import Tracing
 #endif
 
-/// What happened while a call waited for a lock, for its trace. Only calls that are traced have one.
+/// The events of one traced lock request, which become the events of its span. Untraced requests have no journal.
 ///
-/// The lane writes it and never calls a tracer, which may block. The caller reads it when the call has ended.
+/// A tracer may block, so the coordinator never calls it and appends to the journal instead. The caller's task reads
+/// the journal when the request has ended.
 final class LeaseJournal: Sendable {
-    /// An `attempt` to get the lock or a place in line, a node's `answer`, or the `handover` of the lock to this call, which stood in line.
+    /// One event of a request. `event` is `attempt` for a request to acquire the lock or to enqueue, `answer` for a
+    /// node's vote, or `handover` when a node hands the lock to this waiting request.
     typealias Entry = (event: String, node: NodeID?, vote: Vote?, at: Instant)
 
-    /// A call that waits for long has thousands of entries. The first ones tell enough.
-    private static let limit = 128
+    /// The most entries that a journal keeps. A long wait has thousands of events, and the first ones explain enough.
+    private static let maximumEntries = 128
 
     #if Services || Tracing
-    /// The span of the time in which the lock is held.
-    let span = Mutex<(any Span)?>(nil)
+    /// The `redlock.hold` span, from the grant until the lease ends; nil before and after.
+    let holdSpan = Mutex<(any Span)?>(nil)
     #endif
 
-    private let entries = Mutex<[Entry]>([])
+    private let storage = Mutex<[Entry]>([])
 
+    /// Appends an event, unless the journal is full.
     func note(_ event: String, _ node: NodeID? = nil, _ vote: Vote? = nil, at now: Instant) {
-        entries.withLock { if $0.count < Self.limit { $0.append((event, node, vote, now)) } }
+        storage.withLock { entries in
+            guard entries.count < Self.maximumEntries else { return }
+            entries.append((event: event, node: node, vote: vote, at: now))
+        }
     }
 
-    var all: [Entry] { entries.withLock { $0 } }
+    var entries: [Entry] { storage.withLock { $0 } }
 }
 
 extension Lease {
-    /// Ends the span of the time held, and says why the lease was lost, if it was.
-    func endSpan() {
+    /// Ends the lease's `redlock.hold` span, and records the reason if the lease was lost. Does nothing if no span is
+    /// open.
+    func endHoldSpan() {
         #if Services || Tracing
-        guard let span = record.journal?.span.withLock({ $0.take() }) else { return }
+        guard let span = record.journal?.holdSpan.withLock({ $0.take() }) else { return }
         if let loss = record.loss {
             span.attributes["redlock.loss"] = loss.name
             span.setStatus(SpanStatus(code: .error, message: loss.description))

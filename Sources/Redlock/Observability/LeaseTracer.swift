@@ -4,57 +4,68 @@ import RedlockNode
 import Synchronization
 import Tracing
 
-/// Makes the spans of a client: one for each call that wants a lock, and one for the time in which the lock is held.
+/// Creates a client's tracing spans: `redlock.acquire` for each lock request, and `redlock.hold` while the lock is
+/// held.
 ///
-/// Everything here runs in tasks of the caller.
+/// The tracer is user code that may block, so it is only ever called from the caller's tasks.
 struct LeaseTracer: Sendable {
     private let tracer: any Tracer
-    private let nodes: [String]
+    private let nodeURLs: [String]
 
+    /// Captures the tracer of the process. Fails if none was bootstrapped.
     init?(nodes endpoints: [NodeEndpoint]) {
         tracer = InstrumentationSystem.tracer
         guard !(tracer is NoOpTracer) else { return nil }
-        nodes = endpoints.map(\.description)
+        nodeURLs = endpoints.map(\.description)
     }
 
-    /// Runs `ask`, which asks the lane for the lock.
+    /// Runs `request`, which submits `record` to its coordinator, inside an acquire span. Starts the hold span after a
+    /// grant.
     func trace(
-        _ record: LeaseRecord, _ ask: () async -> Result<Lease, RedlockError>
+        _ record: LeaseRecord, _ request: () async -> Result<Lease, RedlockError>
     ) async -> Result<Lease, RedlockError> {
         let span = tracer.startAnySpan("redlock.acquire", ofKind: .client)
-        let result = await ask()
+        let result = await request()
         span.attributes["redlock.resource"] = record.resource
         addEvents(of: record, to: span)
         switch result {
         case .success(let lease):
             span.attributes["redlock.outcome"] = "granted"
-            let held = tracer.startAnySpan("redlock.hold")
-            held.attributes["redlock.resource"] = record.resource
-            if lease.fencingToken > 0 { held.attributes["redlock.fencing_token"] = Int64(clamping: lease.fencingToken) }
-            record.journal?.span.withLock { $0 = held }
+            let holdSpan = tracer.startAnySpan("redlock.hold")
+            holdSpan.attributes["redlock.resource"] = record.resource
+            if lease.fencingToken > 0 { holdSpan.attributes["redlock.fencing_token"] = Int64(clamping: lease.fencingToken) }
+            record.journal?.holdSpan.withLock { $0 = holdSpan }
         case .failure(let error):
             span.attributes["redlock.outcome"] = error.code.description
-            // A lock that is taken is nothing wrong.
-            if error.code != .contended && error.code != .cancelled { span.setStatus(SpanStatus(code: .error, message: error.message)) }
+            // Contention and cancellation are normal outcomes, so they do not mark the span as failed.
+            if error.code != .contended && error.code != .cancelled {
+                span.setStatus(SpanStatus(code: .error, message: error.message))
+            }
         }
         span.end()
         return result
     }
 
-    /// A wall clock that was never set begins in 1970, and has no time before.
-    static func time(_ span: Nanoseconds, before now: UInt64) -> UInt64 { now - min(UInt64(max(span.count, 0)), now) }
+    /// The wall-clock time, in nanoseconds since 1970, that lies `age` before `now`. The result is clamped to zero,
+    /// because a clock that was never set starts at 1970.
+    static func time(_ age: Nanoseconds, before now: UInt64) -> UInt64 {
+        now - min(UInt64(max(age.count, 0)), now)
+    }
 
+    /// Adds the entries of the record's journal to `span`, with their times converted to the tracer's wall clock.
     private func addEvents(of record: LeaseRecord, to span: any Span) {
-        let now = (ours: record.coordinator.environment.now(), theirs: DefaultTracerClock.now.nanosecondsSinceEpoch)
+        let now = record.coordinator.environment.now()
+        let wallClockNow = DefaultTracerClock.now.nanosecondsSinceEpoch
         var attempts = 0
-        for entry in record.journal?.all ?? [] {
-            let instant = DefaultTracerClock.Timestamp(nanosecondsSinceEpoch: Self.time(now.ours - entry.at, before: now.theirs))
+        for entry in record.journal?.entries ?? [] {
+            let wallClockTime = Self.time(now - entry.at, before: wallClockNow)
+            let instant = DefaultTracerClock.Timestamp(nanosecondsSinceEpoch: wallClockTime)
             var attributes = SpanAttributes()
             if entry.event == "attempt" {
                 attempts += 1
                 attributes["redlock.attempt"] = attempts
             }
-            if let node = entry.node { attributes["redlock.node"] = nodes[node.index] }
+            if let node = entry.node { attributes["redlock.node"] = nodeURLs[node.index] }
             if let vote = entry.vote { attributes["redlock.vote"] = vote.name }
             span.addEvent(SpanEvent(name: entry.event, at: instant, attributes: attributes))
         }
@@ -63,6 +74,7 @@ struct LeaseTracer: Sendable {
 }
 
 extension Vote {
+    /// The value of the span attribute `redlock.vote` for this vote.
     fileprivate var name: String {
         switch self {
         case .granted, .restored: "granted"

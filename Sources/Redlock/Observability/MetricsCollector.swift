@@ -2,73 +2,86 @@ import RedlockCore
 import RedlockNode
 import Synchronization
 
-/// Notes what happens in a lane, for metrics. A lane has one only if somebody listens.
+/// Buffers the metrics of one coordinator. A coordinator has a collector only if the process has a metrics backend.
 ///
-/// Belongs to its lane. A note is a write to memory that is mostly there already. The metrics backend is code of the user and may block.
-/// So it gets the notes on a queue, once a second.
+/// The backend is user code and may block, so the event loop never calls it. Recording an event only appends to an
+/// array that usually has capacity already. Once a second, the buffered `MetricsReport` goes to the backend on a
+/// separate queue.
+///
+/// Only the coordinator's event loop touches the buffer, hence `@unchecked Sendable`.
 final class MetricsCollector: @unchecked Sendable {
-    /// When the notes are handed over before the second ends, and when further ones are dropped because the backend blocks.
-    private static let (many, tooMany) = (8_192, 65_536)
+    /// The buffer is flushed early each time it has grown by this many events.
+    private static let flushThreshold = 8_192
+    /// The most events that are buffered while the backend blocks. Further events are dropped.
+    private static let capacity = 65_536
 
     private let record: UserObject<@Sendable (MetricsReport) -> Void>
     private let queue = SerialUserQueue()
-    /// The backend still works on the last report.
-    private let isBusy = Atomic(false)
-    @exclusivity(unchecked) private var report: MetricsReport
+    /// Whether the backend is still processing the previous report.
+    private let isBackendBusy = Atomic(false)
+    @exclusivity(unchecked) private var buffer: MetricsReport
 
+    /// Creates a collector that passes each report to `record`, outside the event loop.
     init(nodes: Int, record: @escaping @Sendable (MetricsReport) -> Void) {
         self.record = UserObject(record)
         let levels = MetricsReport.Levels(nodes: Array(repeating: MetricsReport.Node(), count: nodes))
-        report = MetricsReport(levels: levels, before: levels)
+        buffer = MetricsReport(levels: levels, before: levels)
     }
 
+    // MARK: Recording
+
+    /// Buffers an event, or drops it if the buffer is full.
     func note(_ event: MetricsReport.Event) {
-        guard report.events.count < Self.tooMany else { return }
-        report.events.append(event)
-        if report.events.count % Self.many == 0 { handOver() }
+        guard buffer.events.count < Self.capacity else { return }
+        buffer.events.append(event)
+        if buffer.events.count % Self.flushThreshold == 0 { flush() }
     }
 
-    /// Reports the present state of the nodes, with everything that was noted.
-    func report(_ nodes: [MetricsReport.Node]) {
-        report.levels.nodes = nodes
-        handOver()
-    }
+    /// Records that the coordinator has accepted a request for a lock.
+    func asked() { buffer.levels.waiting += 1 }
 
-    /// The lane is closed, so it counts for nothing any more.
-    func close() {
-        report.levels = MetricsReport.Levels(nodes: report.levels.nodes.map { _ in MetricsReport.Node() })
-        handOver(isLast: true)
-    }
-
-    /// If the backend is busy, the notes stay until the next time.
-    private func handOver(isLast: Bool = false) {
-        guard !isBusy.exchange(true, ordering: .acquiring) || isLast else { return }
-        let full = report
-        report = MetricsReport(levels: full.levels, before: full.levels)
-        report.events.reserveCapacity(full.events.count)
-        queue.run {
-            self.record.value(full)
-            self.isBusy.store(false, ordering: .releasing)
-        }
-    }
-
-    /// A call wants a lock.
-    func asked() { report.levels.waiting += 1 }
-
-    /// The call has ended: with the lock if there is no `failure`.
+    /// Records that a request for a lock has ended. The lock was granted if `failure` is nil.
     func acquired(_ record: LeaseRecord, failure: RedlockError.Code? = nil, at now: Instant) {
-        report.levels.waiting -= 1
-        if failure == nil { report.levels.held += 1 }
+        buffer.levels.waiting -= 1
+        if failure == nil { buffer.levels.held += 1 }
+        // A call with several requests reports its outcome itself, once.
         if record.isPartOfCall { return }
         let wasTaken = failure == .contended || record.runtime.isInWaitQueue || record.runtime.waitsSince != nil
-        note(
-            .acquired(
-                failure: failure, after: now - record.startedAt, attempts: record.runtime.machine.attempts, wasTaken: wasTaken))
+        let attempts = record.runtime.machine.attempts
+        note(.acquired(failure: failure, after: now - record.startedAt, attempts: attempts, wasTaken: wasTaken))
     }
 
-    /// The lease that was held since then is over.
-    func ended(since: Instant, at now: Instant) {
-        report.levels.held -= 1
-        note(.ended(after: now - since))
+    /// Records that a lease has ended, by its release or by a loss.
+    func ended(since heldSince: Instant, at now: Instant) {
+        buffer.levels.held -= 1
+        note(.ended(after: now - heldSince))
+    }
+
+    // MARK: Reporting
+
+    /// Sends the buffered events to the backend, together with the current gauges of the nodes.
+    func report(_ nodes: [MetricsReport.Node]) {
+        buffer.levels.nodes = nodes
+        flush()
+    }
+
+    /// Sends the last report of a closed coordinator, which takes the coordinator's share out of all gauges.
+    func close() {
+        buffer.levels = MetricsReport.Levels(nodes: buffer.levels.nodes.map { _ in MetricsReport.Node() })
+        flush(isLast: true)
+    }
+
+    /// Queues the buffer for the backend. If the backend is busy, the buffer is kept for the next flush, unless there
+    /// will be none.
+    private func flush(isLast: Bool = false) {
+        let wasBusy = isBackendBusy.exchange(true, ordering: .acquiring)
+        guard !wasBusy || isLast else { return }
+        let report = buffer
+        buffer = MetricsReport(levels: report.levels, before: report.levels)
+        buffer.events.reserveCapacity(report.events.count)
+        queue.run {
+            self.record.value(report)
+            self.isBackendBusy.store(false, ordering: .releasing)
+        }
     }
 }

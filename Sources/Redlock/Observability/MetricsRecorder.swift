@@ -3,50 +3,59 @@ import CoreMetrics
 import RedlockCore
 import RedlockNode
 
-/// Passes what lanes report on to the metrics backend. Runbook.md says what each metric means. Names of locks are never part of one.
+/// Writes the coordinators' reports to the metrics backend. Runbook.md explains each metric. No metric contains the
+/// name of a lock.
 ///
-/// All metrics are made at once, so that each counter begins with 0. Otherwise, Prometheus would not see the first loss as a change.
+/// All metrics are created in advance, so that each counter starts at 0. Otherwise, Prometheus would not see the first
+/// loss as an increase.
 struct MetricsRecorder: Sendable {
-    private let durations = each([nil, .contended, .unreachable, .expired, .cancelled, .shutDown]) { (failure: RedlockError.Code?) in
+    /// The outcomes of a call that the metrics distinguish; nil stands for a grant.
+    private static let acquireOutcomes: [RedlockError.Code?] = [nil, .contended, .unreachable, .expired, .cancelled, .shutDown]
+
+    private let acquireDurations = metricsByKey(MetricsRecorder.acquireOutcomes) { failure in
         Timer(label: "redlock_acquire_duration_seconds", dimensions: [("outcome", failure?.description ?? "granted")])
     }
     private let attempts = Counter(label: "redlock_acquire_attempts_total")
-    private let taken = Counter(label: "redlock_acquire_taken_total")
+    private let foundTaken = Counter(label: "redlock_acquire_taken_total")
     private let waiting = Meter(label: "redlock_waiting")
-    private let lineLength = Recorder(label: "redlock_line_length")
-    private let lineGrants = Counter(label: "redlock_line_grants_total")
+    private let waitQueueLength = Recorder(label: "redlock_line_length")
+    private let grantsAfterWaiting = Counter(label: "redlock_line_grants_total")
     private let held = Meter(label: "redlock_held")
     private let holdDuration = Timer(label: "redlock_hold_duration_seconds")
-    private let losses = each(LeaseLoss.all) { Counter(label: "redlock_losses_total", dimensions: [("reason", $0.name)]) }
-    private let extensions = each([nil, .refused, .contended, .unreachable]) { (failure: ExtensionFailure?) in
+    private let losses = metricsByKey(LeaseLoss.all) { Counter(label: "redlock_losses_total", dimensions: [("reason", $0.name)]) }
+    private let extensions = metricsByKey([nil, .refused, .contended, .unreachable]) { (failure: ExtensionFailure?) in
         Counter(label: "redlock_extensions_total", dimensions: [("outcome", failure.map { "\($0)" } ?? "extended")])
     }
     private let validityLeft = Timer(label: "redlock_extension_validity_left_seconds")
-    private let raises = Counter(label: "redlock_fencing_raises_total")
-    private let nodes: [Node]
+    private let fencingRaises = Counter(label: "redlock_fencing_raises_total")
+    private let nodes: [NodeMetrics]
 
-    private struct Node {
-        let connections, requests, quarantine: Meter
+    private struct NodeMetrics {
+        let connections: Meter
+        let requests: Meter
+        let quarantine: Meter
         let roundTrip: Timer
 
         init(_ endpoint: NodeEndpoint) {
-            let node = [("node", endpoint.description)]
-            connections = Meter(label: "redlock_node_connections", dimensions: node)
-            requests = Meter(label: "redlock_node_requests", dimensions: node)
-            quarantine = Meter(label: "redlock_node_quarantine_seconds", dimensions: node)
-            roundTrip = Timer(label: "redlock_node_round_trip_seconds", dimensions: node)
+            let dimensions = [("node", endpoint.description)]
+            connections = Meter(label: "redlock_node_connections", dimensions: dimensions)
+            requests = Meter(label: "redlock_node_requests", dimensions: dimensions)
+            quarantine = Meter(label: "redlock_node_quarantine_seconds", dimensions: dimensions)
+            roundTrip = Timer(label: "redlock_node_round_trip_seconds", dimensions: dimensions)
         }
     }
 
+    /// Creates all metrics in the backend of the process. Fails if none was bootstrapped.
     init?(nodes endpoints: [NodeEndpoint]) {
         guard !(MetricsSystem.factory is NOOPMetricsHandler) else { return nil }
-        nodes = endpoints.map(Node.init)
+        nodes = endpoints.map(NodeMetrics.init)
     }
 
-    /// Runs code of the user, which may block.
+    /// Applies a report to the metrics. This calls the backend, which may block, so it must not run on an event loop.
     func record(_ report: MetricsReport) {
         for event in report.events { record(event) }
-        let (before, now) = (report.before, report.levels)
+        let before = report.before
+        let now = report.levels
         waiting.add(now.waiting - before.waiting)
         held.add(now.held - before.held)
         for (node, (before, now)) in zip(nodes, zip(before.nodes, now.nodes)) {
@@ -59,29 +68,30 @@ struct MetricsRecorder: Sendable {
     private func record(_ event: MetricsReport.Event) {
         switch event {
         case .acquired(let failure, let time, let attempts, let wasTaken):
-            durations[failure]?.recordNanoseconds(time.count)
+            acquireDurations[failure]?.recordNanoseconds(time.count)
             self.attempts.increment(by: attempts)
-            if wasTaken { taken.increment() }
-            if wasTaken, failure == nil { lineGrants.increment() }
-        case .joinedWaitQueue(let length): lineLength.record(length)
+            if wasTaken { foundTaken.increment() }
+            if wasTaken, failure == nil { grantsAfterWaiting.increment() }
+        case .joinedWaitQueue(let length): waitQueueLength.record(length)
         case .ended(let time): holdDuration.recordNanoseconds(time.count)
         case .lost(let loss): losses[loss]?.increment()
         case .extended(let left):
             extensions[nil]?.increment()
             validityLeft.recordNanoseconds(left.count)
         case .extensionFailed(let failure): extensions[failure]?.increment()
-        case .raised: raises.increment()
+        case .raised: fencingRaises.increment()
         case .answered(let node, let time): nodes[node.index].roundTrip.recordNanoseconds(time.count)
         }
     }
 }
 
-private func each<Key: Hashable, Metric>(_ keys: [Key], _ make: (Key) -> Metric) -> [Key: Metric] {
+/// Creates one metric for each of `keys`.
+private func metricsByKey<Key: Hashable, Metric>(_ keys: [Key], _ make: (Key) -> Metric) -> [Key: Metric] {
     Dictionary(uniqueKeysWithValues: keys.map { ($0, make($0)) })
 }
 
 extension Meter {
-    /// Adds a change to what other lanes and clients have added.
+    /// Adds a positive or negative change to a gauge that other coordinators and clients also contribute to.
     fileprivate func add(_ change: Int) {
         if change > 0 { increment(by: Double(change)) }
         if change < 0 { decrement(by: Double(-change)) }

@@ -1,44 +1,49 @@
 import RedlockCore
 
-/// What happened in a lane since its last report, and how it stands now. Made for metrics.
+/// One coordinator's input to the metrics: the events since its previous report, and the current values of its gauges.
 struct MetricsReport: Sendable {
+    /// An occurrence that feeds a counter, a timer or a histogram.
     enum Event: Sendable {
-        /// A call for a lock has ended: with the lock if there is no `failure`. Somebody else had it at first if it `wasTaken`.
+        /// A call for a lock has ended, with a grant if `failure` is nil. `wasTaken` says whether it found the lock
+        /// held by someone else.
         case acquired(failure: RedlockError.Code?, after: Nanoseconds, attempts: Int, wasTaken: Bool)
-        /// A call has joined those of its process that wait for the same lock. They are now this many.
+        /// A call has joined this process's wait queue for a lock. `length` includes the new entry.
         case joinedWaitQueue(length: Int)
-        /// A lease has ended, by its release or otherwise.
+        /// A lease has ended, by its release or by a loss, after being held for the given time.
         case ended(after: Nanoseconds)
-        /// A holder was told to stop.
+        /// The holder of a lease was told to stop, for the given reason.
         case lost(LeaseLoss)
-        /// An extension succeeded, when the lease was valid for only this long.
+        /// An extension succeeded. `left` is the validity that the lease had left just before.
         case extended(left: Nanoseconds)
         case extensionFailed(ExtensionFailure)
-        /// A fencing token needed a second round.
+        /// The nodes proposed different fencing tokens, so a grant needed a second round trip to raise them.
         case raised
-        /// A node has answered a small question.
+        /// A node has answered a lightweight probe, with the given round-trip time.
         case answered(NodeID, after: Nanoseconds)
     }
 
-    /// Numbers that go up and down.
+    /// The values of one coordinator's gauges.
     struct Levels: Sendable {
-        /// Calls that have no lock yet, and leases that are held.
+        /// The number of lock requests that are neither granted nor failed yet.
         var waiting = 0
+        /// The number of leases that are held.
         var held = 0
         var nodes: [Node] = []
     }
 
+    /// The gauges for one coordinator's connection to one node.
     struct Node: Sendable {
-        /// 1 if the node can be asked for locks.
+        /// 1 if the node can serve lock requests, and otherwise 0.
         var connections = 0
-        /// Requests that it has not answered.
+        /// The number of requests that the node has not answered yet.
         var requests = 0
-        /// How long its votes will be ignored.
+        /// How much longer the node's votes will be ignored.
         var quarantine = Nanoseconds.zero
     }
 
     var events: [Event] = []
     var levels: Levels
-    /// The levels of the last report. Lanes and clients share their gauges, so each adds what has changed.
+    /// The gauges as of the previous report. All coordinators and clients share the same metrics, so each adds only the
+    /// difference.
     var before: Levels
 }

@@ -1,17 +1,19 @@
-/// What a client has done since it was made.
+/// Counts of a client's grants, extensions and losses since it was created, as ``Redlock/Redlock/statistics`` returns
+/// them.
 public struct RedlockStatistics: Sendable, Hashable {
-    /// Locks that were granted.
+    /// The number of locks that were granted. A call for several resources counts once for each lock.
     public internal(set) var granted: UInt64 = 0
-    /// Locks whose fencing token needed a second round trip, because the nodes proposed different numbers.
+    /// The number of times a fencing token needed a second round trip, because the nodes proposed different numbers.
     ///
-    /// They are rare. Many of them mean that a client's clock is wrong by more than a second, or by
-    /// more than a quarter of ``RedlockConfiguration/maxTTL`` if that is less.
+    /// This is rare. A high count means that a client's clock is wrong by more than a second, or by more than a quarter
+    /// of ``RedlockConfiguration/maxTTL`` if that is less.
     public internal(set) var raised: UInt64 = 0
-    /// Extensions that succeeded.
+    /// The number of lease extensions that succeeded.
     public internal(set) var extended: UInt64 = 0
-    /// Extensions that failed. The leases stayed valid until their old end.
+    /// The number of lease extensions that failed. Such a lease stays valid until its previous end, unless the nodes
+    /// refused it because the lock was taken away.
     public internal(set) var failedExtensions: UInt64 = 0
-    /// Leases that ended without a release.
+    /// The number of leases that ended before their holder released them.
     public internal(set) var lost: UInt64 = 0
 
     init() {}

@@ -1,0 +1,52 @@
+import RedlockCore
+import RedlockNode
+
+// Detecting self-deadlock: a body that requests the lock which its own `withLock` holds.
+//
+// If the body's own task makes the request, the deadlock is certain, and the call throws `nested` at once. If a task
+// that the body started makes it, the body may or may not be waiting for that task. Such a call waits as usual, and
+// only if it times out is its `contended` replaced with `nested`.
+
+extension Redlock {
+    /// Throws `nested` if an enclosing `withLock` holds the lock and is certainly waiting for this call.
+    func refuseNesting(_ request: LockRequest) throws(RedlockError) {
+        guard let scope = holder(of: request), scope.isSurelyWaiting else { return }
+        try refuseUpgrade(scope.lease, request)
+        let advice =
+            request.options.reentrant
+            ? ".reentrant is for calls with a body and one name, so lock only the other names here, or all of them outside"
+            : "use withLock(options: .reentrant), or start a Task for work that should wait"
+        throw RedlockError(
+            .nested,
+            "this task already holds \"\(NodeFault.safe(request.resource))\" and would wait for itself forever; \(advice)",
+            resource: request.resource)
+    }
+
+    /// Throws `nested` if the holder of a shared lease requests exclusive access. Two holders that both tried to
+    /// upgrade would wait for each other forever.
+    func refuseUpgrade(_ lease: Lease, _ request: LockRequest) throws(RedlockError) {
+        guard lease.mode == .shared, request.mode == .exclusive else { return }
+        throw RedlockError(
+            .nested,
+            "this task shares \"\(NodeFault.safe(request.resource))\" with others and cannot have it alone; "
+                + "release it first, then lock it again",
+            resource: request.resource)
+    }
+
+    /// Replaces `contended` with `nested` if the lock's holder is an enclosing `withLock`. Returns other errors
+    /// unchanged.
+    func explainNesting(_ error: RedlockError, _ request: LockRequest) -> RedlockError {
+        guard error.code == .contended, holder(of: request) != nil else { return error }
+        return RedlockError(
+            .nested,
+            "the withLock around this call held \"\(NodeFault.safe(request.resource))\" all the time; "
+                + "if its body waits for this call, use withLock(options: .reentrant), otherwise wait longer",
+            resource: request.resource, nodes: error.nodes, attempts: error.attempts, elapsed: error.elapsed)
+    }
+
+    /// The scope of the enclosing `withLock` that has a valid lease on the requested lock, if there is one.
+    func holder(of request: LockRequest) -> HeldScope? {
+        guard let scope = HeldScope.holding(request.key, in: coordinator(of: request.key)) else { return nil }
+        return scope.lease.isValid ? scope : nil
+    }
+}

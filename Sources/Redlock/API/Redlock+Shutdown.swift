@@ -1,0 +1,33 @@
+import RedlockCore
+import Synchronization
+
+extension Redlock {
+    /// Shuts the client down: refuses new calls, stops the holders of its locks, and closes the connections.
+    ///
+    /// Calls that wait for a lock throw `shutDown`. Holders are told to stop as if their leases were lost, so the
+    /// bodies of `withLock` are cancelled, and no lease is extended any more. Holders have `grace` to finish, or until
+    /// their validity ends if that comes first. Every lock that they release is free for other clients at once.
+    ///
+    /// The call returns as soon as all holders have finished, and at the latest after `grace` plus one attempt timeout.
+    /// A lock that is still held then stays on the nodes, so that its holder is protected until the validity ends.
+    /// Release the leases that you got from `acquire` first, or the shutdown waits for them.
+    ///
+    /// You may call this more than once. The grace period that ends first applies.
+    ///
+    /// - Parameter grace: How long holders have to finish. 5 s by default.
+    public func shutdown(grace: Duration = .seconds(5)) async {
+        let grace = max(Nanoseconds(grace), .zero)
+        // All coordinators begin before any is awaited, so that they shut down concurrently.
+        for coordinator in coordinators { coordinator.submit(.shutDown(grace, nil)) }
+        for semaphore in semaphores.withLock({ $0.values.compactMap(\.value) }) { semaphore.line.close() }
+        for coordinator in coordinators {
+            await coordinator.answer { (call: SuspendedCall<Void>) in .shutDown(grace, call) }
+        }
+    }
+
+    /// Whether a coordinator has completed its shutdown, after which it sends nothing more to the nodes.
+    var isClosed: Bool { coordinators.contains(where: \.mailbox.isClosed) }
+
+    /// Whether the `ServiceGroup` around the calling task is shutting down, so that the call may only take a free lock.
+    var waitsNoLonger: Bool { GracefulShutdown.hasBegun && !configuration.settings.waitsThroughShutdown }
+}
