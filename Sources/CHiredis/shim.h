@@ -1,10 +1,11 @@
 #if __has_include(<hiredis/read.h>)
-// The library uses the reader only: bytes in, replies out; its sockets are SwiftNIO's.
+// The library uses only hiredis' reply parser. SwiftNIO does the networking.
 #include <hiredis/read.h>
-// redlock-bench measures against hiredis as a whole.
+// redlock-bench uses the full hiredis client as a baseline.
 #include <hiredis/hiredis.h>
 
-/// Sets the callbacks that only hiredis 1.0 and later have. Swift cannot ask whether a C struct has a field.
+/// Sets the callbacks for RESP3 doubles and booleans, which exist only from hiredis 1.0 on. This is C because Swift
+/// cannot test whether a struct has a field.
 static inline void redlock_set_resp3_callbacks(
     redisReplyObjectFunctions *functions, void *(*createDouble)(const redisReadTask *, double, char *, size_t),
     void *(*createBool)(const redisReadTask *, int)) {

@@ -1,5 +1,8 @@
-/// Finds the commands in a client's bytes, in whatever pieces they arrive.
+/// Parses the RESP commands that a client sends, however their bytes are split into pieces.
 package struct CommandReader: Sendable {
+    /// A length that has reached this value may have no further digit, so it cannot overflow.
+    private static let lengthLimit = 1 << 29
+
     private var bytes: [UInt8] = []
     private var position = 0
 
@@ -13,31 +16,35 @@ package struct CommandReader: Sendable {
         bytes.append(contentsOf: more)
     }
 
-    /// The next whole command; nil if there is none yet.
+    /// Returns the arguments of the next complete command; nil if more bytes are needed.
     ///
-    /// - Throws: if the bytes are not a command. The start of the next one is unknown then.
+    /// - Throws: `NotACommand` if the bytes are malformed. The reader cannot be used after that.
     package mutating func next() throws(NotACommand) -> [[UInt8]]? {
         var cursor = position
         guard let count = try header(UInt8(ascii: "*"), &cursor) else { return nil }
         var arguments: [[UInt8]] = []
         for _ in 0..<count {
-            guard let length = try header(UInt8(ascii: "$"), &cursor), cursor + length + 2 <= bytes.count else { return nil }
+            guard let length = try header(UInt8(ascii: "$"), &cursor) else { return nil }
+            let endOfLine = cursor + length + "\r\n".utf8.count
+            guard endOfLine <= bytes.count else { return nil }
             arguments.append(Array(bytes[cursor..<cursor + length]))
-            cursor += length + 2
+            cursor = endOfLine
         }
         position = cursor
         return arguments
     }
 
-    /// A sigil, a number and the end of the line.
-    private func header(_ sigil: UInt8, _ cursor: inout Int) throws(NotACommand) -> Int? {
+    /// Parses a line such as `*3` or `$5`, advances the cursor past it, and returns its number; nil if the line is
+    /// incomplete.
+    private func header(_ typeByte: UInt8, _ cursor: inout Int) throws(NotACommand) -> Int? {
         guard cursor < bytes.count else { return nil }
-        guard bytes[cursor] == sigil else { throw NotACommand() }
+        guard bytes[cursor] == typeByte else { throw NotACommand() }
         var index = cursor + 1
         var number = 0
-        while index < bytes.count, bytes[index] != 0x0D {
-            guard (0x30...0x39).contains(bytes[index]), number < 1 << 29 else { throw NotACommand() }
-            number = number * 10 + Int(bytes[index] - 0x30)
+        while index < bytes.count, bytes[index] != UInt8(ascii: "\r") {
+            let digit = Int(bytes[index]) - Int(UInt8(ascii: "0"))
+            guard (0...9).contains(digit), number < Self.lengthLimit else { throw NotACommand() }
+            number = number * 10 + digit
             index += 1
         }
         guard index + 1 < bytes.count else { return nil }
@@ -45,5 +52,6 @@ package struct CommandReader: Sendable {
         return number
     }
 
+    /// The error for bytes that are not a RESP array of bulk strings.
     package struct NotACommand: Error {}
 }

@@ -1,32 +1,40 @@
 package import RedlockCore
 
-/// A key on a node: a lock, the fencing counter beside it, or the mark that an operator took the lock away from a holder.
+/// A key on a simulated node: a lock, its fencing counter, or the marker key of a forced release.
 package enum NodeKey: Hashable, Sendable {
     case lock(LockKey)
     case fence(LockKey)
+    /// The marker that an operator released the lock by force while it had this value.
     case broken(LockKey, NodeValue)
 }
 
-/// The fencing counter that an extension keeps, and for how long.
+/// The fencing counter that an extension keeps alive: its value, in case the node has lost it, and its ttl in
+/// milliseconds.
 package struct KeptCounter: Hashable, Sendable {
     package let fence: UInt64
     package let ttl: Int64
 
-    package init(fence: UInt64, ttl: Int64) { (self.fence, self.ttl) = (fence, ttl) }
+    package init(fence: UInt64, ttl: Int64) {
+        self.fence = fence
+        self.ttl = ttl
+    }
 }
 
-/// The commands that locks need. Times are in whole milliseconds, as in Redis.
+/// A command or a lock script that a simulated node can execute. Times are in whole milliseconds, as in Redis.
 package enum NodeCommand: Hashable, Sendable {
     /// `SET key token NX PX ttl`: an acquire without fencing.
     case setIfAbsent(LockKey, token: LockToken, ttl: Int64)
-    /// `SET key token IFEQ token PX ttl`: an extension without a script. With `PXAT 1` instead, and so no ttl here, a release.
+    /// `SET key token IFEQ token PX ttl`: an extension without a script. A nil ttl stands for `PXAT 1`, which is a
+    /// release.
     case setIfEqual(LockKey, token: LockToken, ttl: Int64?)
-    /// The acquire script. `hint` and `clamp` in microseconds.
+    /// The acquire script. `hint` and `clamp` are in microseconds.
     case acquire(LockKey, token: LockToken, ttl: Int64, hint: Int64, clamp: Int64, fenceTTL: Int64)
     case raise(LockKey, token: LockToken, fence: UInt64, fenceTTL: Int64)
     case extend(LockKey, token: LockToken, ttl: Int64, keeping: KeptCounter? = nil)
-    /// `member` names the place in line that the token had. `rest` is how long the key stays; nil deletes it.
+    /// The release script. `member` is the lease's name in the wait queue, if it has waited. `rest` is the time after
+    /// which the key expires; nil releases it at once.
     case release(LockKey, token: LockToken, member: LockToken?, rest: Int64? = nil)
+    /// The enqueue script. `insteadOf` is the waiter's previous token, which gives the lock back if it has it.
     case enqueue(LockKey, QueuedRequest, insteadOf: LockToken?)
     case acquireShared(LockKey, token: LockToken, ttl: Int64)
     case extendShared(LockKey, token: LockToken, ttl: Int64)
@@ -39,31 +47,32 @@ package enum NodeCommand: Hashable, Sendable {
     case set(NodeKey, NodeValue, ttl: Int64?)
     case flush
 
-    /// The lock that it is about, if it is a command of the protocol, and the token whose key it may delete.
-    package var subject: (key: LockKey, givesBack: LockToken?)? {
+    /// The lock that a command of the lock protocol acts on, and the token whose key the command may delete; nil for
+    /// other commands.
+    package var subject: (key: LockKey, releasedToken: LockToken?)? {
         switch self {
         case .setIfAbsent(let key, let token, _), .setIfEqual(let key, let token, _), .acquire(let key, let token, _, _, _, _),
             .raise(let key, let token, _, _), .extend(let key, let token, _, _), .release(let key, let token, _, _),
             .acquireShared(let key, let token, _), .extendShared(let key, let token, _), .releaseShared(let key, let token, _, _):
             (key, token)
-        case .enqueue(let key, _, let old): (key, old)
+        case .enqueue(let key, _, let oldToken): (key, oldToken)
         default: nil
         }
     }
 }
 
-/// What a key can hold.
+/// The value of a key on a simulated node.
 package enum NodeValue: Hashable, Sendable {
     case token(LockToken)
     case counter(UInt64)
     case text(String)
-    /// A lock that several hold.
+    /// `redlock.shared`, the value of a lock that readers hold.
     case shared
-    /// A value that is no string: GET on it is an error.
+    /// A value that is not a string, so GET fails with WRONGTYPE.
     case list
 }
 
-/// What a node answers.
+/// The reply of a simulated node to a command.
 package enum NodeReply: Hashable, Sendable {
     case ok
     case null

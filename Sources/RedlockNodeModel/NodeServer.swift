@@ -1,19 +1,22 @@
 package import RedlockCore
 import RedlockNode
 
-/// A simulated node that speaks the real protocol: bytes in, bytes out.
+/// The RESP interface of a `SimulatedNode`, so that real clients can talk to the model. It takes parsed commands and
+/// returns encoded replies.
 package struct NodeServer {
     package var node: SimulatedNode
-    /// The answer to every command about locks, such as `-LOADING …` or `-BUSY …`.
+    /// An error, such as `LOADING …` or `BUSY …`, that the server returns for INFO and for every command on keys; nil
+    /// for a healthy server.
     package var complaint: String?
-    /// Whether the user may run scripts.
+    /// Whether the client's ACL user may run scripts.
     package var allowsScripts = true
-    /// How many seconds too much INFO reports as the uptime.
+    /// The seconds that INFO adds to the true uptime.
     package var overstatedUptime: Int64 = 0
-    /// The text that clients write after their tokens, to read it again.
-    private var names: [LockToken: [UInt8]] = [:]
+    /// The holder's name that followed each token on the wire. The model stores only tokens, so GET appends the name
+    /// again.
+    private var holderNames: [LockToken: [UInt8]] = [:]
 
-    /// Tells servers apart, as the first digits of their run id.
+    /// The server's number, which begins its run ID and so distinguishes it from other servers.
     private let number: Int
 
     package init(_ node: SimulatedNode, number: Int) {
@@ -21,9 +24,9 @@ package struct NodeServer {
         self.number = number
     }
 
-    /// Executes one command as of `now` on the node's own clock.
+    /// Executes one command at `now` on the node's own clock, and returns the encoded reply.
     ///
-    /// - Parameter execute: applies a command to the node, for callers that watch or change it.
+    /// - Parameter execute: replaces `SimulatedNode.apply`, for callers that observe or alter the commands.
     package mutating func reply(
         to arguments: [[UInt8]], at now: Instant, execute: ((NodeCommand, inout SimulatedNode) -> NodeReply)? = nil
     ) -> [UInt8] {
@@ -36,7 +39,7 @@ package struct NodeServer {
         case "CLUSTER": return Self.error("ERR This instance has cluster support disabled")
         case "SUBSCRIBE":
             return Self.array([Self.bulk(Array("subscribe".utf8)), Self.bulk(arguments.last ?? []), Array(":1\r\n".utf8)])
-        case "INFO" where arguments.count == 2: return complaint.map(Self.error) ?? Self.bulk(Array(replication.utf8))
+        case "INFO" where arguments.count == 2: return complaint.map(Self.error) ?? Self.bulk(Array(replicationInfo.utf8))
         case "INFO": return complaint.map(Self.error) ?? Self.bulk(Array(info(at: now).utf8))
         case "TIME":
             let microseconds = now.nanoseconds / 1_000
@@ -45,7 +48,7 @@ package struct NodeServer {
             guard let script = arguments.last.flatMap({ Self.scripts[String(decoding: $0, as: UTF8.self)] }) else { break }
             node.scripts.insert(script.digest)
             return Self.bulk(Array(script.digest.utf8))
-        // The write probe, whose key never exists.
+        // The write probe, `SET key probe XX`, whose key never exists.
         case "SET" where arguments.count == 4: return complaint.map(Self.error) ?? bytes(of: .null)
         case "EXISTS":
             let count = arguments.dropFirst().count { node.entry(Self.key(String(decoding: $0, as: UTF8.self)), at: now) != nil }
@@ -61,97 +64,133 @@ package struct NodeServer {
         return bytes(of: execute.map { $0(command, &node) } ?? node.apply(command, at: now))
     }
 
-    /// What `redlock admit` does.
+    /// Stores the admission marker, as `redlock admit` does, which ends the server's restart quarantine.
     package mutating func admit(at now: Instant) {
         guard let identity = try? ServerIdentity(ServerInfo(info(at: now)), readAt: now) else { return }
         _ = reply(to: AdmissionMark.command(admitting: identity).map { Array($0.utf8) }, at: now)
     }
 
+    /// A run ID of 40 digits that differs between servers and between restarts. It is the replication ID too.
     private var runID: String { "\(10_000_000 + number)000000000000000000000000\(10_000_000 + node.run)" }
 
     private func info(at now: Instant) -> String {
         """
         redis_version:7.0.15\r\nredis_mode:standalone\r\nrun_id:\(runID)\r
         server_time_usec:\(now.nanoseconds / 1_000)\r\nuptime_in_seconds:\(node.uptime(at: now) + overstatedUptime)\r
-        \(replication)maxmemory_policy:noeviction\r\naof_enabled:0\r\n
+        \(replicationInfo)maxmemory_policy:noeviction\r\naof_enabled:0\r\n
         """
     }
 
-    private var replication: String { "role:master\r\nmaster_replid:\(runID)\r\nconnected_slaves:0\r\n" }
+    private var replicationInfo: String { "role:master\r\nmaster_replid:\(runID)\r\nconnected_slaves:0\r\n" }
 
     // MARK: Subscriptions
 
+    /// The ID of the handover channel to which a command subscribes; nil for any other command.
     package static func inbox(subscribedBy arguments: [[UInt8]]) -> UInt64? {
         guard arguments.count == 2, arguments[0].elementsEqual("SUBSCRIBE".utf8) else { return nil }
         return UInt64(String(decoding: arguments[1].suffix(16), as: UTF8.self), radix: 16)
     }
 
-    /// The token whose key a command deletes at once.
+    /// The token that a command releases at once with the release script; nil for a delayed release or any other
+    /// command.
     package static func token(releasedBy arguments: [[UInt8]]) -> LockToken? {
-        guard (5...6).contains(arguments.count), arguments[1].elementsEqual(LockScripts.release.digest.utf8) else { return nil }
+        // EVALSHA digest 1 key token [member]
+        guard (5...6).contains(arguments.count) else { return nil }
+        guard arguments[1].elementsEqual(LockScripts.release.digest.utf8) else { return nil }
         return token(arguments[4])
     }
 
-    /// The messages that the last command sent, each with its inbox.
+    /// Removes and returns the encoded handover messages that are waiting for delivery, each with the ID of its
+    /// channel.
     package mutating func takeMessages() -> [(inbox: UInt64, bytes: [UInt8])] {
         guard !node.handovers.isEmpty else { return [] }
         defer { node.handovers = [] }
-        return node.handovers.map { turn, fence, time in
-            let digits = turn.member.wireForm
-            let proof = turn.wantsProof ? " \(time.nanoseconds / 1_000) \(runID)" : ""
-            let text = "\(digits.suffix(16)) \(fence) \(turn.token.wireForm)\(proof)"
-            let parts = ["message", "\(LockKey.inboxPrefix)\(digits.prefix(16))", text].map { Self.bulk(Array($0.utf8)) }
-            return (turn.member.high, Self.array(parts))
+        return node.handovers.map { waiter, fence, time in
+            let channelID = waiter.member.wireForm.prefix(16)
+            let leaseID = waiter.member.wireForm.suffix(16)
+            let proof = waiter.wantsProof ? " \(time.nanoseconds / 1_000) \(runID)" : ""
+            let text = "\(leaseID) \(fence) \(waiter.token.wireForm)\(proof)"
+            let parts = ["message", "\(LockKey.inboxPrefix)\(channelID)", text].map { Self.bulk(Array($0.utf8)) }
+            return (waiter.member.high, Self.array(parts))
         }
     }
 
-    // MARK: What a command asks for
+    // MARK: Parsing commands
 
-    /// By their digests, and by their sources.
+    /// The lock scripts, keyed both by digest (for EVALSHA) and by source (for EVAL and SCRIPT LOAD).
     private static let scripts = Dictionary(uniqueKeysWithValues: LockScripts.all.flatMap { [($0.digest, $0), ($0.source, $0)] })
 
+    /// Translates the arguments of a command for the model; nil if the model does not support the command.
     private mutating func command(_ name: String, _ arguments: [[UInt8]]) -> NodeCommand? {
-        func text(_ index: Int) -> String { index < arguments.count ? String(decoding: arguments[index], as: UTF8.self) : "" }
-        func number(_ index: Int) -> Int64 { Int64(text(index)) ?? 0 }
+        let words = Words(arguments[...])
         switch name {
+        // SET key value EX seconds, or PX milliseconds
         case "SET" where arguments.count == 5:
-            return .set(Self.key(text(1)), .text(text(2)), ttl: number(4) * (text(3) == "EX" ? 1_000 : 1))
-        case "SET" where arguments.count == 6: return .setIfAbsent(LockKey(text(1)), token: token(arguments[2]), ttl: number(5))
-        case "SET" where arguments.count == 7 && text(3) == "IFEQ" && arguments[2] == arguments[4]:
-            return .setIfEqual(LockKey(text(1)), token: token(arguments[2]), ttl: text(5) == "PX" ? number(6) : nil)
-        case "GET": return .get(Self.key(text(1)))
-        case "PTTL": return .pttl(Self.key(text(1)))
-        case "DEL": return .delete(Self.key(text(1)))
+            let millisecondsPerUnit: Int64 = words.text(3) == "EX" ? 1_000 : 1
+            return .set(Self.key(words.text(1)), .text(words.text(2)), ttl: words.number(4) * millisecondsPerUnit)
+        // SET key token NX PX ttl
+        case "SET" where arguments.count == 6:
+            return .setIfAbsent(LockKey(words.text(1)), token: token(arguments[2]), ttl: words.number(5))
+        // SET key token IFEQ token PX ttl, or PXAT 1
+        case "SET" where arguments.count == 7 && words.text(3) == "IFEQ" && arguments[2] == arguments[4]:
+            let ttl = words.text(5) == "PX" ? words.number(6) : nil
+            return .setIfEqual(LockKey(words.text(1)), token: token(arguments[2]), ttl: ttl)
+        case "GET": return .get(Self.key(words.text(1)))
+        case "PTTL": return .pttl(Self.key(words.text(1)))
+        case "DEL": return .delete(Self.key(words.text(1)))
+        // EVALSHA digest keyCount KEYS… ARGV…
         case "EVALSHA", "EVAL":
-            guard let script = Self.scripts[text(1)], (1...2).contains(number(2)), arguments.count > 3 + Int(number(2)) else { return nil }
-            let (key, first) = (LockKey(text(3)), 3 + Int(number(2)))
-            let token = token(arguments[first])
-            func member() -> LockToken? { text(5).isEmpty ? nil : self.token(arguments[5]) }
-            let rest = arguments.count > 6 ? number(6) : nil
-            switch script {
-            case LockScripts.acquire:
-                return .acquire(
-                    key, token: token, ttl: number(first + 1), hint: number(first + 2), clamp: number(first + 3),
-                    fenceTTL: number(first + 4))
-            case LockScripts.raise:
-                return .raise(key, token: token, fence: UInt64(clamping: number(first + 1)), fenceTTL: number(first + 2))
-            case LockScripts.extend:
-                let counter = KeptCounter(fence: UInt64(clamping: number(first + 3)), ttl: number(first + 2))
-                return .extend(key, token: token, ttl: number(first + 1), keeping: arguments.count > first + 3 ? counter : nil)
-            case LockScripts.enqueue:
-                let kind = number(9)
-                let turn = QueuedRequest(
-                    member: self.token(arguments.count > 6 ? arguments[6] : []), since: number(7), listens: kind % 2 == 1,
-                    token: token, ttl: number(5), hint: number(10), clamp: number(11), fenceTTL: number(12),
-                    isShared: kind == 2 || kind == 3, wantsProof: kind == 5)
-                return .enqueue(key, turn, insteadOf: text(8).isEmpty ? nil : self.token(arguments[8]))
-            case LockScripts.acquireShared: return .acquireShared(key, token: token, ttl: number(first + 1))
-            case LockScripts.extendShared: return .extendShared(key, token: token, ttl: number(first + 1))
-            case LockScripts.releaseShared: return .releaseShared(key, token: token, member: member(), rest: rest)
-            default: return .release(key, token: token, member: member(), rest: rest)
-            }
+            let keyCount = words.number(2)
+            guard let script = Self.scripts[words.text(1)], (1...2).contains(keyCount) else { return nil }
+            let argv = arguments.dropFirst(3 + Int(keyCount))
+            guard !argv.isEmpty else { return nil }
+            return command(running: script, on: LockKey(words.text(3)), Words(argv))
         default: return nil
         }
+    }
+
+    /// Translates a call of a lock script for the model. `argv` counts from 0, whereas Lua's `ARGV` counts from 1.
+    private mutating func command(running script: LockScript, on key: LockKey, _ argv: Words) -> NodeCommand {
+        let token = token(argv.bytes(0))
+        switch script {
+        case LockScripts.acquire:
+            return .acquire(
+                key, token: token, ttl: argv.number(1), hint: argv.number(2), clamp: argv.number(3),
+                fenceTTL: argv.number(4))
+        case LockScripts.raise:
+            return .raise(key, token: token, fence: UInt64(clamping: argv.number(1)), fenceTTL: argv.number(2))
+        case LockScripts.extend:
+            let counter = KeptCounter(fence: UInt64(clamping: argv.number(3)), ttl: argv.number(2))
+            return .extend(key, token: token, ttl: argv.number(1), keeping: argv.count > 3 ? counter : nil)
+        case LockScripts.enqueue:
+            // `LockScripts+WaitQueue.swift` has the table of kinds.
+            let kind = argv.number(5)
+            let request = QueuedRequest(
+                member: self.token(argv.bytes(2)), since: argv.number(3), listens: kind % 2 == 1,
+                token: token, ttl: argv.number(1), hint: argv.number(6), clamp: argv.number(7),
+                fenceTTL: argv.number(8), isShared: kind == 2 || kind == 3, wantsProof: kind == 5)
+            return .enqueue(key, request, insteadOf: optionalToken(argv.bytes(4)))
+        case LockScripts.acquireShared: return .acquireShared(key, token: token, ttl: argv.number(1))
+        case LockScripts.extendShared: return .extendShared(key, token: token, ttl: argv.number(1))
+        default:
+            let member = optionalToken(argv.bytes(1))
+            let delay = argv.count > 2 ? argv.number(2) : nil
+            return script == LockScripts.releaseShared
+                ? .releaseShared(key, token: token, member: member, rest: delay)
+                : .release(key, token: token, member: member, rest: delay)
+        }
+    }
+
+    /// Arguments of a command by position. A missing or malformed argument reads as empty, or as 0.
+    private struct Words {
+        private let arguments: ArraySlice<[UInt8]>
+
+        init(_ arguments: ArraySlice<[UInt8]>) { self.arguments = arguments }
+
+        var count: Int { arguments.count }
+        func bytes(_ index: Int) -> [UInt8] { index < count ? arguments[arguments.startIndex + index] : [] }
+        func text(_ index: Int) -> String { String(decoding: bytes(index), as: UTF8.self) }
+        func number(_ index: Int) -> Int64 { Int64(text(index)) ?? 0 }
     }
 
     private static func key(_ name: String) -> NodeKey {
@@ -159,19 +198,22 @@ package struct NodeServer {
         return name.hasPrefix(prefix) ? .fence(LockKey(String(name.dropFirst(prefix.count)))) : .lock(LockKey(name))
     }
 
-    /// A lock's value is 32 hexadecimal digits, perhaps with a name after them.
+    /// Parses a lock's value, which is 32 hexadecimal digits and perhaps a holder's name, and remembers the name.
     private mutating func token(_ value: [UInt8]) -> LockToken {
         let token = Self.token(value)
-        if value.count > LockToken.wireLength { names[token] = Array(value[LockToken.wireLength...]) }
+        if value.count > LockToken.wireLength { holderNames[token] = Array(value[LockToken.wireLength...]) }
         return token
     }
+
+    /// Parses an argument that is a token, or is empty to say that there is none.
+    private mutating func optionalToken(_ value: [UInt8]) -> LockToken? { value.isEmpty ? nil : token(value) }
 
     private static func token(_ value: [UInt8]) -> LockToken {
         func half(_ digits: ArraySlice<UInt8>) -> UInt64 { UInt64(String(decoding: digits, as: UTF8.self), radix: 16) ?? 0 }
         return LockToken(high: half(value.prefix(16)), low: half(value.dropFirst(16).prefix(16)))
     }
 
-    // MARK: What it answers
+    // MARK: Encoding replies
 
     private func bytes(of reply: NodeReply) -> [UInt8] {
         switch reply {
@@ -180,7 +222,7 @@ package struct NodeServer {
         case .integer(let value): return Array(":\(value)\r\n".utf8)
         case .wrongType: return Self.error("WRONGTYPE Operation against a key holding the wrong kind of value")
         case .value(.token(let token)):
-            return Self.bulk(Array(token.wireForm.utf8) + (names[token] ?? []))
+            return Self.bulk(Array(token.wireForm.utf8) + (holderNames[token] ?? []))
         case .value(.counter(let count)): return Self.bulk(Int64(clamping: count))
         case .value(.shared): return Self.bulk(LockValue.shared)
         case .value(.text(let text)): return Self.bulk(Array(text.utf8))
@@ -191,6 +233,6 @@ package struct NodeServer {
     private static func status(_ text: String) -> [UInt8] { Array("+\(text)\r\n".utf8) }
     private static func error(_ text: String) -> [UInt8] { Array("-\(text)\r\n".utf8) }
     private static func bulk(_ value: Int64) -> [UInt8] { bulk(Array("\(value)".utf8)) }
-    private static func bulk(_ value: [UInt8]) -> [UInt8] { Array("$\(value.count)\r\n".utf8) + value + [0x0D, 0x0A] }
+    private static func bulk(_ value: [UInt8]) -> [UInt8] { Array("$\(value.count)\r\n".utf8) + value + Array("\r\n".utf8) }
     private static func array(_ elements: [[UInt8]]) -> [UInt8] { Array("*\(elements.count)\r\n".utf8) + elements.joined() }
 }

@@ -1,130 +1,204 @@
 package import RedlockCore
 
-/// Somebody's place in the line for a lock, and what he wants to store when it is his turn.
+/// An entry in the wait queue of a simulated node: a waiting lease, and what the node stores when it hands the lock
+/// over to that lease.
 package struct QueuedRequest: Hashable, Sendable {
-    /// Names the place: an inbox, and a lease there.
+    /// The lease's name in the queue: the ID of its client's handover channel (`high`) and of the lease (`low`).
     package var member: LockToken
-    /// When he first asked, in milliseconds by the nodes' clocks.
+    /// When the lease first requested the lock, in milliseconds by the nodes' clocks.
     package var since: Int64
+    /// Whether the waiter expects a handover message. If not, it polls.
     package var listens: Bool
-    /// Whether the message to him must have a proof.
+    /// Whether the handover message must include the node's time and replication ID.
     package var wantsProof: Bool
-    /// Whether he would share the lock.
+    /// Whether the waiter wants a shared lock.
     package var isShared: Bool
     package var token: LockToken
+    /// The ttl of the lock, in milliseconds.
     package var ttl: Int64
-    /// For the fencing counter; the hint is 0 without fencing.
-    package var (hint, clamp, fenceTTL): (Int64, Int64, Int64)
-    /// Until when he is believed to be there.
+    /// The client's wall clock in microseconds, from which the node proposes a fencing token; 0 without fencing.
+    package var hint: Int64
+    /// How far the proposed fencing token may be from the node's clock, in microseconds.
+    package var clamp: Int64
+    /// The ttl of the fencing counter, in milliseconds.
+    package var fenceTTL: Int64
+    /// When the entry expires unless the waiter renews it, in milliseconds of the node's wall clock.
     package internal(set) var believedUntil: Int64 = 0
 
     package init(
         member: LockToken, since: Int64, listens: Bool, token: LockToken, ttl: Int64, hint: Int64 = 0, clamp: Int64 = 0,
         fenceTTL: Int64 = 0, isShared: Bool = false, wantsProof: Bool = false
     ) {
-        (self.member, self.since, self.listens, self.token, self.ttl) = (member, since, listens, token, ttl)
-        (self.hint, self.clamp, self.fenceTTL, self.isShared, self.wantsProof) = (hint, clamp, fenceTTL, isShared, wantsProof)
+        self.member = member
+        self.since = since
+        self.listens = listens
+        self.token = token
+        self.ttl = ttl
+        self.hint = hint
+        self.clamp = clamp
+        self.fenceTTL = fenceTTL
+        self.isShared = isShared
+        self.wantsProof = wantsProof
     }
 
-    /// The order in line: by time, and otherwise by name, as in a sorted set.
+    /// Whether this entry comes first in the queue. As in a sorted set, equal times are ordered by member.
     fileprivate func isAhead(of other: QueuedRequest) -> Bool {
         (since, member.high, member.low) < (other.since, other.member.high, other.member.low)
     }
 }
 
-/// The scripts that know about waiting in line.
+/// The model of the wait-queue scripts. `LockScripts+WaitQueue.swift` explains them, and uses the same function names.
 extension SimulatedNode {
-    /// Those who wait for a lock, the first one first.
-    package func line(for key: LockKey) -> [QueuedRequest] { lines[key] ?? [] }
+    /// How long a wait queue lasts after a waiter last renewed its entry, in milliseconds.
+    private static let queueTTL: Int64 = 2_000
+    /// How long the entry of a subscribed waiter or of a holder stays valid, in milliseconds.
+    private static let entryLifetime: Int64 = 2_000
+    /// How long the entry of a waiter that polls stays valid, in milliseconds.
+    private static let pollingLifetime: Int64 = 600
 
+    /// The wait queue of a lock, from its head to its tail. It may have expired.
+    package func line(for key: LockKey) -> [QueuedRequest] { waitQueues[key] ?? [] }
+
+    /// The locks that have waiters at `now`.
     package func waitedFor(at now: Instant) -> [LockKey] {
-        lines.keys.filter { key in !line(for: key).isEmpty && lineEnds[key].map { Self.milliseconds(now) <= $0 } ?? false }
+        waitQueues.keys.filter { key in
+            guard !line(for: key).isEmpty, let expiry = lineEnds[key] else { return false }
+            return Self.milliseconds(now) <= expiry
+        }
     }
 
-    /// Forgets the line if nobody has asked for a place for some time.
+    /// Deletes the wait queue of a lock if the queue has expired.
     package mutating func dropLine(_ key: LockKey, at now: Instant) {
-        if let end = lineEnds[key], Self.milliseconds(now) + expiresEarlyBy > end { (lines[key], lineEnds[key]) = (nil, nil) }
+        if let expiry = lineEnds[key], hasExpired(expiry, at: now) { deleteQueue(key) }
     }
 
-    mutating func enqueue(_ key: LockKey, _ turn: QueuedRequest, insteadOf old: LockToken?, at now: Instant) -> NodeReply {
+    /// Models `LockScripts.enqueue`.
+    mutating func enqueue(
+        _ key: LockKey, _ request: QueuedRequest, insteadOf oldToken: LockToken?, at now: Instant
+    ) -> NodeReply {
         let holder = entry(.lock(key), at: now)
         if holder?.value == .list { return .integer(0) }
-        join(key, turn, believedFor: turn.listens ? 2_000 : 600, at: now)
-        if let holder, holder.value != .shared, old.map({ holder.value != .token($0) }) ?? true {
-            return .integer(-1 - (holder.expiresAt.map { $0 - Self.milliseconds(now) } ?? -1))
-        }
-        let others = holder?.value == .shared && isShared(key, without: old, at: now)
-        return .integer(handOver(key, to: turn.member, besideOthers: others, at: now) ?? -1)
+        joinQueue(key, request, lifetime: request.listens ? Self.entryLifetime : Self.pollingLifetime, at: now)
+        let isShared = holder?.value == .shared
+        let isHeldByOldToken = oldToken.map { holder?.value == .token($0) } ?? false
+        if let holder, !isShared, !isHeldByOldToken { return Self.refusal(because: holder, at: now) }
+        let hasReaders = isShared && refreshReaders(key, without: oldToken, at: now)
+        return .integer(handOver(key, caller: request.member, hasReaders: hasReaders, at: now) ?? -1)
     }
 
-    mutating func release(_ key: LockKey, _ token: LockToken, _ member: LockToken?, keepingFor rest: Int64?, at now: Instant) -> NodeReply {
+    /// Models `LockScripts.release`.
+    mutating func release(
+        _ key: LockKey, _ token: LockToken, _ member: LockToken?, keepingFor delay: Int64?, at now: Instant
+    ) -> NodeReply {
         dropLine(key, at: now)
-        let isWaitedFor = !line(for: key).isEmpty
-        leaveLine(key, token, member)
+        let hadWaiters = !line(for: key).isEmpty
+        leaveQueue(key, token, member)
         let holder = entry(.lock(key), at: now)?.value
-        if holder == .shared, isWaitedFor { _ = handOver(key, to: nil, besideOthers: isShared(key, at: now), at: now) }
+        if holder == .shared, hadWaiters {
+            // The readers that were queued behind the caller may join now.
+            let hasReaders = refreshReaders(key, at: now)
+            handOver(key, hasReaders: hasReaders, at: now)
+        }
         guard holder == .token(token) else { return .integer(0) }
-        if let rest { expire(.lock(key), ttl: rest, at: now) } else { _ = handOver(key, to: nil, at: now) }
+        if let delay {
+            expire(.lock(key), ttl: delay, at: now)
+        } else {
+            handOver(key, hasReaders: false, at: now)
+        }
         return .integer(1)
     }
 
-    /// A holder whose key is not here comes before all who wait.
-    mutating func comeFirst(_ key: LockKey, _ token: LockToken, ttl: Int64, isShared: Bool = false, at now: Instant) -> NodeReply {
-        join(
-            key, QueuedRequest(member: token, since: 0, listens: false, token: token, ttl: ttl, isShared: isShared), believedFor: 2_000,
-            at: now)
-        return .integer(0)
+    /// Puts a holder at the head of the wait queue, because its extension found another client's key on this node (L7).
+    mutating func enqueueHolder(_ key: LockKey, _ token: LockToken, ttl: Int64, isShared: Bool, at now: Instant) {
+        let request = QueuedRequest(member: token, since: 0, listens: false, token: token, ttl: ttl, isShared: isShared)
+        joinQueue(key, request, lifetime: Self.entryLifetime, at: now)
     }
 
-    private mutating func join(_ key: LockKey, _ turn: QueuedRequest, believedFor span: Int64, at now: Instant) {
+    /// Adds or renews an entry, which stays valid for `lifetime` milliseconds.
+    private mutating func joinQueue(_ key: LockKey, _ request: QueuedRequest, lifetime: Int64, at now: Instant) {
         dropLine(key, at: now)
-        var turn = turn
-        turn.believedUntil = Self.milliseconds(now) + span
-        leave(key, turn.member)
-        lineEnds[key] = Self.milliseconds(now) + 2_000
-        let place = line(for: key).firstIndex { turn.isAhead(of: $0) } ?? line(for: key).count
-        lines[key, default: []].insert(turn, at: place)
+        var request = request
+        request.believedUntil = Self.milliseconds(now) + lifetime
+        removeEntry(key, request.member)
+        lineEnds[key] = Self.milliseconds(now) + Self.queueTTL
+        let index = line(for: key).firstIndex { request.isAhead(of: $0) } ?? line(for: key).count
+        waitQueues[key, default: []].insert(request, at: index)
     }
 
-    /// Takes back the place that was for this token.
-    mutating func leaveLine(_ key: LockKey, _ token: LockToken, _ member: LockToken?) {
-        for turn in line(for: key) where turn.token == token && (turn.member == token || turn.member == member) { leave(key, turn.member) }
-    }
-
-    mutating func leave(_ key: LockKey, _ member: LockToken) {
-        lines[key]?.removeAll { $0.member == member }
-        if lines[key]?.isEmpty == true { (lines[key], lineEnds[key]) = (nil, nil) }
-    }
-
-    /// The lock is free, or others share it. The first in line who can be told gets it, and those behind him too if all want to share it.
-    /// Returns what `own` must know if he is among them.
-    mutating func handOver(_ key: LockKey, to own: LockToken?, besideOthers: Bool = false, at now: Instant) -> Int64? {
-        var (others, answer) = (besideOthers, Int64?.none)
-        while let turn = line(for: key).first {
-            let isThere = now.nanoseconds < turn.believedUntil * 1_000_000 && !(others && isSharing(key, turn.token, at: now))
-            if isThere, others, !turn.isShared {
-                lineEnds[key] = Self.milliseconds(now) + 2_000
-                return answer
-            }
-            leave(key, turn.member)
-            guard isThere else { continue }
-            let fence = turn.hint > 0 ? propose(key, hint: turn.hint, clamp: turn.clamp, fenceTTL: turn.fenceTTL, at: now) : 0
-            if turn.isShared {
-                share(key, turn.token, ttl: turn.ttl, at: now)
-            } else {
-                store(.lock(key), .token(turn.token), ttl: turn.ttl, at: now)
-            }
-            var isTold = !turn.listens
-            if turn.member == own {
-                (answer, isTold) = (fence == 0 ? 1 : Int64(fence), true)
-            } else if turn.listens, inboxes.contains(turn.member.high) {
-                handovers.append((turn, fence, now))
-                isTold = true
-            }
-            if isTold, !turn.isShared { return answer }
-            if turn.isShared { others = isTold || isShared(key, without: turn.token, at: now) }
+    /// Removes the entry that has this token, whether it is queued under `member` or, for a holder, under the token.
+    mutating func leaveQueue(_ key: LockKey, _ token: LockToken, _ member: LockToken?) {
+        for request in line(for: key) where request.token == token {
+            if request.member == token || request.member == member { removeEntry(key, request.member) }
         }
-        if !others { keys[.lock(key)] = nil }
-        return answer
+    }
+
+    private mutating func removeEntry(_ key: LockKey, _ member: LockToken) {
+        waitQueues[key]?.removeAll { $0.member == member }
+        if waitQueues[key]?.isEmpty == true { deleteQueue(key) }
+    }
+
+    private mutating func deleteQueue(_ key: LockKey) {
+        waitQueues[key] = nil
+        lineEnds[key] = nil
+    }
+
+    /// Gives a lock without an exclusive holder to the first live waiter, or to all readers up to the first writer.
+    /// Deletes the key if nobody has the lock in the end.
+    ///
+    /// - Parameters:
+    ///   - caller: the member that sent the command. It gets a reply instead of a handover message.
+    ///   - hasReaders: whether readers hold the lock.
+    /// - Returns: the reply for `caller` if it was served, and nil otherwise.
+    @discardableResult
+    mutating func handOver(_ key: LockKey, caller: LockToken? = nil, hasReaders: Bool, at now: Instant) -> Int64? {
+        var hasReaders = hasReaders
+        var callerReply: Int64?
+        while let head = line(for: key).first {
+            let isAlive = now.nanoseconds < head.believedUntil * 1_000_000
+            // R3: a reader is not served twice.
+            let isAlreadyReader = hasReaders && isReader(key, head.token, at: now)
+            let isWaiting = isAlive && !isAlreadyReader
+            if isWaiting, hasReaders, !head.isShared {
+                // A writer must wait for the readers.
+                lineEnds[key] = Self.milliseconds(now) + Self.queueTTL
+                return callerReply
+            }
+            removeEntry(key, head.member)
+            guard isWaiting else { continue }
+
+            let fence = grant(key, to: head, at: now)
+            let isCaller = head.member == caller
+            if isCaller { callerReply = fence == 0 ? 1 : Int64(fence) }
+            let isServed = isCaller || !head.listens || notify(head, fence: fence, at: now)
+            if isServed {
+                if !head.isShared { return callerReply }
+                hasReaders = true
+            } else if head.isShared {
+                hasReaders = refreshReaders(key, without: head.token, at: now)
+            }
+        }
+        if !hasReaders { keys[.lock(key)] = nil }
+        return callerReply
+    }
+
+    /// Stores the lock for a waiter. Returns the proposed fencing token, or 0 without fencing.
+    private mutating func grant(_ key: LockKey, to waiter: QueuedRequest, at now: Instant) -> UInt64 {
+        var fence: UInt64 = 0
+        if waiter.hint > 0 {
+            fence = proposeFence(key, hint: waiter.hint, clamp: waiter.clamp, fenceTTL: waiter.fenceTTL, at: now)
+        }
+        if waiter.isShared {
+            addReader(key, waiter.token, ttl: waiter.ttl, at: now)
+        } else {
+            store(.lock(key), .token(waiter.token), ttl: waiter.ttl, at: now)
+        }
+        return fence
+    }
+
+    /// Publishes a handover message. Returns false if the waiter's channel has no subscriber.
+    private mutating func notify(_ waiter: QueuedRequest, fence: UInt64, at now: Instant) -> Bool {
+        guard inboxes.contains(waiter.member.high) else { return false }
+        handovers.append((waiter, fence, now))
+        return true
     }
 }

@@ -1,45 +1,53 @@
 package import RedlockCore
 
-/// One Redis node, as far as locks need it: `apply(command, at:)` without side effects. The simulator, the explorer, tests and
-/// RedlockTesting share it, and a test compares it with a real redis-server.
+/// A model of one Redis node, reduced to the commands and scripts that locks need. It is a value type without I/O, and
+/// `apply(_:at:)` executes one command.
 ///
-/// Every instant is on the node's own wall clock, in nanoseconds since 1970, because Redis uses it for expiry and uptime.
+/// The simulator, the explorer, tests and RedlockTesting all use this model. `SimulatedNodeContractTests` compares it
+/// with a real redis-server.
+///
+/// Every instant is on the node's own wall clock, in nanoseconds since 1970, because Redis uses that clock for expiry
+/// and uptime.
 package struct SimulatedNode: Sendable {
+    /// The value and the expiry of one key.
     package struct Entry: Hashable, Sendable {
         package var value: NodeValue
-        /// In milliseconds of the node's wall clock; nil means never.
+        /// When the key expires, in milliseconds of the node's wall clock; nil if it never does.
         package var expiresAt: Int64?
     }
 
-    /// The number of this server process. A restart changes it.
+    /// The number of the current server process, which each restart increments. It stands in for Redis' `run_id`.
     package private(set) var run = 1
-    /// When this run began.
+    /// When the current server process started.
     package private(set) var startedAt: Instant
-    /// How many milliseconds early keys may expire. Redis versions differ by one. The 2 ms in the drift cover that.
+    /// How many milliseconds early keys expire. Redis versions differ by one, which the 2 ms in the drift allowance
+    /// cover.
     package var expiresEarlyBy: Int64 = 0
 
-    /// The digests of the scripts it knows.
+    /// The digests of the scripts in the node's script cache.
     package var scripts: Set<String> = []
 
-    /// All keys, also those that have expired.
+    /// All keys, including expired ones.
     package var keys: [NodeKey: Entry] = [:]
-    /// Those who wait for each lock, the first one first.
-    var lines: [LockKey: [QueuedRequest]] = [:]
-    /// When each line expires, in milliseconds of the node's wall clock.
+    /// The wait queue of each lock, from its head to its tail.
+    var waitQueues: [LockKey: [QueuedRequest]] = [:]
+    /// When the wait queue of each lock expires, in milliseconds of the node's wall clock.
     package internal(set) var lineEnds: [LockKey: Int64] = [:]
-    /// Those who share each lock.
-    var sharing: [LockKey: [Reader]] = [:]
-    /// The inboxes to which somebody listens. A connection belongs to whoever simulates it, so he keeps this up to date.
+    /// The readers of each shared lock, in the order of their expiry.
+    var readerSets: [LockKey: [Reader]] = [:]
+    /// The IDs of the handover channels that have a subscriber. The model has no connections, so the code that
+    /// simulates them must keep this set up to date.
     package var inboxes: Set<UInt64> = []
-    /// Those who must be told that they have a lock, each with its fencing token and the node's time.
+    /// The handover messages that were published and not yet delivered, each with its fencing token and the node's
+    /// time.
     package var handovers: [(turn: QueuedRequest, fence: UInt64, at: Instant)] = []
 
     package init(startedAt: Instant) { self.startedAt = startedAt }
 
-    /// What the key holds at `now`; nil if nothing, or if it has expired.
+    /// The value and the expiry of a key at `now`; nil if the key does not exist or has expired.
     package func entry(_ key: NodeKey, at now: Instant) -> Entry? {
         guard let entry = keys[key] else { return nil }
-        if let expiresAt = entry.expiresAt, Self.milliseconds(now) + expiresEarlyBy > expiresAt { return nil }
+        if let expiresAt = entry.expiresAt, hasExpired(expiresAt, at: now) { return nil }
         return entry
     }
 
@@ -56,27 +64,25 @@ package struct SimulatedNode: Sendable {
             if let ttl { store(.lock(key), .token(token), ttl: ttl, at: now) } else { keys[.lock(key)] = nil }
             return .ok
         case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL):
-            if let holder = entry(.lock(key), at: now) {
-                return .integer(-1 - (holder.expiresAt.map { $0 - Self.milliseconds(now) } ?? -1))
-            }
+            if let holder = entry(.lock(key), at: now) { return Self.refusal(because: holder, at: now) }
             store(.lock(key), .token(token), ttl: ttl, at: now)
-            return .integer(Int64(propose(key, hint: hint, clamp: clamp, fenceTTL: fenceTTL, at: now)))
+            return .integer(Int64(proposeFence(key, hint: hint, clamp: clamp, fenceTTL: fenceTTL, at: now)))
         case .raise(let key, let token, let fence, let fenceTTL):
             guard entry(.lock(key), at: now)?.value == .token(token) else { return .integer(0) }
-            count(key, max(counter(key, at: now), fence), ttl: fenceTTL, at: now)
+            storeCounter(key, max(counter(key, at: now), fence), ttl: fenceTTL, at: now)
             return .integer(1)
         case .extend(let key, let token, let ttl, let counter):
             return extend(key, token, ttl: ttl, keeping: counter, at: now)
-        case .release(let key, let token, let member, let rest):
-            return release(key, token, member, keepingFor: rest, at: now)
-        case .enqueue(let key, let turn, let old):
-            return enqueue(key, turn, insteadOf: old, at: now)
+        case .release(let key, let token, let member, let delay):
+            return release(key, token, member, keepingFor: delay, at: now)
+        case .enqueue(let key, let request, let oldToken):
+            return enqueue(key, request, insteadOf: oldToken, at: now)
         case .acquireShared(let key, let token, let ttl):
             return acquireShared(key, token, ttl: ttl, at: now)
         case .extendShared(let key, let token, let ttl):
             return extendShared(key, token, ttl: ttl, at: now)
-        case .releaseShared(let key, let token, let member, let rest):
-            return releaseShared(key, token, member, keepingFor: rest, at: now)
+        case .releaseShared(let key, let token, let member, let delay):
+            return releaseShared(key, token, member, keepingFor: delay, at: now)
         case .get(let key):
             guard let value = entry(key, at: now)?.value else { return .null }
             return value == .list ? .wrongType : .value(value)
@@ -91,65 +97,100 @@ package struct SimulatedNode: Sendable {
             if let ttl { store(key, value, ttl: ttl, at: now) } else { keys[key] = Entry(value: value, expiresAt: nil) }
             return .ok
         case .flush:
-            (keys, lines, lineEnds, sharing) = ([:], [:], [:], [:])
+            keys = [:]
+            waitQueues = [:]
+            lineEnds = [:]
+            readerSets = [:]
             return .ok
         }
     }
 
-    // MARK: The scripts
+    // MARK: Scripts
 
-    private mutating func extend(_ key: LockKey, _ token: LockToken, ttl: Int64, keeping counter: KeptCounter?, at now: Instant)
-        -> NodeReply
-    {
-        let holder = entry(.lock(key), at: now)
-        if holder?.value == .list { return .integer(0) }
-        if holder?.value != .token(token), entry(.broken(key, .token(token)), at: now) != nil { return .integer(0) }
-        if let holder, holder.value != .token(token) { return comeFirst(key, token, ttl: ttl, at: now) }
-        if let expiresAt = holder?.expiresAt {
-            if expiresAt - Self.milliseconds(now) < ttl { expire(.lock(key), ttl: ttl, at: now) }
-        } else {
-            // Absent, or without an expiry: PTTL says less than any ttl for both.
-            store(.lock(key), .token(token), ttl: ttl, at: now)
+    /// Models `LockScripts.extend`.
+    private mutating func extend(
+        _ key: LockKey, _ token: LockToken, ttl: Int64, keeping counter: KeptCounter?, at now: Instant
+    ) -> NodeReply {
+        let holder = entry(.lock(key), at: now)?.value
+        if holder == .list { return .integer(0) }
+        if holder == .token(token) {
+            prolong(.lock(key), ttl: ttl, at: now)
+            if let counter { prolong(.fence(key), ttl: counter.ttl, at: now) }
+            return .integer(1)
         }
-        switch (counter, entry(.fence(key), at: now)) {
-        case (let counter?, nil) where holder == nil: store(.fence(key), .counter(counter.fence), ttl: counter.ttl, at: now)
-        case (let counter?, let old?) where holder != nil:
-            if old.expiresAt.map({ $0 - Self.milliseconds(now) < counter.ttl }) ?? true { expire(.fence(key), ttl: counter.ttl, at: now) }
-        default: break
+        if wasReleasedByForce(key, .token(token), at: now) { return .integer(0) }
+        if holder != nil {
+            enqueueHolder(key, token, ttl: ttl, isShared: false, at: now)
+            return .integer(0)
         }
-        return .integer(holder == nil ? 2 : 1)
+        // The node has lost the key.
+        store(.lock(key), .token(token), ttl: ttl, at: now)
+        if let counter, entry(.fence(key), at: now) == nil {
+            store(.fence(key), .counter(counter.fence), ttl: counter.ttl, at: now)
+        }
+        return .integer(2)
     }
 
-    /// A larger fencing token than all before, as close to the hint as `clamp` and the node's clock allow.
-    mutating func propose(_ key: LockKey, hint: Int64, clamp: Int64, fenceTTL: Int64, at now: Instant) -> UInt64 {
-        let time = now.nanoseconds / 1_000
-        let proposal = max(counter(key, at: now) + 1, UInt64(max(time - clamp, min(hint, time + clamp))))
-        count(key, proposal, clamp: clamp, ttl: fenceTTL, at: now)
+    /// Sets the ttl of an existing key if its PTTL is smaller. A key without an expiry has the PTTL −1, so it gets one.
+    private mutating func prolong(_ key: NodeKey, ttl: Int64, at now: Instant) {
+        guard let entry = entry(key, at: now) else { return }
+        if Self.pttl(of: entry, at: now) < ttl { expire(key, ttl: ttl, at: now) }
+    }
+
+    /// Whether an operator's forced release has left a marker key for this value of the lock.
+    func wasReleasedByForce(_ key: LockKey, _ value: NodeValue, at now: Instant) -> Bool {
+        entry(.broken(key, value), at: now) != nil
+    }
+
+    /// The reply with which the acquire and enqueue scripts refuse a lock that is taken: −1 − PTTL of its key.
+    static func refusal(because holder: Entry, at now: Instant) -> NodeReply {
+        .integer(-1 - pttl(of: holder, at: now))
+    }
+
+    /// Proposes and stores a fencing token that is larger than the counter. Within that limit, it is the hint, moved to
+    /// within `clamp` of the node's clock.
+    mutating func proposeFence(_ key: LockKey, hint: Int64, clamp: Int64, fenceTTL: Int64, at now: Instant) -> UInt64 {
+        let nowMicroseconds = now.nanoseconds / 1_000
+        let clampedHint = max(nowMicroseconds - clamp, min(hint, nowMicroseconds + clamp))
+        let proposal = max(counter(key, at: now) + 1, UInt64(clampedHint))
+        storeCounter(key, proposal, clamp: clamp, ttl: fenceTTL, at: now)
         return proposal
     }
 
-    /// Stores a fencing counter. One that is ahead of the node's clock lives until the clock has caught up, and as long as usual after that.
-    private mutating func count(_ key: LockKey, _ counter: UInt64, clamp: Int64 = 0, ttl: Int64, at now: Instant) {
-        let ahead = max(0, (Int64(clamping: counter) - now.nanoseconds / 1_000 - clamp + 999) / 1_000)
-        store(.fence(key), .counter(counter), ttl: ttl + ahead, at: now)
+    /// Stores a fencing counter. If the counter is more than `clamp` ahead of the node's clock, its ttl begins only
+    /// when the clock has caught up.
+    private mutating func storeCounter(
+        _ key: LockKey, _ counter: UInt64, clamp: Int64 = 0, ttl: Int64, at now: Instant
+    ) {
+        let aheadMicroseconds = Int64(clamping: counter) - now.nanoseconds / 1_000 - clamp
+        let aheadMilliseconds = max(0, (aheadMicroseconds + 999) / 1_000)
+        store(.fence(key), .counter(counter), ttl: ttl + aheadMilliseconds, at: now)
     }
 
     // MARK: Crash and restart
 
-    /// Restarts the node at `now` with `memory`; nil for an empty one.
-    package mutating func restart(at now: Instant, with memory: SimulatedNode?) {
-        var node = memory ?? SimulatedNode(startedAt: now)
-        (node.run, node.startedAt, node.expiresEarlyBy, node.scripts, node.inboxes) = (run + 1, now, expiresEarlyBy, [], [])
+    /// Restarts the node at `now`.
+    ///
+    /// - Parameter snapshot: the node whose data is loaded from disk; nil to start empty.
+    package mutating func restart(at now: Instant, with snapshot: SimulatedNode?) {
+        var node = snapshot ?? SimulatedNode(startedAt: now)
+        node.run = run + 1
+        node.startedAt = now
+        node.expiresEarlyBy = expiresEarlyBy
+        node.scripts = []
+        node.inboxes = []
         self = node
     }
 
-    /// The uptime from INFO: the difference of two rounded clock readings, so up to a second too high (C7).
+    /// The uptime in seconds, as INFO reports it. It is the difference of two truncated clock readings, so it can be up
+    /// to a second too high (C7).
     package func uptime(at now: Instant) -> Int64 {
         now.nanoseconds / 1_000_000_000 - startedAt.nanoseconds / 1_000_000_000
     }
 
-    // MARK: Parts
+    // MARK: Keys and expiry
 
+    /// The fencing counter of a lock, or 0 if there is none.
     func counter(_ key: LockKey, at now: Instant) -> UInt64 {
         if case .counter(let count)? = entry(.fence(key), at: now)?.value { count } else { 0 }
     }
@@ -158,8 +199,17 @@ package struct SimulatedNode: Sendable {
         keys[key] = Entry(value: value, expiresAt: Self.milliseconds(now) + ttl)
     }
 
+    /// Sets the ttl of a key in milliseconds, as PEXPIRE does.
     package mutating func expire(_ key: NodeKey, ttl: Int64, at now: Instant) {
         keys[key]?.expiresAt = Self.milliseconds(now) + ttl
+    }
+
+    /// Whether an expiry, in milliseconds of the node's wall clock, has passed at `now`.
+    func hasExpired(_ expiresAt: Int64, at now: Instant) -> Bool { Self.milliseconds(now) + expiresEarlyBy > expiresAt }
+
+    /// The milliseconds until a key expires, or −1 if it has no expiry.
+    private static func pttl(of entry: Entry, at now: Instant) -> Int64 {
+        entry.expiresAt.map { $0 - milliseconds(now) } ?? -1
     }
 
     static func milliseconds(_ now: Instant) -> Int64 { now.nanoseconds / 1_000_000 }

@@ -16,7 +16,7 @@ struct AccessTests {
         for secret in ["secret", Self.password, "s%20e"] { #expect(!"\(fault)".contains(secret), sourceLocation: sourceLocation) }
     }
 
-    @Test("with the right password it is up")
+    @Test("with the correct password, the client connects")
     func rightPassword() async throws {
         try await withServerAndNode(.init(password: Self.password)) { server, node async throws in
             #expect(try await node.ask(.acquire("k", .random())) == .granted())
@@ -49,7 +49,7 @@ struct AccessTests {
         }
     }
 
-    @Test("a user without the right to INFO or to scripts is told which right it needs")
+    @Test("a user without the ACL permission for INFO or for scripts is told which one it needs")
     func missingRights() async throws {
         try await withRedisServer { server async throws in
             let url = "redis://locker:secret@127.0.0.1:\(server.port)"
@@ -62,13 +62,13 @@ struct AccessTests {
                 url, .denied,
                 "does not let this user run scripts (NOPERM this user has no permissions to run the 'script|load' command); grant the user +@scripting"
             )
-            // A name for the connection is dispensable.
+            // The permission for CLIENT SETNAME is optional.
             _ = try await server.cli("ACL", "SETUSER", "locker", "+@scripting", "-client")
             try await withNode(url) { try await $0.waitUntilUp() }
         }
     }
 
-    @Test("the least rights that are said to be needed are enough, and others are failures at the request, not refusals")
+    @Test("the documented minimum of ACL permissions is enough, and a denied request is a failure, not a refusal")
     func leastRights() async throws {
         try await withRedisServer { server async throws in
             let rights = ["+info", "+@scripting", "+set", "+get", "+del", "+pttl", "+pexpire", "+time"]
@@ -111,7 +111,7 @@ struct AccessTests {
             try await withNode(server.url) { second async throws in
                 try await second.waitUntilUp()
                 let fault = try await faultOfConnecting(to: server.url)
-                // The server hangs up at once; its words may be lost on the way.
+                // The server hangs up at once; its error message may be lost.
                 #expect(
                     fault
                         == NodeFault(
@@ -132,11 +132,11 @@ struct AccessTests {
             #expect(try await node.fault?.detail.hasPrefix("is out of memory (OOM ") == true)
             _ = try await server.cli("CONFIG", "SET", "maxmemory", "0")
 
-            // It will never find that master; until it does, it is a replica all the same.
+            // That primary does not exist, but the server is a replica all the same.
             let master = try HeldPort()
             _ = try await server.cli("REPLICAOF", "127.0.0.1", "\(master.number)")
             #expect(try await node.ask(.acquire("k", .random())) == .failed)
-            // The request says READONLY. The next connection finds out the same, in a moment.
+            // The request fails with READONLY. The handshake of the next connection finds the replica a moment later.
             try await node.waitForFault("it is called a replica") { $0.detail.hasPrefix("is a replica, which may lose locks") }
             #expect(try await server.cli("EXISTS", "k") == "0")
             withExtendedLifetime(master) {}

@@ -3,10 +3,10 @@ import RedlockCore
 import RedlockNode
 import Testing
 
-/// What the acquire does on a real server, seen by redis-cli.
+/// The effects of an acquire on a real server, as redis-cli sees them.
 @Suite("Acquire", .timeLimit(.minutes(2)))
 struct AcquireTests {
-    @Test("a free key is taken: the token stands under it for the ttl, and no counter beside it")
+    @Test("a free key is taken: it has the token for the ttl, and no counter is stored")
     func plainFree() async throws {
         try await withServerAndNode { server, node async throws in
             let token = LockToken.random()
@@ -137,7 +137,7 @@ struct AcquireTests {
     func clamp() async throws {
         try await withServerAndNode { server, node async throws in
             let hint = try await server.microseconds() + 123_456
-            // Far within the second, unless this machine stands still for most of it.
+            // Far within the second, unless this machine is paused for most of it.
             #expect(try await node.fence(.fencedAcquire("exact", .random(), hint: hint)) == UInt64(hint))
             for (key, hint, offset) in [("low", Int64.min, Int64(-1_000_000)), ("zero", 0, -1_000_000), ("high", .max, 1_000_000)] {
                 let before = try await server.microseconds()
@@ -148,7 +148,7 @@ struct AcquireTests {
         }
     }
 
-    @Test("a counter that is no number counts as none, and one of another type is in the way")
+    @Test("a counter that is not a number counts as absent, and one of another type fails the request")
     func strangeCounter() async throws {
         try await withServerAndNode { server, node async throws in
             _ = try await server.cli("SET", "redlock.fence:a", "not a number")

@@ -3,7 +3,7 @@ import RedlockCore
 import RedlockNode
 import Testing
 
-/// What a client learns from the scripts of a real server. `ScriptStoryTests` has their rules.
+/// The votes that a client gets from the scripts on a real server. `ScriptStoryTests` has their rules.
 @Suite("Raise, extend, release", .timeLimit(.minutes(2)))
 struct LeaseScriptTests {
     private static let forms = [CommandBatch.ScriptForm.digest, .source]
@@ -16,7 +16,8 @@ struct LeaseScriptTests {
                 request.form = form
                 return try await node.ask(request)
             }
-            let (token, fence) = (LockToken.random(), 1_763_700_000_123_456 as UInt64)
+            let token = LockToken.random()
+            let fence = 1_763_700_000_123_456 as UInt64
             #expect(try await ask(.extend("k", token, ttl: .seconds(30))) == .restored)
             #expect(try await ask(.extend("k", token, ttl: .seconds(90))) == .granted())
             #expect(try await ask(.extend("k", .random(), ttl: .seconds(90))) == .refused)
@@ -31,8 +32,8 @@ struct LeaseScriptTests {
         }
     }
 
-    @Test("without the right to GET an extension and a release are failures, not refusals", arguments: forms)
-    func withoutRight(form: CommandBatch.ScriptForm) async throws {
+    @Test("without the ACL permission for GET, an extension and a release are failures, not refusals", arguments: forms)
+    func withoutPermission(form: CommandBatch.ScriptForm) async throws {
         try await withRedisServer { server async throws in
             _ = try await server.cli("ACL", "SETUSER", "locker", "on", ">secret", "~*", "+@all", "-get")
             try await withNode("redis://locker:secret@127.0.0.1:\(server.port)") { node async throws in
@@ -42,7 +43,9 @@ struct LeaseScriptTests {
                 var extend = TestNode.Request.extend("k", token, ttl: .seconds(90))
                 var release = TestNode.Request.release("k", token)
                 var acquire = TestNode.Request.fencedAcquire("k", .random())
-                (extend.form, release.form, acquire.form) = (form, form, form)
+                extend.form = form
+                release.form = form
+                acquire.form = form
                 #expect(try await node.ask(acquire) == .failed)
                 #expect(try await node.ask(extend) == .failed)
                 #expect(try await node.fault?.kind == .denied)

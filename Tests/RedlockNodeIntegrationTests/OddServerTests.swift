@@ -14,7 +14,7 @@ struct OddServerTests {
     }
 
     @Test(
-        "what is not RESP is said to be not RESP",
+        "bytes that are not RESP are reported as such",
         arguments: [
             "HTTP/1.1 400 Bad Request\r\n\r\n", "220 mail.example.com ESMTP\r\n", "SSH-2.0-OpenSSH_9.2\r\n",
             "\u{15}\u{3}\u{3}\0\u{2}\u{2}\n",
@@ -31,7 +31,7 @@ struct OddServerTests {
     }
 
     @Test(
-        "RESP that is not Redis' is said to be not Redis",
+        "a server that speaks RESP but is not Redis is reported as such",
         arguments: [
             "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n", "$-1\r\n$-1\r\n", "+OK\r\n$13\r\nrun_id:abc\r\nx\r\n",
             "+OK\r\n*0\r\n",
@@ -47,7 +47,7 @@ struct OddServerTests {
         }
     }
 
-    @Test("a reply to nothing is a violation")
+    @Test("a reply without a request is a protocol violation")
     func surplus() async throws {
         let info = "run_id:a\r\nuptime_in_seconds:1\r\n"
         let digests = LockScripts.all.map { "$40\r\n\($0.digest)\r\n" }.joined()
@@ -64,7 +64,7 @@ struct OddServerTests {
         }
     }
 
-    @Test("one that accepts and says nothing is given up in time, and tried again")
+    @Test("a server that accepts and stays silent times out, and is retried")
     func silence() async throws {
         try await FakeServer.with(.silence) { server async throws in
             try await withNode(server.url, options: Self.impatient) { node async throws in
@@ -78,7 +78,7 @@ struct OddServerTests {
         }
     }
 
-    @Test("one that closes at once has closed the connection, and is tried again")
+    @Test("a server that closes the connection at once is reported as such, and is retried")
     func closes() async throws {
         try await FakeServer.with(.close) { server async throws in
             try await withNode(server.url) { node async throws in
@@ -111,7 +111,7 @@ struct OddServerTests {
             fault == NodeFault(.notConnected, "has a name that cannot be resolved (fe80::1%nowhere); check its spelling and the DNS"))
     }
 
-    @Test("over a unix socket it is up, and a socket that is not there is said not to be there")
+    @Test("the client connects over a Unix socket, and reports a missing socket file")
     func unixSocket() async throws {
         try await withRedisServer { server async throws in
             let url = "redis+unix://\(server.unixSocketPath)"

@@ -13,7 +13,8 @@ struct OrderTests {
         try await withServerAndNode { server, node async throws in
             var expected: [Vote?] = []
             for round in 0..<50 {
-                let (first, second) = (LockToken.random(), LockToken.random())
+                let first = LockToken.random()
+                let second = LockToken.random()
                 let requests: [TestNode.Request] = [
                     .acquire("k", first), .release("k", first), .fencedAcquire("k", second), .acquire("k", first),
                     .release("k", second),
@@ -113,7 +114,7 @@ struct OrderTests {
         }
     }
 
-    /// Matched by the order of asking instead of writing, every vote behind it would be somebody else's.
+    /// If replies were matched in the order of the calls instead of the writes, every later vote would be misassigned.
     @Test("a command that is written between a batch's requests and their bytes shifts no reply")
     func probeBeforeBatch() async throws {
         try await withServerAndNode { _, node async throws in

@@ -4,7 +4,7 @@ import RedlockNode
 import TestSupport
 import Testing
 
-/// Commands for tools that look at a node.
+/// Arbitrary commands, with which tools inspect a node.
 @Suite("Plain commands", .timeLimit(.minutes(2)))
 struct PlainCommandTests {
     @Test("a reply of any kind is a value, an error too")
@@ -22,7 +22,7 @@ struct PlainCommandTests {
         }
     }
 
-    @Test("one that is not answered in time is given up; the connection stays, and its late reply goes to nobody")
+    @Test("a command that times out fails; the connection stays open, and the late reply is discarded")
     func timeout() async throws {
         try await withServerAndNode { server, node async throws in
             server.pause()
@@ -43,14 +43,14 @@ struct PlainCommandTests {
         }
     }
 
-    @Test("closing fails what is under way at once, and what comes after")
+    @Test("closing fails the commands in flight at once, and all later ones")
     func close() async throws {
         try await withServerAndNode { server, node async throws in
             let closed = NodeFault(.closed, "was closed by this program")
             server.pause()
             let tickets = try await node.write([.acquire("k", .random()), .release("k", .random())])
             let command = Task { try await node.client.command(["PING"], timeout: .seconds(60)) }
-            // So that it is under way; if it is not yet, it fails with the same words.
+            // Lets the command be sent. If it is not sent yet, it fails with the same fault.
             try await Task.sleep(for: .milliseconds(50))
             node.client.close()
             await #expect(throws: closed) { try await command.value }
@@ -64,7 +64,7 @@ struct PlainCommandTests {
         }
     }
 
-    @Test("closing while a connection is being made ends those who wait for it")
+    @Test("closing while a connection is being made fails the calls that wait for it")
     func closeWhileConnecting() async throws {
         try await FakeServer.with(.silence) { server async throws in
             try await withNode(server.url) { node async throws in
@@ -73,7 +73,7 @@ struct PlainCommandTests {
                 try await Task.sleep(for: .milliseconds(20))
                 node.client.close()
                 await #expect(throws: NodeFault(.closed, "was closed by this program")) { try await up.value }
-                // It is not tried again: bounded, as one cannot wait for nothing.
+                // No reconnect follows. That can be observed only for a limited time.
                 try await Task.sleep(for: .milliseconds(200))
                 #expect(server.accepted == 1)
             }

@@ -30,7 +30,7 @@ struct QuarantineTests {
                 #expect(left > 50 && left <= 63, "\(fault)")
             }
             #expect(try await server.cli("GET", "k") == token.wireForm)
-            // Refusals and releases need no trust.
+            // The quarantine does not apply to refusals and releases.
             #expect(try await node.ask(.acquire("k", .random())) == .refused)
             #expect(try await node.ask(.release("k", token)) == .granted())
             #expect(try await server.cli("EXISTS", "k") == "0")
@@ -85,14 +85,14 @@ struct QuarantineTests {
             }
 
             try await server.restart()
-            // It came back from disk.
+            // The admission marker as if it was loaded from disk.
             _ = try await server.command(AdmissionMark.command(admitting: admittedRun))
             try await eventually("another connection") { node.changes.filter { $0 }.count == 2 }
             #expect(try await node.ask(.acquire("c", .random())) == .ignored)
         }
     }
 
-    @Test("FLUSHALL ends an admission for new connections, and a user who may not read the mark is still served")
+    @Test("FLUSHALL ends an admission for new connections, and a user who may not read the marker is still served")
     func mark() async throws {
         try await withRedisServer { server async throws in
             let runID = try #require(try await server.cli("INFO", "server").firstMatch(of: /run_id:(\w+)/)?.1)

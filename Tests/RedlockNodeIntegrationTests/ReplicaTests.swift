@@ -4,11 +4,11 @@ import RedlockNode
 import TestSupport
 import Testing
 
-/// A server that becomes a replica drops its own keys, and keeps its run id and its uptime when it is a master again.
+/// A server that becomes a replica drops its own keys, and keeps its run id and its uptime when it is a primary again.
 @Suite("Former replicas", .timeLimit(.minutes(2)))
 struct ReplicaTests {
-    private static func follow(_ master: RedisServer, by server: RedisServer) async throws {
-        _ = try await server.cli("REPLICAOF", "127.0.0.1", "\(master.port)")
+    private static func follow(_ primary: RedisServer, by server: RedisServer) async throws {
+        _ = try await server.cli("REPLICAOF", "127.0.0.1", "\(primary.port)")
         try await eventually("a synchronised replica") {
             try await server.cli("INFO", "replication").contains("master_link_status:up")
         }
@@ -18,15 +18,15 @@ struct ReplicaTests {
         try await node.ask(.acquire("k\(LockToken.random().wireForm)", .random()))
     }
 
-    @Test("its votes do not count, whoever was connected before; an admission or a restart ends that")
+    @Test("a former replica's votes are ignored by old and new clients, until it is admitted or restarted")
     func promoted() async throws {
-        try await withRedisServer { master async throws in
+        try await withRedisServer { primary async throws in
             try await withServerAndNode { server, node async throws in
                 #expect(try await Self.grant(from: node) == .granted())
-                try await Self.follow(master, by: server)
-                // The node says that it is read-only, and is greeted anew.
+                try await Self.follow(primary, by: server)
+                // The node replies READONLY, so the client connects again.
                 #expect(try await Self.grant(from: node) == .failed)
-                try await eventually("another greeting") { try await node.onLoop(\.refusal)?.kind == .unfit }
+                try await eventually("another handshake") { try await node.onLoop(\.refusal)?.kind == .unfit }
                 _ = try await server.cli("REPLICAOF", "NO", "ONE")
 
                 try await withNode(server.url) { newcomer async throws in
@@ -34,10 +34,10 @@ struct ReplicaTests {
                     #expect(try await Self.grant(from: newcomer) == .ignored)
                     #expect(try await newcomer.fault?.detail.hasPrefix("does not vote, because it was a replica") == true)
                     let identity = try #require(try await newcomer.onLoop(\.identity))
-                    let mark = AdmissionMark.command(admitting: identity)
-                    // It has no other way to vote, so its admission must not end.
-                    #expect(!mark.contains("EX"))
-                    _ = try await server.command(mark)
+                    let marker = AdmissionMark.command(admitting: identity)
+                    // A former replica votes only because it is admitted, so its marker must not expire.
+                    #expect(!marker.contains("EX"))
+                    _ = try await server.command(marker)
                     try await eventually("a vote after the admission") { try await Self.grant(from: newcomer) == .granted() }
                 }
                 _ = try await server.cli("DEL", "redlock.admitted")
@@ -50,7 +50,7 @@ struct ReplicaTests {
         }
     }
 
-    @Test("its admission from before does not count, although the mark comes back with the data of the promoted replica")
+    @Test("an earlier admission does not count, although its marker comes back with the data of the promoted replica")
     func failback() async throws {
         var options = NodeClientOptions.test
         options.quarantine = .seconds(60)
@@ -59,35 +59,35 @@ struct ReplicaTests {
                 let identity = try #require(try await node.onLoop(\.identity))
                 try await Self.follow(server, by: replica)
                 let connected = try ServerIdentity(ServerInfo(try await server.cli("INFO")), readAt: identity.readAt)
-                let marks = [AdmissionMark.command(admitting: connected)[2], identity.runID]
-                _ = try await server.cli("SET", "redlock.admitted", marks[0])
+                let markers = [AdmissionMark.command(admitting: connected)[2], identity.runID]
+                _ = try await server.cli("SET", "redlock.admitted", markers[0])
                 try await withNode(server.url, options: options) { node async throws in
                     try await node.waitUntilUp()
                     #expect(try await Self.grant(from: node) == .granted())
                 }
-                try await eventually("a copy") { try await replica.cli("GET", "redlock.admitted") == marks[0] }
+                try await eventually("a copy") { try await replica.cli("GET", "redlock.admitted") == markers[0] }
 
                 _ = try await replica.cli("REPLICAOF", "NO", "ONE")
                 try await Self.follow(replica, by: server)
                 _ = try await server.cli("REPLICAOF", "NO", "ONE")
-                for mark in marks {
-                    #expect(try await server.cli("GET", "redlock.admitted") == mark)
+                for marker in markers {
+                    #expect(try await server.cli("GET", "redlock.admitted") == marker)
                     try await withNode(server.url, options: options) { node async throws in
                         try await node.waitUntilUp()
                         #expect(try await Self.grant(from: node) == .ignored)
                     }
-                    // As earlier versions and scripts leave it.
-                    _ = try await server.cli("SET", "redlock.admitted", marks[1])
+                    // The marker in the format of earlier versions and scripts.
+                    _ = try await server.cli("SET", "redlock.admitted", markers[1])
                 }
             }
         }
     }
 
-    @Test("a client that met it as a replica looks again, and finds the master")
+    @Test("a client that connected to a replica checks its role again, and detects the promotion")
     func metAsReplica() async throws {
-        try await withRedisServer { master async throws in
+        try await withRedisServer { primary async throws in
             try await withRedisServer { server async throws in
-                try await Self.follow(master, by: server)
+                try await Self.follow(primary, by: server)
                 var options = NodeClientOptions.test
                 options.stallTimeout = .milliseconds(200)
                 try await withNode(server.url, options: options) { node async throws in

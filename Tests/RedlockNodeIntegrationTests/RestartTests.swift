@@ -32,7 +32,7 @@ struct RestartTests {
         }
     }
 
-    @Test("loses what was under way, and nothing of it is sent again")
+    @Test("loses the requests in flight, and none of them is sent again")
     func lost() async throws {
         try await withServerAndNode { server, node async throws in
             let token = LockToken.random()
@@ -75,14 +75,14 @@ struct RestartTests {
             _ = try await server.cli("SCRIPT", "FLUSH")
             for request in requests { #expect(try await node.ask(request) == nil) }
             #expect(try await server.cli("DBSIZE") == "0")
-            // Without fencing an acquire needs none.
+            // An acquire without fencing needs no script.
             #expect(try await node.ask(.acquire("plain", token)) == .granted())
 
             #expect(try await node.fence(requests[0].inFull) > 0)
             #expect(try await node.ask(requests[1].inFull) == .granted())
             #expect(try await node.ask(requests[2].inFull) == .granted())
             #expect(try await node.ask(requests[3].inFull) == .granted())
-            #expect(try await node.ask(TestNode.Request.stand("line", token).inFull) == .granted())
+            #expect(try await node.ask(TestNode.Request.enqueue("line", token).inFull) == .granted())
             for script in LockScripts.all where !script.name.hasSuffix("Shared") {
                 #expect(try await server.cli("SCRIPT", "EXISTS", script.digest) == "1", "\(script.name)")
             }
@@ -91,7 +91,7 @@ struct RestartTests {
         }
     }
 
-    @Test("a connection that the server closes alone is made again to the same process")
+    @Test("if the server only closes the connection, the client reconnects to the same process")
     func clientKill() async throws {
         try await withServerAndNode { server, node async throws in
             let before = try #require(try await node.onLoop(\.identity))

@@ -4,18 +4,19 @@ import RedlockNode
 import RedlockNodeModel
 import Testing
 
-/// What the scripts do on one node, one command after the other. A real server and the model must both answer like this.
+/// The rules of the scripts on one node, as sequences of commands with their expected replies.
+/// A real server and the model must both pass.
 struct ScriptStoryTests {
     @Test("The scripts keep these rules, on a real server and in the model", .timeLimit(.minutes(2)))
     func stories() async throws {
         try await withServerAndNode { server, node async throws in
-            for (name, steps) in [Self.leases, Self.line, Self.shared].joined() {
-                // Its clock stands still.
+            for (name, steps) in [Self.leases, Self.waitQueue, Self.shared].joined() {
+                // The model's clock does not advance.
                 let now = Instant(nanoseconds: 1_763_700_000_000_000_000)
                 var model = SimulatedNode(startedAt: now)
                 _ = try await node.client.command(["FLUSHALL"], timeout: .seconds(10))
                 for (number, (command, expected)) in steps.enumerated() {
-                    let reply = try await node.client.command(command.arguments { $0.believing() }, timeout: .seconds(10)).printed
+                    let reply = try await node.client.command(command.arguments { $0.withEntryLifetime() }, timeout: .seconds(10)).printed
                     #expect(expected.matches(reply), "\(name), step \(number + 1): \(command): the server says \(reply)")
                     let modelled = model.apply(command, at: now).text
                     #expect(expected.matches(modelled), "\(name), step \(number + 1): \(command): the model says \(modelled)")
@@ -33,9 +34,11 @@ struct ScriptStoryTests {
 
         init(integerLiteral value: Int64) { self = .exactly(.integer(value)) }
 
-        static let (ok, none, shared) = (Reply.exactly(.ok), Reply.exactly(.null), Reply.exactly(.value(.shared)))
-        /// Somebody else has the lock, for no longer than a minute.
-        static let later = Reply.within(-60_001 ... -2)
+        static let ok = Reply.exactly(.ok)
+        static let none = Reply.exactly(.null)
+        static let shared = Reply.exactly(.value(.shared))
+        /// A refusal, −1 − PTTL, because another client holds the lock for up to a minute.
+        static let refused = Reply.within(-60_001 ... -2)
         static func token(_ token: LockToken) -> Reply { .exactly(.value(.token(token))) }
         static func counter(_ count: UInt64) -> Reply { .exactly(.value(.counter(count))) }
 
@@ -49,28 +52,32 @@ struct ScriptStoryTests {
     }
 
     private static let k = LockKey("k")
-    private static let (lock, fence) = (NodeKey.lock(k), NodeKey.fence(k))
-    private static let (a, b, c) = (LockToken(high: 7, low: 1), LockToken(high: 7, low: 2), LockToken(high: 7, low: 3))
-    private static let (d, e) = (LockToken(high: 7, low: 4), LockToken(high: 7, low: 5))
+    private static let lock = NodeKey.lock(k)
+    private static let fence = NodeKey.fence(k)
+    private static let a = LockToken(high: 7, low: 1)
+    private static let b = LockToken(high: 7, low: 2)
+    private static let c = LockToken(high: 7, low: 3)
+    private static let d = LockToken(high: 7, low: 4)
+    private static let e = LockToken(high: 7, low: 5)
 
-    /// The client's name in line.
+    /// The member under which the client with this token waits in the queue.
     private static func member(_ token: LockToken) -> LockToken { LockToken(high: 1, low: token.low) }
 
-    private static func stand(
+    private static func enqueue(
         _ token: LockToken, as client: LockToken? = nil, since: Int64, insteadOf old: LockToken? = nil, listens: Bool = false,
         shares: Bool = false, hint: Int64 = 0
     ) -> NodeCommand {
-        let turn = QueuedRequest(
+        let request = QueuedRequest(
             member: member(client ?? token), since: since, listens: listens, token: token, ttl: 30_000, hint: hint, clamp: 1_000_000,
             fenceTTL: 60_000, isShared: shares)
-        return .enqueue(k, turn, insteadOf: old)
+        return .enqueue(k, request, insteadOf: old)
     }
 
     private static func take(_ token: LockToken) -> NodeCommand {
         .acquire(k, token: token, ttl: 30_000, hint: 1, clamp: 1_000_000, fenceTTL: 60_000)
     }
 
-    /// Gives back the lock, or the place in line.
+    /// Releases the lock, or removes the queue entry.
     private static func leave(_ token: LockToken) -> NodeCommand { .release(k, token: token, member: member(token)) }
     private static func leaveShared(_ token: LockToken, rest: Int64? = nil) -> NodeCommand {
         .releaseShared(k, token: token, member: member(token), rest: rest)
@@ -90,8 +97,8 @@ struct ScriptStoryTests {
             (take(a), 0), (.pttl(lock), -1), (.get(fence), .none),
         ],
         "a proposal is larger than the counter, and a lock that is taken is taken for its own token, too": [
-            (.set(fence, .counter(9_000_000_000_000_000), ttl: 30_000), .ok), (take(a), 9_000_000_000_000_001), (take(a), .later),
-            (take(b), .later), (leave(a), 1), (take(b), 9_000_000_000_000_002),
+            (.set(fence, .counter(9_000_000_000_000_000), ttl: 30_000), .ok), (take(a), 9_000_000_000_000_001), (take(a), .refused),
+            (take(b), .refused), (leave(a), 1), (take(b), 9_000_000_000_000_002),
         ],
         "a raise stores the larger counter if the lock is ours, and keeps it": [
             held(by: a), counted,
@@ -119,9 +126,9 @@ struct ScriptStoryTests {
             held(by: a), (.flush, .ok), (.extend(k, token: a, ttl: 90_000), 2), (.get(lock), .token(a)),
             (.pttl(lock), .within(30_001...90_000)),
         ],
-        "a key that an operator took away from a client is not stored again for it, but for others": [
+        "after a forced release, the key is not stored again for that lease, but for others": [
             held(by: a), (.set(.broken(k, .token(a)), .text("1"), ttl: 30_000), .ok),
-            // It is marked before the key is gone, and what is there is still the holder's.
+            // The marker has no effect while the key still has the holder's token.
             (.extend(k, token: a, ttl: 90_000), 1), (.delete(lock), 1), (.extend(k, token: a, ttl: 90_000), 0), (.get(lock), .none),
             (.extend(k, token: b, ttl: 90_000), 2),
         ],
@@ -139,50 +146,51 @@ struct ScriptStoryTests {
         ],
     ]
 
-    // MARK: - Waiting in line
+    // MARK: - Wait queue
 
-    private static let line: Stories = [
+    private static let waitQueue: Stories = [
         "each release hands the lock to the client that asked first, and the last one deletes it": [
-            held(by: c), (stand(b, since: 2), .later), (stand(a, since: 1), .later), (.get(lock), .token(c)), (leave(c), 1),
+            held(by: c), (enqueue(b, since: 2), .refused), (enqueue(a, since: 1), .refused), (.get(lock), .token(c)), (leave(c), 1),
             (.get(lock), .token(a)), (leave(a), 1), (.get(lock), .token(b)), (leave(b), 1), (.get(lock), .none),
         ],
         "a client that has the lock with an empty value keeps it": [
-            (.set(lock, .text(""), ttl: 30_000), .ok), (stand(a, since: 1), .later), (.pttl(lock), .within(1...30_000)),
+            (.set(lock, .text(""), ttl: 30_000), .ok), (enqueue(a, since: 1), .refused), (.pttl(lock), .within(1...30_000)),
             (.get(lock), .none),
         ],
         "a holder that finds its key with a client that waits gets it back before all others": [
-            (stand(a, since: 1), 1), (stand(b, since: 2), .later), (.get(lock), .token(a)), (.extend(k, token: c, ttl: 30_000), 0),
+            (enqueue(a, since: 1), 1), (enqueue(b, since: 2), .refused), (.get(lock), .token(a)), (.extend(k, token: c, ttl: 30_000), 0),
             (leave(a), 1), (.get(lock), .token(c)), (.extend(k, token: c, ttl: 30_000), 1), (leave(c), 1), (.get(lock), .token(b)),
             // Unless it has released the lock since.
             (.extend(k, token: c, ttl: 30_000), 0), (leave(c), 0), (leave(b), 1), (.get(lock), .none),
         ],
-        "a holder whose lock an operator took away does not come first": [
+        "a holder whose lock was released by force is not put at the head of the queue": [
             held(by: b), (.set(.broken(k, .token(a)), .text("1"), ttl: 30_000), .ok), (.extend(k, token: a, ttl: 30_000), 0),
             (leave(b), 1),
             (.get(lock), .none),
         ],
         "a release of another token gives nothing away": [
-            held(by: c), (stand(a, since: 1), .later), (leave(b), 0), (.get(lock), .token(c)), (leave(c), 1), (.get(lock), .token(a)),
+            held(by: c), (enqueue(a, since: 1), .refused), (leave(b), 0), (.get(lock), .token(c)), (leave(c), 1), (.get(lock), .token(a)),
         ],
-        "a client that leaves the line does not get the lock": [
-            held(by: c), (stand(a, since: 1), .later), (stand(b, since: 2), .later), (leave(a), 0), (leave(c), 1),
+        "a client that leaves the queue does not get the lock": [
+            held(by: c), (enqueue(a, since: 1), .refused), (enqueue(b, since: 2), .refused), (leave(a), 0), (leave(c), 1),
             (.get(lock), .token(b)),
         ],
-        "a late release of the former token leaves the client its new place": [
-            held(by: c), (stand(a, since: 1), .later), (stand(b, as: a, since: 1, insteadOf: a), .later), (leave(a), 0), (leave(c), 1),
+        "a late release of the former token leaves the client's renewed entry in the queue": [
+            held(by: c), (enqueue(a, since: 1), .refused), (enqueue(b, as: a, since: 1, insteadOf: a), .refused), (leave(a), 0),
+            (leave(c), 1),
             (.get(lock), .token(b)),
         ],
-        "a request for a place gives back the lock that the former token got, and takes it if nobody is ahead": [
-            (stand(b, since: 2), 1), (.get(lock), .token(b)), (stand(a, since: 1), .later),
-            (stand(c, as: b, since: 2, insteadOf: b), -1),
+        "an enqueue request gives back the lock that the former token got, and takes it if nobody is ahead": [
+            (enqueue(b, since: 2), 1), (.get(lock), .token(b)), (enqueue(a, since: 1), .refused),
+            (enqueue(c, as: b, since: 2, insteadOf: b), -1),
             (.get(lock), .token(a)), (leave(a), 1), (.get(lock), .token(c)),
         ],
-        "a client that nobody can tell is passed over": [
-            held(by: c), (stand(a, since: 1, listens: true), .later), (stand(b, since: 2), .later), (leave(c), 1),
+        "a waiter whose channel has no subscriber is skipped": [
+            held(by: c), (enqueue(a, since: 1, listens: true), .refused), (enqueue(b, since: 2), .refused), (leave(c), 1),
             (.get(lock), .token(b)),
         ],
         "a lock that is handed over has a larger fencing token than before": [
-            held(by: c), (.set(fence, .counter(9_000_000_000_000_000), ttl: 30_000), .ok), (stand(a, since: 1, hint: 1), .later),
+            held(by: c), (.set(fence, .counter(9_000_000_000_000_000), ttl: 30_000), .ok), (enqueue(a, since: 1, hint: 1), .refused),
             (leave(c), 1), (.get(fence), .counter(9_000_000_000_000_001)),
         ],
     ]
@@ -195,34 +203,34 @@ struct ScriptStoryTests {
             (.setIfAbsent(k, token: c, ttl: 1_000), .none), (.pttl(lock), .within(30_001...40_000)), (leaveShared(b), 1),
             (.pttl(lock), .within(1...20_000)), (leaveShared(b), 0), (.get(lock), .shared), (leaveShared(a), 1), (.get(lock), .none),
         ],
-        "nobody joins a lock that one client has alone": [
+        "no reader joins an exclusive lock": [
             held(by: a), (.acquireShared(k, token: b, ttl: 30_000), 0), (.get(lock), .token(a)),
             (.extendShared(k, token: b, ttl: 30_000), 0),
             (leaveShared(b), 0), (leave(a), 1), (.get(lock), .none),
         ],
-        "nobody joins a lock for which somebody waits to have it alone": [
-            (.acquireShared(k, token: a, ttl: 30_000), 1), (stand(b, since: 1), -1), (.acquireShared(k, token: c, ttl: 30_000), 0),
+        "no reader joins while a writer waits": [
+            (.acquireShared(k, token: a, ttl: 30_000), 1), (enqueue(b, since: 1), -1), (.acquireShared(k, token: c, ttl: 30_000), 0),
             (leaveShared(a), 1), (.get(lock), .token(b)),
         ],
-        "those who want to share it and come in a run get it together, and those behind them wait": [
-            held(by: c), (stand(a, since: 1, shares: true), .later), (stand(b, since: 2, shares: true), .later),
-            (stand(d, since: 3), .later),
-            (stand(e, since: 4, shares: true), .later), (leave(c), 1), (.get(lock), .shared), (leaveShared(a), 1),
+        "consecutive readers in the queue get the lock together, and the waiters behind them stay queued": [
+            held(by: c), (enqueue(a, since: 1, shares: true), .refused), (enqueue(b, since: 2, shares: true), .refused),
+            (enqueue(d, since: 3), .refused),
+            (enqueue(e, since: 4, shares: true), .refused), (leave(c), 1), (.get(lock), .shared), (leaveShared(a), 1),
             (.get(lock), .shared),
             (leaveShared(b), 1), (.get(lock), .token(d)),
         ],
-        "a client that shares the lock keeps its share at a node where it is still in line and cannot be told": [
-            held(by: c), (stand(a, since: 1, listens: true, shares: true), .later), (.delete(lock), 1),
+        "a reader keeps its share at a node where it is still queued and cannot be notified": [
+            held(by: c), (enqueue(a, since: 1, listens: true, shares: true), .refused), (.delete(lock), 1),
             // The other nodes gave it the lock, and this one learns it from an extension.
-            (.extendShared(k, token: a, ttl: 30_000), 2), (stand(b, since: 2), -1), (.get(lock), .shared), (leaveShared(a), 1),
+            (.extendShared(k, token: a, ttl: 30_000), 2), (enqueue(b, since: 2), -1), (.get(lock), .shared), (leaveShared(a), 1),
             (.get(lock), .token(b)),
         ],
         "a client whose share was taken away does not keep the lock taken for longer": [
             (.acquireShared(k, token: a, ttl: 30_000), 1), (leaveShared(b, rest: 60_000), 0), (.pttl(lock), .within(1...30_000)),
             (leaveShared(a, rest: 60_000), 1), (.pttl(lock), .within(30_001...60_000)),
         ],
-        "a client that lets others share its lock keeps it for as long as before": [
-            held(by: a, for: 60_000), (stand(b, since: 1, shares: true), .later), (.extendShared(k, token: a, ttl: 1_000), 1),
+        "a writer that downgrades to a reader keeps its expiry": [
+            held(by: a, for: 60_000), (enqueue(b, since: 1, shares: true), .refused), (.extendShared(k, token: a, ttl: 1_000), 1),
             (.get(lock), .shared), (.pttl(lock), .within(50_000...60_000)), (leaveShared(b), 1),
             (.pttl(lock), .within(50_000...60_000)),
         ],

@@ -14,15 +14,16 @@ struct StallTests {
         return options
     }
 
-    @Test("answers late, in order and on the same connection, if it goes on before the limit")
+    @Test("answers late, in order and on the same connection, if it resumes before the stall timeout")
     func late() async throws {
         try await withServerAndNode { server, node async throws in
-            let (mine, other) = (LockToken.random(), LockToken.random())
+            let mine = LockToken.random()
+            let other = LockToken.random()
             server.pause()
             let tickets = try await node.write([
                 .acquire("k", mine), .acquire("k", other), .extend("k", mine), .release("k", mine), .acquire("k", other),
             ])
-            // A bounded look, since one cannot wait for nothing: sweeps in this time must not drop the connection.
+            // Timeout checks must not drop the connection. That can be observed only for a limited time.
             for _ in 0..<20 {
                 try await node.sweep()
                 try await Task.sleep(for: .milliseconds(10))
@@ -38,7 +39,7 @@ struct StallTests {
         }
     }
 
-    @Test("is dropped after the limit with all that was under way reported lost, and is back when it goes on")
+    @Test("is dropped after the stall timeout with all requests in flight reported lost, and is back when it resumes")
     func dropped() async throws {
         try await withServerAndNode(options: Self.impatient) { server, node async throws in
             let token = LockToken.random()
@@ -100,7 +101,7 @@ struct StallTests {
         try await withServerAndNode(options: options) { server, node async throws in
             server.pause()
             var written: [LockToken] = []
-            // What an owner does who wants to write far more than may be in flight.
+            // Acts like a coordinator that has far more requests than may be in flight.
             for _ in 0..<10_000 where try await node.onLoop({ $0.capacity }) > 0 {
                 let token = LockToken.random()
                 written.append(token)

@@ -5,7 +5,8 @@ import RedlockNode
 import TestSupport
 import Testing
 
-/// Each problem with certificates has its own message. The words of server and library differ, so each problem is caused for real.
+/// Each problem with certificates has its own message. The wording depends on the server and the TLS library, so each
+/// problem is caused for real.
 @Suite("TLS", .timeLimit(.minutes(2)))
 struct TLSTests {
     private static let untrusted =
@@ -27,7 +28,7 @@ struct TLSTests {
         #expect(fault == NodeFault(.tls, "cannot be used over TLS: \(cause)"), sourceLocation: sourceLocation)
     }
 
-    @Test("with the right CA it is up, by name and by address, and locks", arguments: ["localhost", "127.0.0.1"])
+    @Test("with the correct CA, the client connects by name and by address, and locks", arguments: ["localhost", "127.0.0.1"])
     func rightCA(host: String) async throws {
         let authority = try await CertificateAuthority()
         try await withTLS(authority) { server async throws in
@@ -43,7 +44,8 @@ struct TLSTests {
 
     @Test("another CA than the certificate's, and none, are refused")
     func wrongCA() async throws {
-        let (authority, other) = (try await CertificateAuthority(), try await CertificateAuthority())
+        let authority = try await CertificateAuthority()
+        let other = try await CertificateAuthority()
         try await withTLS(authority) { server async throws in
             try await expectTLSFault("rediss://localhost:\(server.port)?ca=\(other.certificatePath)", Self.untrusted)
             // The system's roots do not know it either.
@@ -84,7 +86,7 @@ struct TLSTests {
         }
     }
 
-    @Test("a server that speaks only what is too old is refused", arguments: [("TLSv1.1", ""), ("TLSv1.2", "&tls=1.3")])
+    @Test("a server that supports only older TLS versions is refused", arguments: [("TLSv1.1", ""), ("TLSv1.2", "&tls=1.3")])
     func oldVersion(server version: String, parameter: String) async throws {
         let authority = try await CertificateAuthority()
         // OpenSSL itself has given up the old versions, unless it is told not to care.
@@ -131,7 +133,8 @@ struct TLSTests {
 
     @Test("a server that wants a client certificate gets it", arguments: ["TLSv1.2", "TLSv1.3"])
     func clientCertificate(version: String) async throws {
-        let (authority, other) = (try await CertificateAuthority(), try await CertificateAuthority())
+        let authority = try await CertificateAuthority()
+        let other = try await CertificateAuthority()
         try await withTLS(authority, extra: ["tls-auth-clients yes", "tls-protocols \(version)"]) { server async throws in
             let good = try await authority.clientCertificate()
             try await withNode("\(server.url)&cert=\(good.certificatePath)&key=\(good.keyPath)") { node async throws in
@@ -154,7 +157,8 @@ struct TLSTests {
     func replacedCertificate() async throws {
         let authority = try await CertificateAuthority()
         try await withTLS(authority, extra: ["tls-auth-clients yes"]) { server async throws in
-            let (used, new) = (try await authority.clientCertificate(days: 0), try await authority.clientCertificate())
+            let used = try await authority.clientCertificate(days: 0)
+            let new = try await authority.clientCertificate()
             try await withNode("\(server.url)&cert=\(used.certificatePath)&key=\(used.keyPath)") { node async throws in
                 _ = try await node.waitForFault { $0.detail.contains("has expired") }
                 for (old, new) in [(used.keyPath, new.keyPath), (used.certificatePath, new.certificatePath)] {
@@ -168,7 +172,8 @@ struct TLSTests {
     @Test("a certificate file that is missing for a moment does not keep a client from connecting again")
     func missingCA() async throws {
         let authority = try await CertificateAuthority()
-        let (file, elsewhere) = (authority.certificatePath, authority.certificatePath + ".moved")
+        let file = authority.certificatePath
+        let elsewhere = authority.certificatePath + ".moved"
         try await withTLS(authority) { server async throws in
             try await withNode(server.url) { node async throws in
                 try await node.waitUntilUp()
@@ -182,7 +187,8 @@ struct TLSTests {
     @Test("files that cannot be used are named before anything is connected to")
     func files() async throws {
         let authority = try await CertificateAuthority()
-        let (one, other) = (try await authority.clientCertificate(), try await authority.clientCertificate())
+        let one = try await authority.clientCertificate()
+        let other = try await authority.clientCertificate()
         func detail(_ query: String) -> String? {
             let fault = #expect(throws: NodeFault.self) { try TestNode("rediss://localhost?\(query)") }
             #expect(fault?.kind == .tls)

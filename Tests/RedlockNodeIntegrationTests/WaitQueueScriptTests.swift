@@ -5,10 +5,11 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// What only a real server shows of the line for a lock (Protocol.md#waiting-in-line). `ScriptStoryTests` has the rules.
-@Suite("Line", .timeLimit(.minutes(2)))
+/// The behaviour of the wait queue that only a real server shows (Protocol.md#wait-queue).
+/// `ScriptStoryTests` has the rules.
+@Suite("Wait queue", .timeLimit(.minutes(2)))
 struct WaitQueueScriptTests {
-    /// A client in line. Its names are as long as real ones.
+    /// A client in the wait queue. Its member and its token are as long as real ones.
     private struct Waiter {
         let member: String
         let token: String
@@ -33,14 +34,16 @@ struct WaitQueueScriptTests {
         }
     }
 
+    /// Runs the enqueue script for a waiter, and returns the reply.
+    ///
     /// - Parameters:
-    ///   - belief: for how many milliseconds the server believes that the client is there. Long, so that a busy machine changes nothing.
+    ///   - lifetime: how long the entry stays valid, in milliseconds. The default outlasts any delay on a busy machine.
     ///   - hint: 0 without fencing.
     @discardableResult
-    private func stand(
-        _ waiter: Waiter, on server: RedisServer, listens: Bool = false, belief: Int = 600_000, hint: Int = 0
+    private func enqueue(
+        _ waiter: Waiter, on server: RedisServer, listens: Bool = false, lifetime: Int = 600_000, hint: Int = 0
     ) async throws -> Int {
-        let script = LockScripts.enqueue.believing(milliseconds: belief)
+        let script = LockScripts.enqueue.withEntryLifetime(milliseconds: lifetime)
         #expect(script != LockScripts.enqueue.source)
         let answer = try await server.cli(
             "EVAL", script, "1", "k", waiter.token, "30000", waiter.member, waiter.since, "", listens ? "1" : "0", "\(hint)", "1000000",
@@ -49,17 +52,17 @@ struct WaitQueueScriptTests {
     }
 
     private func release(_ token: String, of waiter: Waiter? = nil, on server: RedisServer) async throws -> String {
-        try await server.command(["EVAL", LockScripts.release.believing(), "1", "k", token] + (waiter.map { [$0.member] } ?? []))
+        try await server.command(["EVAL", LockScripts.release.withEntryLifetime(), "1", "k", token] + (waiter.map { [$0.member] } ?? []))
     }
 
-    private func line(_ server: RedisServer) async throws -> [String] {
+    private func queue(_ server: RedisServer) async throws -> [String] {
         try await server.cli("ZRANGE", "redlock.line:k", "0", "-1").split(separator: "\n").map(String.init)
     }
 
-    @Test("what a line needs expires, and is gone when nobody waits")
+    @Test("the keys of a wait queue expire, and are deleted when nobody waits")
     func expiry() async throws {
         try await withHeldLock { server async throws in
-            try await stand(a, on: server)
+            try await enqueue(a, on: server)
             for key in ["redlock.line:k", "redlock.turn:k"] { #expect(try await server.milliseconds("PTTL", key) > 0) }
             #expect(try await release(Self.holder, on: server) == "1")
             #expect(try await release(a.token, of: a, on: server) == "1")
@@ -67,23 +70,23 @@ struct WaitQueueScriptTests {
         }
     }
 
-    @Test("a server whose memory is full gives neither the lock nor a place in line, and still takes the lock back")
+    @Test("a server whose memory is full gives neither the lock nor a queue entry, and still releases the lock")
     func fullMemory() async throws {
         try await withHeldLock { server async throws in
             _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
-            func stand() async throws -> String {
+            func enqueue() async throws -> String {
                 try await server.cli(
                     "EVAL", LockScripts.enqueue.source, "1", "k", a.token, "30000", a.member, a.since, "", "5", "1", "1000000", "60000")
             }
-            #expect(try await stand().contains("OOM"))
+            #expect(try await enqueue().contains("OOM"))
             #expect(try await server.cli("EXISTS", "redlock.line:k", "redlock.turn:k") == "0")
             #expect(try await release(Self.holder, on: server) == "1")
-            #expect(try await stand().contains("OOM"))
+            #expect(try await enqueue().contains("OOM"))
             #expect(try await server.cli("DBSIZE") == "0")
         }
     }
 
-    @Test("a server whose memory is full extends shares, raises fencing tokens, and lets operators take locks away")
+    @Test("a server whose memory is full extends shares, raises fencing tokens, and lets operators release locks by force")
     func extendingWithFullMemory() async throws {
         try await withRedisServer { server async throws in
             let own = b.token
@@ -99,42 +102,42 @@ struct WaitQueueScriptTests {
         }
     }
 
-    @Test("a lock that cannot be handed on is deleted, so that others can take it")
+    @Test("a lock that cannot be handed over is deleted, so that others can take it")
     func cannotHandOver() async throws {
         try await withHeldLock { server async throws in
             _ = try await server.cli("LPUSH", "redlock.fence:k", "no counter")
-            try await stand(a, on: server, hint: 1_700_000_000_000_000)
+            try await enqueue(a, on: server, hint: 1_700_000_000_000_000)
             #expect(try await release(Self.holder, on: server) == "1")
             #expect(try await server.cli("EXISTS", "k") == "0")
         }
     }
 
-    @Test("an operator who takes a lock away takes its holder out of the line")
+    @Test("a forced release removes the holder from the wait queue")
     func takenAway() async throws {
         try await withHeldLock { server async throws in
-            #expect(try await server.cli("EVAL", LockScripts.extend.believing(), "1", "k", a.token, "30000") == "0")
-            #expect(try await line(server) == [a.token])
+            #expect(try await server.cli("EVAL", LockScripts.extend.withEntryLifetime(), "1", "k", a.token, "30000") == "0")
+            #expect(try await queue(server) == [a.token])
             #expect(try await server.cli("EVAL", LockScripts.breakSource, "1", "k", Self.holder, a.token, "60000") == "1")
-            #expect(try await line(server).isEmpty)
+            #expect(try await queue(server).isEmpty)
         }
     }
 
-    @Test("a client that has not asked again is passed over")
+    @Test("a waiter that has not renewed its entry is skipped")
     func gone() async throws {
         try await withHeldLock { server async throws in
-            try await stand(a, on: server, belief: -1)
+            try await enqueue(a, on: server, lifetime: -1)
             #expect(try await release(Self.holder, on: server) == "1")
             #expect(try await server.cli("EXISTS", "k") == "0")
         }
     }
 
-    @Test("a client that is gone is passed over, also if somebody watches all channels")
+    @Test("a waiter that has disconnected is skipped, even if a monitor subscribes to all channels")
     func monitored() async throws {
         try await withHeldLock { server async throws in
             let monitor = Task { try? await Program("redis-cli").run(["-s", server.unixSocketPath, "PSUBSCRIBE", "*"], seconds: 60) }
-            try await eventually("somebody watches") { try await server.cli("PUBSUB", "NUMPAT") == "1" }
-            try await stand(a, on: server, listens: true)
-            try await stand(b, on: server)
+            try await eventually("a pattern subscriber") { try await server.cli("PUBSUB", "NUMPAT") == "1" }
+            try await enqueue(a, on: server, listens: true)
+            try await enqueue(b, on: server)
             _ = try await release(Self.holder, on: server)
             #expect(try await server.cli("GET", "k") == b.token)
             _ = try await server.cli("CLIENT", "KILL", "TYPE", "pubsub")
@@ -142,7 +145,7 @@ struct WaitQueueScriptTests {
         }
     }
 
-    /// Notes the locks that are handed to an inbox.
+    /// Records the latest handover message of a subscription.
     private final class Listener: NodeClientDelegate, Sendable {
         private let latest = Mutex<Handover?>(nil)
         var handover: Handover? { latest.withLock(\.self) }
@@ -152,28 +155,29 @@ struct WaitQueueScriptTests {
         func nodeChanged(_ id: NodeID, isUp: Bool) {}
     }
 
-    @Test("the message about a lock proves that it counts, unless the server was a replica since its greeting")
+    @Test("a handover message proves that it counts, unless the server was a replica since the handshake")
     func proof() async throws {
         try await withServerAndNode { server, node async throws in
             let listener = Listener()
-            let inbox = NodeClient(listeningTo: 7, beside: node.client)
-            inbox.delegate = listener
-            inbox.start()
-            defer { inbox.close() }
-            try await eventually("somebody listens") { try await server.cli("PUBSUB", "CHANNELS").contains("redlock.inbox:") }
+            let subscription = NodeClient(listeningTo: 7, beside: node.client)
+            subscription.delegate = listener
+            subscription.start()
+            defer { subscription.close() }
+            try await eventually("a subscriber") { try await server.cli("PUBSUB", "CHANNELS").contains("redlock.inbox:") }
 
             func handOver(kind: String) async throws -> Handover {
-                let (token, member) = (LockToken.random().wireForm, LockToken(high: 7, low: 9).wireForm)
+                let token = LockToken.random().wireForm
+                let member = LockToken(high: 7, low: 9).wireForm
                 _ = try await server.cli("SET", "k", Self.holder, "PX", "30000")
                 _ = try await server.cli(
-                    "EVAL", LockScripts.enqueue.believing(), "1", "k", token, "30000", member, "1", "", kind, "0", "1", "1")
+                    "EVAL", LockScripts.enqueue.withEntryLifetime(), "1", "k", token, "30000", member, "1", "", kind, "0", "1", "1")
                 _ = try await release(Self.holder, on: server)
                 try await eventually("a message") { listener.handover?.token.wireForm == token }
                 return try #require(listener.handover)
             }
-            // The answer to this tells the clock.
+            // The TIME that follows this request gives the client a reading of the server's clock.
             #expect(try await node.ask(.acquire("other", .random())) == .granted())
-            // A message that takes long on a busy machine needs a question.
+            // A message that is delayed on a busy machine does not count by itself, so this retries.
             try await eventually("a message that counts") {
                 let proof = try await handOver(kind: "5").proof
                 return try await node.onLoop { $0.confirms(proof) }

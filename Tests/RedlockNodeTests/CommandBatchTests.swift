@@ -13,7 +13,7 @@ struct CommandBatchTests {
     static let all = NodeSet.all(3)
     static let ticket = NodeTicket(.acquire, lease: 0, round: 0)
 
-    /// A command of these arguments, encoded apart from the code under test.
+    /// Encodes a command as RESP, independently of the code under test.
     private static func command(_ arguments: String...) -> String {
         arguments.reduce("*\(arguments.count)\r\n") { $0 + "$\($1.utf8.count)\r\n\($1)\r\n" }
     }
@@ -108,7 +108,7 @@ struct CommandBatchTests {
                 == Self.command("SET", "orders/42", Self.digits, "NX", "PX", "1000"))
     }
 
-    @Test("a holder's name stands behind the token, in every command and both forms", arguments: [CommandBatch.ScriptForm.digest, .source])
+    @Test("a holder's name follows the token, in every command and both forms", arguments: [CommandBatch.ScriptForm.digest, .source])
     func named(form: CommandBatch.ScriptForm) {
         let name = String(repeating: "ü", count: 64)
         let value = "\(Self.digits) \(name)"
@@ -134,11 +134,12 @@ struct CommandBatchTests {
     }
 
     @Test(
-        "a place in line is asked for with its name, its time, the token it replaces, and what the node needs later",
+        "an enqueue request has its member, its time, the token it replaces, and the arguments for a later handover",
         arguments: [nil, "größe"])
     func places(holder: String?) {
         let suffix = holder.map { " \($0)" } ?? ""
-        let (old, member) = ("00000000000000010000000000000002", "00000000000000070000000000000009")
+        let old = "00000000000000010000000000000002"
+        let member = "00000000000000070000000000000009"
         var batch = CommandBatch(allocator: ByteBufferAllocator(), holder: holder)
         var place = QueuePosition(inbox: 7, lease: 9, since: 1_763_700_000_123)
         batch.append(
@@ -202,7 +203,7 @@ struct CommandBatchTests {
 
     // MARK: - Runs
 
-    /// The runs as nodes and text.
+    /// The nodes and the bytes of each run, as text.
     private func runs(_ batch: CommandBatch) -> [(NodeSet, String)] {
         batch.runs.map { ($0.nodes, batch.buffer.getString(at: $0.bytes.lowerBound, length: $0.bytes.count) ?? "?") }
     }
@@ -227,7 +228,7 @@ struct CommandBatchTests {
         #expect(!batch.isEmpty)
     }
 
-    @Test("a cleared batch begins anew and leaves the bytes that others still hold alone")
+    @Test("clearing a batch empties it, and does not change bytes that a connection still holds")
     func clear() {
         var batch = CommandBatch(allocator: ByteBufferAllocator())
         let first = append("first", to: Self.all, &batch)

@@ -4,12 +4,13 @@ import Testing
 
 @Suite("LockScripts")
 struct LockScriptsTests {
-    /// What the system's own tool makes of the text.
+    /// The SHA-1 of a text, as the system's own tool computes it.
     private static func sha1sum(_ text: String) throws -> String {
         let process = Process()
-        let (input, output) = (Pipe(), Pipe())
+        let input = Pipe()
+        let output = Pipe()
         process.executableURL = URL(fileURLWithPath: "/bin/sh")
-        // A Mac has the second one.
+        // macOS has shasum instead of sha1sum.
         process.arguments = ["-c", "if command -v sha1sum >/dev/null; then sha1sum; else shasum; fi"]
         process.standardInput = input
         process.standardOutput = output
@@ -33,19 +34,23 @@ struct LockScriptsTests {
         #expect(Set(LockScripts.all.map(\.digest)).count == count)
     }
 
-    @Test("a script writes only what it was told by KEYS, or what belongs to that lock, so that it may be sent to any server")
+    @Test("a script uses only the keys in KEYS and keys that are derived from the lock's name")
     func keysAreDeclared() throws {
+        let allowed = [
+            "lockKey", "counterKey", "queueKey", "entriesKey", "readersKey", "markerKey", "channel", "'TIME'", "'INFO'",
+        ]
         for script in LockScripts.all {
             for line in script.source.split(separator: "\n") where line.contains("redis.") {
-                let isDeclared = ["KEYS[1]", "KEYS[2]", "line", "turns", "counter", "readers", "inbox", "'TIME'", "'INFO'"].contains {
-                    line.contains($0)
-                }
-                #expect(isDeclared, "\(script.name): \(line)")
+                #expect(allowed.contains { line.contains($0) }, "\(script.name): \(line)")
+            }
+            for definition in script.source.matches(of: /local \w+Key = (.*)/) {
+                let value = definition.1
+                #expect(value.hasPrefix("KEYS[") || value.contains(".. lockKey"), "\(script.name): \(definition.0)")
             }
         }
     }
 
-    @Test("a user who was given the rights for earlier versions may still run all scripts")
+    @Test("a user with the ACL permissions for earlier versions may still run all scripts")
     func commands() {
         let allowed: Set = [
             "DEL", "EXISTS", "GET", "HDEL", "HGET", "HSET", "INFO", "PEXPIRE", "PEXPIREAT", "PTTL", "PUBLISH", "PUBSUB",

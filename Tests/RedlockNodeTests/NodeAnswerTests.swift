@@ -3,7 +3,7 @@ import Testing
 
 @testable import RedlockNode
 
-/// Reply → vote, by the tables in Fixtures/replies.
+/// The translation of replies into votes, checked against the tables in Fixtures/replies.
 @Suite("NodeAnswer")
 struct NodeAnswerTests {
     private static func rows() throws -> [FixtureFile.Row] {
@@ -11,11 +11,11 @@ struct NodeAnswerTests {
     }
 
     private static let kinds: [String: NodeTicket.Kind] = [
-        "acquire": .acquire, "fenced acquire": .fencedAcquire, "raise": .raise, "extend": .extend, "release": .release, "stand": .enqueue,
-        "fenced stand": .fencedEnqueue, "plain extend": .plainExtend, "plain release": .plainRelease,
+        "acquire": .acquire, "fenced acquire": .fencedAcquire, "raise": .raise, "extend": .extend, "release": .release, "enqueue": .enqueue,
+        "fenced enqueue": .fencedEnqueue, "plain extend": .plainExtend, "plain release": .plainRelease,
     ]
 
-    /// An answer in the words of the tables: what it is, and after a colon what it complained of.
+    /// Formats an answer as the tables do: the vote, and after a colon the fault.
     private static func words(_ answer: NodeAnswer, _ fault: NodeFault?) -> String {
         let vote =
             switch answer.vote {
@@ -45,7 +45,7 @@ struct NodeAnswerTests {
         }
     }
 
-    @Test("a reply that reads well leaves an earlier complaint alone")
+    @Test("a valid reply leaves an earlier fault unchanged")
     func faultIsKept() throws {
         let earlier = NodeFault(.notServing, "earlier")
         var fault: NodeFault? = earlier

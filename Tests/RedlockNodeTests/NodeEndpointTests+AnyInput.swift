@@ -2,7 +2,7 @@ import Foundation
 import RedlockNode
 import Testing
 
-/// Random URLs.
+/// Property tests of the URL parser with random input.
 extension NodeEndpointTests {
     @Test("reads back what was put into a URL", arguments: 0..<8)
     func roundTrip(seed: UInt64) throws {
@@ -38,7 +38,7 @@ extension NodeEndpointTests {
             let tail = (0..<Int.random(in: 0...24, using: &random)).map { _ in random.pick(bytes) }
             text += String(decoding: tail, as: UTF8.self)
             guard let endpoint = try? NodeEndpoint(text) else { continue }
-            // What it accepts it can show, and read again as the same node.
+            // The description of an accepted URL parses as the same node.
             #expect(try NodeEndpoint(endpoint.description).identity == endpoint.identity, "\(text.debugDescription)")
         }
     }
@@ -103,7 +103,7 @@ extension NodeEndpointTests {
         }
     }
 
-    /// All that can get into a log: `print`, `debugPrint` and `dump`.
+    /// Every rendering of a value that can get into a log: `print`, `debugPrint` and `dump`.
     static func everyText(of value: Any) -> [String] {
         var dumped = ""
         dump(value, to: &dumped)
@@ -153,7 +153,7 @@ extension NodeEndpointTests {
 
 /// A small generator with a seed, so that a failure happens again.
 struct SplitMix64: RandomNumberGenerator {
-    /// The seed, and then where the sequence is.
+    /// The generator's state, which starts as the seed.
     var state: UInt64
 
     /// The next number of the sequence.

@@ -1,7 +1,7 @@
 import RedlockNode
 import Testing
 
-/// What is refused.
+/// URLs that the parser rejects, by error.
 extension NodeEndpointTests {
     private static let bad: [NodeEndpointError: [String]] = [
         .scheme: [

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("NodeEndpoint")
 struct NodeEndpointTests {
-    /// A URL and all that is to be read from it.
+    /// A valid URL, and the values that the parser must extract from it.
     struct Good: Sendable, CustomTestStringConvertible {
         let url: String
         let address: NodeEndpoint.Address

@@ -7,7 +7,7 @@ import Testing
 @Suite("NodeFault")
 struct NodeFaultTests {
     @Test(
-        "a server's words are shown without the arguments it repeats",
+        "a server's error is shown without the arguments that it echoes",
         arguments: [
             ("ERR unknown command 'FOO', with args beginning with: 'secret' 'x' ", "ERR unknown command 'FOO'"),
             ("ERR unknown command `AUTH`, with args beginning with: `secret`, ", "ERR unknown command `AUTH`"),
@@ -42,7 +42,7 @@ struct NodeFaultTests {
         #expect(NodeFault.safe("ERR größe e\u{301} 漢字 🔒") == "ERR größe e\u{301} 漢字 🔒")
     }
 
-    @Test("it is cut at 200 characters, and spaces and commas at its end go")
+    @Test("text is truncated to 200 characters, and trailing spaces and commas are removed")
     func length() {
         #expect(NodeFault.safe(String(repeating: "x", count: 1_000)) == String(repeating: "x", count: 200))
         #expect(NodeFault.safe(String(repeating: "x", count: 199) + "   y").count == 199)
@@ -102,7 +102,7 @@ struct NodeFaultTests {
     }
 
     @Test(
-        "an error of the operating system is said in words",
+        "an error of the operating system is explained in plain words",
         arguments: [
             (ECONNREFUSED, "connection refused"), (ETIMEDOUT, "timed out"), (EHOSTUNREACH, "no route"),
             (ENETUNREACH, "network is unreachable"),

@@ -62,7 +62,7 @@ struct RESPDecoderTests {
     }
 
     @Test(
-        "an array header for more than can be is refused without memory",
+        "an array header with an excessive count is refused without allocating",
         arguments: ["1048577", "1000000000", "2147483647", "4294967296", "9223372036854775807", "99999999999999999999"])
     func hugeArray(count: String) throws {
         let decoder = try #require(RESPDecoder())
@@ -144,7 +144,7 @@ struct RESPDecoderTests {
     }
 
     @Test(
-        "what is no message about a lock is not taken for one, whatever it is made of",
+        "no other reply is mistaken for a handover message",
         arguments: [
             "*3\r\n:7\r\n:0\r\n:0\r\n", "*3\r\n$7\r\nmessage\r\n$1\r\nx\r\n:5\r\n", "*3\r\n$-1\r\n*-1\r\n$-1\r\n",
             "*3\r\n$7\r\nmessage\r\n:900\r\n:900\r\n",
@@ -155,7 +155,7 @@ struct RESPDecoderTests {
     }
 
     @Test(
-        "a message about a lock has a proof, or none from earlier versions; more words are something else",
+        "a handover message has a proof, or none if it is from an earlier version; one with more words is rejected",
         arguments: [
             ("", true, false), (" 1795000000000000 ab12", true, true), (" 1795000000000000", false, false), (" 1 a b", false, false),
         ])

@@ -13,7 +13,7 @@ struct RESPWriterTests {
     }
 
     @Test(
-        "an integer is written as its decimal digits, with their number before it",
+        "an integer is written as its decimal digits, preceded by their count",
         arguments: [0, 1, -1, 9, 10, -9, -10, 99, 100, 1_763_700_000_123_456, Int64.max, .max - 1, .min, .min + 1])
     func integers(value: Int64) {
         let digits = "\(value)"
@@ -52,7 +52,7 @@ struct RESPWriterTests {
         #expect(written { $0.bulk(token) } == "$32\r\n0123456789abcdef0000000000000000\r\n")
     }
 
-    @Test("what is exactly as long as was said fits")
+    @Test("a command that is exactly as long as its capacity fits")
     func exactCapacity() {
         #expect(written(capacity: 9) { $0.bulk("abc") } == "$3\r\nabc\r\n")
     }
@@ -65,7 +65,7 @@ struct RESPWriterTests {
             Array(buffer.readableBytesView) == Array("*3\r\n$3\r\nSET\r\n$4\r\n".utf8) + [0, 255, 13, 10] + Array("\r\n$0\r\n\r\n".utf8))
     }
 
-    @Test("commands are written one behind the other")
+    @Test("commands are written one after another")
     func appending() {
         var buffer = ByteBuffer()
         buffer.writeCommand([Array("PING".utf8)])

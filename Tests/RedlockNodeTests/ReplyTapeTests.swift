@@ -20,7 +20,7 @@ struct ReplyTapeTests {
         #expect(tape.value() == .array([.bulk("first"), .error("second"), .status("")]))
     }
 
-    @Test("it takes exactly as many tokens as its limit")
+    @Test("a tape takes exactly as many tokens as its limit")
     func tokenLimit() {
         let tape = ReplyTape()
         for _ in 0..<ReplyTape.tokenLimit - 1 {
@@ -33,7 +33,7 @@ struct ReplyTapeTests {
         #expect(tape.append(.integer, value: 1))
     }
 
-    @Test("it takes exactly as many bytes as its limit")
+    @Test("a tape takes exactly as many bytes as its limit")
     func byteLimit() {
         let tape = ReplyTape()
         let half = [UInt8](repeating: 1, count: ReplyTape.byteLimit / 2)

@@ -1,36 +1,46 @@
 package import NIOCore
 package import RedlockCore
 
-/// The requests of one tick of a lane, encoded once. Every node gets the same bytes.
+/// The lock requests that a coordinator produces in one tick, encoded once for all nodes.
 ///
-/// Requests to the same nodes form a run, and a node gets its runs in order. Usually everything goes to all nodes.
-/// One write for each command instead would cost 6 to 8 times the CPU.
-/// Each request carries its ticket, so the replies that a node owes always match what was written to it.
+/// Consecutive requests to the same set of nodes form a run, and each node is sent its runs in order. Usually all
+/// requests go to all nodes. One write for each command would cost 6 to 8 times the CPU.
+///
+/// Each request is stored with its ticket, so the replies that a connection expects always match the bytes it wrote.
 package struct CommandBatch {
+    /// Consecutive requests of a batch that go to the same nodes.
     package struct Run {
         package let nodes: NodeSet
+        /// The position of the encoded requests in the batch's `buffer`.
         package var bytes: Range<Int>
-        /// The tickets of these requests, in the order of the bytes.
+        /// The position of the requests' tickets in the batch's `tickets`, in the order of the bytes.
         package var tickets: Range<Int>
-        /// Whether one of them asks for a new lock.
+        /// Whether any request of the run is a step in acquiring a new lock.
         var asksForLocks = false
-        /// Where `TIME` ends, if it follows the requests, and then `INFO replication`.
+        /// The end of the `TIME` command that follows the run in the buffer, or 0 if none follows.
         var clockEnd = 0
+        /// The end of the `INFO replication` command that follows that `TIME`, or 0 if none follows.
         var mastershipEnd = 0
-        /// The next request to the same nodes begins another run, so that the client can go on with these while the server works on those.
-        var isFull: Bool { tickets.count >= 256 }
+        /// Whether the run has reached its size limit. A full run is flushed by itself, so that the server works on it
+        /// while the client writes the next one.
+        var isFull: Bool { tickets.count >= Self.requestLimit }
+
+        private static let requestLimit = 256
     }
 
     package private(set) var buffer: ByteBuffer
     package private(set) var runs: [Run] = []
     package private(set) var tickets: [NodeTicket] = []
-    /// Follows every token: the holder's name.
+    /// The bytes that follow every token on the wire: a space and the holder's name, or nothing.
     private let suffix: [UInt8]
     private let usesScripts: Bool
 
+    /// Creates an empty batch.
+    ///
     /// - Parameters:
-    ///   - holder: the holder's name, stored with every lock; nil for none.
-    ///   - usesScripts: if not, there is nothing but locks that one client has alone, without fencing, line and longer ttls.
+    ///   - holder: the holder's name, which is stored with every lock; nil for none.
+    ///   - usesScripts: false to send only `SET` (Protocol.md#without-scripts). That rules out shared locks, fencing,
+    ///     the wait queue, and extensions to a longer ttl.
     package init(allocator: ByteBufferAllocator, holder: String? = nil, usesScripts: Bool = true) {
         buffer = allocator.buffer(capacity: 4096)
         suffix = LockValue.suffix(holder)
@@ -39,7 +49,10 @@ package struct CommandBatch {
 
     package var isEmpty: Bool { runs.isEmpty }
 
-    /// Adds what the last run's new locks depend on (Protocol.md#votes). Otherwise each node has to be asked in a write of its own.
+    /// Appends `TIME` and `INFO replication` to the last run, if that run acquires locks.
+    ///
+    /// A grant counts only after the node's clock and role are verified (Protocol.md#votes). Without these commands in
+    /// the batch, each connection would need another write for them.
     package mutating func end() {
         guard let last = runs.indices.last, runs[last].asksForLocks, runs[last].clockEnd == 0 else { return }
         buffer.writeBytes(Self.clock)
@@ -48,9 +61,9 @@ package struct CommandBatch {
         runs[last].mastershipEnd = buffer.writerIndex
     }
 
-    /// Whether the server's clock was set.
+    /// The encoded `TIME` command, whose reply shows whether the server's clock was stepped.
     static let clock = Array("*1\r\n$4\r\nTIME\r\n".utf8)
-    /// Whether it was a replica for a moment.
+    /// The encoded `INFO replication` command, whose reply shows whether the server was a replica, however briefly.
     static let mastership = Array("*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n".utf8)
 
     package mutating func clear() {
@@ -59,23 +72,26 @@ package struct CommandBatch {
         tickets.removeAll(keepingCapacity: true)
     }
 
-    /// How a script is named: by its digest, or in full if the node has forgotten it.
+    /// How a request names its script: by the digest (EVALSHA), or by the source (EVAL) if the node has forgotten it.
     package enum ScriptForm: Sendable { case digest, source }
 
-    /// Appends a request of a round.
+    /// Appends a request for a vote. `LockScripts` describes the arguments of each script.
+    ///
     /// - Parameters:
-    ///   - isShared: whether others may hold the lock too.
-    ///   - hint: the client's wall clock in microseconds, for the fencing token. Safety does not depend on it.
-    ///   - fence: the fencing token, if an extension must also keep the counter; 0 if not.
+    ///   - isShared: whether the request is for a shared lock.
+    ///   - hint: the client's wall clock in microseconds, from which the node proposes a fencing token. Safety does not
+    ///     depend on it.
+    ///   - fence: the lease's fencing token if an extension must also extend the fencing counter, and 0 otherwise.
+    ///   - position: the lease's position in the wait queue. An enqueue request requires it.
     package mutating func append(
-        _ request: NodeRequest, key: LockKey, isShared: Bool = false, fences: FencingParameters, hint: Int64, fence: UInt64 = 0,
-        at place: QueuePosition? = nil, as form: ScriptForm = .digest,
+        _ request: NodeRequest, key: LockKey, isShared: Bool = false, fences: FencingParameters, hint: Int64,
+        fence: UInt64 = 0, at position: QueuePosition? = nil, as form: ScriptForm = .digest,
         to nodes: NodeSet, _ ticket: NodeTicket
     ) {
         let suffix = suffix
         switch request {
         case .acquire(let token, let ttl, _) where isShared:
-            call(LockScripts.acquireShared, form, key, arguments: 2, to: nodes, ticket) { out in
+            appendScript(LockScripts.acquireShared, form, key, arguments: 2, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds)
             }
@@ -89,28 +105,29 @@ package struct CommandBatch {
                 out.bulk(ttl.wholeMilliseconds)
             }
         case .acquire(let token, let ttl, fencing: true):
-            call(LockScripts.acquire, form, key, fenced: true, arguments: 5, to: nodes, ticket) { out in
+            appendScript(LockScripts.acquire, form, key, fenced: true, arguments: 5, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds)
                 out.bulk(hint)
                 out.bulk(fences.hintClamp.count / 1_000)
                 out.bulk(fences.timeToLive.wholeMilliseconds)
             }
-        case .enqueue(let token, let ttl, let old, let fencing):
-            guard let place else { preconditionFailure("nobody stands in line without a place") }
-            call(LockScripts.enqueue, form, key, arguments: 9, to: nodes, ticket) { out in
+        case .enqueue(let token, let ttl, let oldToken, let fencing):
+            guard let position else { preconditionFailure("nobody stands in line without a place") }
+            appendScript(LockScripts.enqueue, form, key, arguments: 9, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds)
-                out.bulk(place.member, suffix)
-                out.bulk(place.since)
-                if let old { out.bulk(old, suffix) } else { out.literal("$0\r\n\r\n") }
-                out.bulk(place.listens ? (isShared ? 3 : 5) : (isShared ? 2 : 0))
+                out.bulk(position.member, suffix)
+                out.bulk(position.since)
+                if let oldToken { out.bulk(oldToken, suffix) } else { out.emptyBulk() }
+                out.bulk(position.entryKind(isShared: isShared))
+                // A hint of 0 turns fencing off.
                 out.bulk(fencing ? max(hint, 1) : 0)
                 out.bulk(fences.hintClamp.count / 1_000)
                 out.bulk(fences.timeToLive.wholeMilliseconds)
             }
         case .raise(let token, let fence):
-            call(LockScripts.raise, form, key, fenced: true, arguments: 3, to: nodes, ticket) { out in
+            appendScript(LockScripts.raise, form, key, fenced: true, arguments: 3, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(Int64(clamping: fence))
                 out.bulk(fences.timeToLive.wholeMilliseconds)
@@ -121,13 +138,15 @@ package struct CommandBatch {
                 out.bulk(key.name)
             }
         case .extend(let token, let ttl) where !usesScripts:
-            replace(token, key, ttl: ttl, to: nodes, NodeTicket(.plainExtend, lease: ticket.lease, round: ticket.round))
+            let plainTicket = NodeTicket(.plainExtend, lease: ticket.lease, round: ticket.round)
+            appendSetIfEqual(token, key, ttl: ttl, to: nodes, plainTicket)
         case .extend(let token, let ttl):
             let script = isShared ? LockScripts.extendShared : LockScripts.extend
-            call(script, form, key, arguments: fence > 0 ? 4 : 2, to: nodes, ticket) { out in
+            let extendsCounter = fence > 0
+            appendScript(script, form, key, arguments: extendsCounter ? 4 : 2, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds)
-                if fence > 0 {
+                if extendsCounter {
                     out.bulk(fences.timeToLive.wholeMilliseconds)
                     out.bulk(Int64(clamping: fence))
                 }
@@ -135,32 +154,45 @@ package struct CommandBatch {
         }
     }
 
-    /// Appends a compare-and-delete.
+    /// Appends a release, which affects the lock's key only if the key still has this token.
+    ///
     /// - Parameters:
-    ///   - member: the name in the line, if the token stood there.
-    ///   - rest: how long the nodes keep the key before it expires, instead of deleting it.
+    ///   - member: the lease's name in the wait queue, if it has waited. Its queue entry is removed.
+    ///   - delay: if positive, the key expires after this time instead of being released at once.
     package mutating func append(
-        releaseOf token: LockToken, standingAs member: LockToken? = nil, keepingFor rest: Nanoseconds = .zero, key: LockKey,
-        isShared: Bool = false, as form: ScriptForm = .digest, to nodes: NodeSet, _ ticket: NodeTicket
+        releaseOf token: LockToken, standingAs member: LockToken? = nil, keepingFor delay: Nanoseconds = .zero,
+        key: LockKey, isShared: Bool = false, as form: ScriptForm = .digest, to nodes: NodeSet, _ ticket: NodeTicket
     ) {
+        let isDelayed = delay > .zero
         guard usesScripts else {
-            return replace(
-                token, key, ttl: rest > .zero ? rest + .milliseconds(1) : nil, to: nodes,
-                NodeTicket(.plainRelease, lease: ticket.lease, round: ticket.round))
+            let plainTicket = NodeTicket(.plainRelease, lease: ticket.lease, round: ticket.round)
+            appendSetIfEqual(token, key, ttl: isDelayed ? delay + .milliseconds(1) : nil, to: nodes, plainTicket)
+            return
         }
         let suffix = suffix
-        let arguments = rest > .zero ? 3 : member == nil ? 1 : 2
-        call(isShared ? LockScripts.releaseShared : LockScripts.release, form, key, arguments: arguments, to: nodes, ticket) { out in
+        let script = isShared ? LockScripts.releaseShared : LockScripts.release
+        // The arguments are positional, so a delay needs a member before it, if only an empty one.
+        let sendsMember = member != nil || isDelayed
+        let arguments = 1 + (sendsMember ? 1 : 0) + (isDelayed ? 1 : 0)
+        appendScript(script, form, key, arguments: arguments, to: nodes, ticket) { out in
             out.bulk(token, suffix)
-            if let member { out.bulk(member, suffix) } else if arguments == 3 { out.literal("$0\r\n\r\n") }
-            if arguments == 3 { out.bulk(rest.wholeMilliseconds + 1) }
+            if let member {
+                out.bulk(member, suffix)
+            } else if sendsMember {
+                out.emptyBulk()
+            }
+            // One more millisecond, because `wholeMilliseconds` rounds down.
+            if isDelayed { out.bulk(delay.wholeMilliseconds + 1) }
         }
     }
 
-    /// Extends or deletes a lock without a script, if it is still ours (Protocol.md#without-scripts).
+    /// Appends a `SET IFEQ`, which extends or deletes a lock without a script if the key still has this token
+    /// (Protocol.md#without-scripts).
     ///
-    /// - Parameter ttl: nil for an expiry in the past, with which the node deletes the key at once.
-    private mutating func replace(_ token: LockToken, _ key: LockKey, ttl: Nanoseconds?, to nodes: NodeSet, _ ticket: NodeTicket) {
+    /// - Parameter ttl: the new ttl, or nil for an expiry in the past, which makes the node delete the key at once.
+    private mutating func appendSetIfEqual(
+        _ token: LockToken, _ key: LockKey, ttl: Nanoseconds?, to nodes: NodeSet, _ ticket: NodeTicket
+    ) {
         let suffix = suffix
         write(to: nodes, ticket, capacity: key.name.utf8.count + 2 * suffix.count + 240) { out in
             out.literal("*7\r\n$3\r\nSET\r\n")
@@ -173,14 +205,22 @@ package struct CommandBatch {
         }
     }
 
-    private mutating func call(
+    /// Appends an EVALSHA or EVAL of a script.
+    ///
+    /// - Parameters:
+    ///   - fenced: whether the fencing counter follows the lock in `KEYS`.
+    ///   - arguments: how many elements of `ARGV` the closure writes.
+    private mutating func appendScript(
         _ script: LockScript, _ form: ScriptForm, _ key: LockKey, fenced: Bool = false, arguments: Int, to nodes: NodeSet,
         _ ticket: NodeTicket, _ writeArguments: (inout RESPWriter) -> Void
     ) {
         let keys = fenced ? 2 : 1
         let body = form == .source ? script.source : script.digest
-        write(to: nodes, ticket, capacity: body.utf8.count + keys * (key.name.utf8.count + 40) + arguments * 40 + 3 * suffix.count + 80) {
-            out in
+        // An upper bound: 40 bytes cover a prefix, a token or a number with its RESP framing. At most three arguments
+        // have the holder's name.
+        let keyBytes = keys * (key.name.utf8.count + 40)
+        let argumentBytes = arguments * 40 + 3 * suffix.count
+        write(to: nodes, ticket, capacity: body.utf8.count + keyBytes + argumentBytes + 80) { out in
             out.array(3 + keys + arguments)
             out.literal(form == .source ? "$4\r\nEVAL\r\n" : "$7\r\nEVALSHA\r\n")
             out.bulk(body)
@@ -191,11 +231,13 @@ package struct CommandBatch {
         }
     }
 
+    /// Appends one command of at most `capacity` bytes to the last run, or to a new run if it does not belong there.
     private mutating func write(to nodes: NodeSet, _ ticket: NodeTicket, capacity: Int, _ body: (inout RESPWriter) -> Void) {
         if runs.last?.nodes != nodes || runs.last?.isFull == true {
             end()
-            let (start, first) = (buffer.writerIndex, tickets.count)
-            runs.append(Run(nodes: nodes, bytes: start..<start, tickets: first..<first))
+            let firstByte = buffer.writerIndex
+            let firstTicket = tickets.count
+            runs.append(Run(nodes: nodes, bytes: firstByte..<firstByte, tickets: firstTicket..<firstTicket))
         }
         buffer.writeRESP(capacity: capacity, body)
         tickets.append(ticket)

@@ -1,18 +1,23 @@
 package import RedlockCore
 
-/// What became of a request.
+/// The outcome of one lock request on one node.
 package struct NodeAnswer: Hashable, Sendable {
     package let ticket: NodeTicket
-    /// The node's vote. Nil if it does not know the script any more (SCRIPT FLUSH, restart): it has to be sent in full.
+    /// The node's vote, or nil if the node has forgotten the script (after SCRIPT FLUSH or a restart). The request must
+    /// then be sent again with the script's source.
     ///
-    /// A release is `granted` if the node executed it, so nothing of the token is left there, and `failed` if the node said that it did not. If the
-    /// connection ended first, the vote is `unknown`, and a release is owed still.
+    /// For a release, `granted` means that the node executed it, so nothing of the token is left there. `failed` means
+    /// that the node reported an error. `unknown` means that the connection ended first, so the release must be
+    /// retried.
     package let vote: Vote?
 
-    init(_ ticket: NodeTicket, _ vote: Vote) { (self.ticket, self.vote) = (ticket, vote) }
+    init(_ ticket: NodeTicket, _ vote: Vote) {
+        self.ticket = ticket
+        self.vote = vote
+    }
 
-    /// Whether it proves anything only if the server has not forgotten locks: a restarted node may have lost our key and stored
-    /// somebody else's.
+    /// Whether the vote must be ignored if the node is quarantined. A restarted node may have lost keys, so its grants
+    /// prove nothing. Nor does its refusal of an extension: it may have lost our key and stored another client's.
     var needsTrust: Bool {
         switch vote {
         case .granted, .restored: !ticket.kind.isRelease
@@ -22,9 +27,10 @@ package struct NodeAnswer: Hashable, Sendable {
     }
 }
 
-/// Turns a reply into a vote. No other code knows what a reply says about a lock.
+/// The translation of replies into votes. No other code interprets what a reply says about a lock.
 extension NodeAnswer {
-    /// Reads the reply on `tape` to the request of `ticket`. Sets `fault` if the node said why it could not serve.
+    /// Interprets the reply on `tape` to the request of `ticket`. Sets `fault` if the reply is an error or is
+    /// malformed, and leaves it unchanged otherwise.
     init(_ ticket: NodeTicket, reply tape: borrowing ReplyTape, fault: inout NodeFault?) {
         self.ticket = ticket
         if ticket.kind == .probeHolder, let value = Self.value(tape) {
@@ -39,20 +45,21 @@ extension NodeAnswer {
         case .error where tape.hasPrefix(head, "NOSCRIPT"):
             vote = nil
         case .error where tape.hasPrefix(head, "WRONGTYPE") && ticket.kind == .plainExtend:
-            // A key of another type has replaced the lock. The scripts answer 0 for that, and SET NX refuses it. Where they fail, it is the
-            // counter that has another type.
+            // A key of another type has replaced the lock. Only `SET IFEQ` reports that as an error: the scripts return
+            // 0, and `SET NX` refuses. WRONGTYPE from a script is about the fencing counter, and is a failure.
             vote = .refused
         case .error:
             fault = NodeFault(errorReply: tape.text(head))
             vote = .failed
         default:
-            let answer = Self.vote(ticket.kind, head, tape)
-            if answer == nil { fault = NodeFault(.protocolViolation, "does not answer a lock request as Redis does") }
-            vote = answer ?? .failed
+            let parsed = Self.vote(ticket.kind, head, tape)
+            if parsed == nil { fault = NodeFault(.protocolViolation, "does not answer a lock request as Redis does") }
+            vote = parsed ?? .failed
         }
     }
 
-    /// The value of the lock's key; empty if there is no key. If the key is no text, the lock counts as taken.
+    /// The value of a lock's key in the reply to GET: empty if there is no key, and nil if GET failed. A key of another
+    /// type gives a placeholder, so that the lock counts as taken.
     static func value(_ tape: ReplyTape) -> [UInt8]? {
         switch tape.value() {
         case .bulk(let value): value
@@ -62,6 +69,10 @@ extension NodeAnswer {
         }
     }
 
+    /// The reply of the extend scripts if the node had lost the key and stored it again.
+    private static let keyRestoredReply: Int64 = 2
+
+    /// The vote in a reply that is not an error; nil if Redis never replies like this to this kind of request.
     private static func vote(_ kind: NodeTicket.Kind, _ head: ReplyTape.Token, _ tape: ReplyTape) -> Vote? {
         switch (kind, head.kind) {
         case (.acquire, .status), (.plainExtend, .status): tape.isText(head, "OK") ? .granted() : nil
@@ -70,7 +81,8 @@ extension NodeAnswer {
             head.value > 0 ? .granted(fence: UInt64(head.value)) : .refused
         case (.acquireShared, .integer), (.enqueue, .integer), (.raise, .integer):
             head.value > 0 ? .granted() : .refused
-        case (.extend, .integer): head.value == 2 ? .restored : head.value > 0 ? .granted() : .refused
+        case (.extend, .integer) where head.value == keyRestoredReply: .restored
+        case (.extend, .integer): head.value > 0 ? .granted() : .refused
         case (.release, .integer), (.plainRelease, .null): .granted()
         case (.plainRelease, .status): tape.isText(head, "OK") ? .granted() : nil
         default: nil

@@ -1,20 +1,26 @@
-/// What a request was, so that its reply can be read; and whose, so that it can be delivered.
+/// The record that a connection keeps of a lock request until its reply arrives.
 ///
-/// `lease` and `round` mean nothing to the node: they are the owner's, handed back with the answer.
+/// `kind` says how to interpret the reply. `lease` and `round` are never sent to the node: the coordinator chooses
+/// them, and gets them back with the answer.
 package struct NodeTicket: Hashable, Sendable {
     package enum Kind: UInt8, Sendable {
         case acquire, fencedAcquire, acquireShared, enqueue, fencedEnqueue, raise, extend, release
-        /// Without a script.
+        /// An extension or a release with `SET IFEQ`, for clients that may not run scripts.
         case plainExtend, plainRelease
-        /// Whose key the lock has.
+        /// A GET of the lock's key, to find out who holds the lock.
         case probeHolder
 
         package var isRelease: Bool { self == .release || self == .plainRelease }
-        /// Whether the client stands in line because of it.
+
+        /// Whether the request may put the lease into the node's wait queue.
         package var isEnqueue: Bool { self == .enqueue || self == .fencedEnqueue }
-        /// Whether the request takes a lock that the client does not have yet.
+
+        /// Whether the request takes a lock that the lease does not hold yet.
         package var takesLock: Bool { asksForLock && self != .raise }
-        /// Whether a grant is a new lock, or part of one. It is worth nothing if the server ended the lock of somebody else too early.
+
+        /// Whether the request is a step in acquiring a new lock, which includes raising its fencing counter. A grant
+        /// then counts only after the node's clock and role are verified, because the node may have dropped the
+        /// previous holder's key too early.
         var asksForLock: Bool {
             switch self {
             case .acquire, .fencedAcquire, .acquireShared, .enqueue, .fencedEnqueue, .raise: true

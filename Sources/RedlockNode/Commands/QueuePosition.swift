@@ -1,16 +1,27 @@
 package import RedlockCore
 
-/// A lease's place in the line for a lock.
+/// The name and the rank of a lease in the wait queue of a lock (Protocol.md#wait-queue).
 package struct QueuePosition: Hashable, Sendable {
-    /// Names the place: the client's inbox and the lease. It has the form of a token, but no lock ever holds it.
+    /// The lease's name in the queue: the ID of the client's handover channel, and the ID of the lease. It has the form
+    /// of a token, but is never stored as a lock's value.
     package let member: LockToken
-    /// When the lease first asked for the lock, in milliseconds by the clocks of the nodes.
+    /// When the lease first requested the lock, in milliseconds by the nodes' clocks. The queue is sorted by this time.
     package let since: Int64
-    /// Whether the node can tell the client at once that it has the lock.
+    /// Whether the client is subscribed to its handover channel on the node. If not, it has to poll.
     package var listens = false
 
     package init(inbox: UInt64, lease: UInt32, since: Int64) {
         member = LockToken(high: inbox, low: UInt64(lease))
         self.since = since
+    }
+
+    /// The `KIND` argument of the enqueue script, which `LockScripts+WaitQueue.swift` describes.
+    func entryKind(isShared: Bool) -> Int64 {
+        switch (isShared: isShared, isSubscribed: listens) {
+        case (isShared: false, isSubscribed: false): 0
+        case (isShared: true, isSubscribed: false): 2
+        case (isShared: true, isSubscribed: true): 3
+        case (isShared: false, isSubscribed: true): 5
+        }
     }
 }

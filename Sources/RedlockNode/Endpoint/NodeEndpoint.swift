@@ -1,33 +1,34 @@
 package import NIOSSL
 
-/// Where one Redis node is and how to talk to it, read from a URL or made from its parts.
+/// The address, database, credentials and TLS options of one Redis node, parsed from a URL or made from parts.
 ///
 /// - `redis://[[user]:password@]host[:port][/db]`, also written `valkey://`
-/// - `rediss://…`, the same over TLS, also `valkeys://`, with `?ca=…&cert=…&key=…&servername=…&tls=…`, all optional
+/// - `rediss://…` or `valkeys://…` for TLS, with the optional parameters `?ca=…&cert=…&key=…&servername=…&tls=…`
 /// - `redis+unix://[[user]:password@]/path/to.sock[?db=1]`, also `unix://`
 package struct NodeEndpoint: Sendable {
     package let address: Address
     package let database: Int
-    /// How to log in; nil if the node asks for nothing.
+    /// The source of the credentials for AUTH; nil to connect without authentication.
     package var login: Login?
-    /// How to do TLS; nil for a plain connection.
+    /// The TLS options; nil for a connection without TLS.
     package let tls: TLSOptions?
 
     package enum Address: Sendable, Hashable {
-        /// A name or an IP literal, in lower case; IPv6 without brackets and with its zone, as in `fe80::1%eth0`.
+        /// A TCP address. The host is a name or an IP literal in lower case. An IPv6 literal has no brackets and keeps
+        /// its zone, as in `fe80::1%eth0`.
         case host(String, port: Int)
         case unixSocket(path: String)
     }
 
-    /// Where the credentials come from.
+    /// The source of a node's credentials.
     package enum Login: Sendable {
         case credentials(Credentials)
-        /// Code of the user, which is asked before each connection.
+        /// A user's closure, which is called before each connection.
         case provider(@Sendable () async throws -> Credentials)
     }
 
     package struct Credentials: Sendable, Hashable {
-        /// The user of the access control list; nil for the default user.
+        /// The ACL user; nil for the default user.
         package let user: String?
         package let password: String
 
@@ -37,51 +38,54 @@ package struct NodeEndpoint: Sendable {
         }
     }
 
-    /// What TLS needs to know beyond the host; nil leaves the choice to the TLS library.
+    /// The TLS settings of a node. An option that is nil keeps the default of the TLS library.
     package struct TLSOptions: Sendable {
-        /// The PEM file of the authorities to trust instead of the system's.
+        /// The PEM file of the certificate authorities to trust instead of the system's.
         package var caFile: String?
-        /// The PEM file of our certificate; set if and only if `keyFile` is.
+        /// The PEM file of the client certificate. It is set if and only if `keyFile` is.
         package var certificateFile: String?
         package var keyFile: String?
-        /// The host name to verify instead of the one we connect to, in lower case; never an IP literal.
+        /// The host name to verify instead of the endpoint's host, in lower case. It is never an IP literal.
         package var serverName: String?
-        /// The oldest version of TLS to speak.
+        /// The minimum TLS version.
         package var oldestVersion = TLSVersion.tls12
-        /// Everything else, from a user who knows NIOSSL. The files above are added to it.
+        /// A complete NIOSSL configuration from the user, to which the files of these options are added.
         package var base: TLSConfiguration?
 
         package init() {}
     }
 
-    /// A version of TLS; those before 1.2 are broken (RFC 8996).
+    /// A supported TLS version. Versions before 1.2 are insecure (RFC 8996).
     package enum TLSVersion: String, Sendable {
         case tls12 = "1.2"
         case tls13 = "1.3"
     }
 
     package static let defaultPort = 6379
-    /// The longest URL accepted, in bytes, so that no input costs much.
+    /// The maximum length of a URL in bytes, which bounds the cost of parsing.
     package static let longestURL = 4096
-    /// The longest path of a Unix socket, in bytes: the least of what the systems, and SwiftNIO, allow.
+    /// The maximum length of a Unix socket's path in bytes: the lowest limit of the supported platforms and SwiftNIO.
     package static let longestSocketPath = 103
 
-    /// What to send with AUTH, if that is known from the start.
-    package var credentials: Credentials? { if case .credentials(let credentials)? = login { credentials } else { nil } }
+    /// The fixed credentials for AUTH; nil if there are none, or if a provider supplies them.
+    package var credentials: Credentials? {
+        if case .credentials(let credentials)? = login { credentials } else { nil }
+    }
 }
 
-// MARK: - Made from its parts
+// MARK: - Creating an endpoint from parts
 
 extension NodeEndpoint {
+    /// Validates the parts of an endpoint, and converts its host names to lower case.
     package init(_ address: Address, database: Int = 0, tls: TLSOptions? = nil) throws(NodeEndpointError) {
         switch address {
         case .host(let text, let port):
-            guard let host = HostSyntax.host(text) else { throw .address }
+            guard let host = HostSyntax.normalizedHost(text) else { throw .address }
             guard (1...65535).contains(port) else { throw .port }
             self.address = .host(host, port: port)
         case .unixSocket(let path):
-            let isPath = path.utf8.first == UInt8(ascii: "/") && path.utf8.last != UInt8(ascii: "/") && !path.utf8.contains(0)
-            guard isPath, path.utf8.count <= Self.longestSocketPath else { throw .path }
+            let isAbsoluteFilePath = path.utf8.first == UInt8(ascii: "/") && path.utf8.last != UInt8(ascii: "/")
+            guard isAbsoluteFilePath, !path.utf8.contains(0), path.utf8.count <= Self.longestSocketPath else { throw .path }
             self.address = address
         }
         guard (0...Int(Int32.max)).contains(database) else { throw .database }
@@ -95,10 +99,14 @@ extension NodeEndpoint {
         self.tls = options
     }
 
-    /// The same node, completed by what is said for all nodes. Its own login and TLS options win, and of two oldest versions the newer one.
+    /// Returns this endpoint with its missing settings filled in from those that apply to all nodes.
+    ///
+    /// The endpoint's own credentials and TLS options take precedence, except that the higher minimum TLS version wins.
     package func completed(login: Login?, tls common: TLSOptions?) throws(NodeEndpointError) -> NodeEndpoint {
         guard common == nil || tls != nil else { throw .withoutTLS }
-        var endpoint = try NodeEndpoint(address, database: database, tls: common.flatMap { tls?.completed(by: $0) } ?? tls)
+        var mergedTLS = tls
+        if let common { mergedTLS = tls?.completed(by: common) }
+        var endpoint = try NodeEndpoint(address, database: database, tls: mergedTLS)
         endpoint.login = self.login ?? login
         return endpoint
     }
@@ -108,7 +116,10 @@ extension NodeEndpoint.TLSOptions {
     fileprivate func completed(by common: Self) -> Self {
         var options = self
         options.caFile = caFile ?? common.caFile
-        if certificateFile == nil { (options.certificateFile, options.keyFile) = (common.certificateFile, common.keyFile) }
+        if certificateFile == nil {
+            options.certificateFile = common.certificateFile
+            options.keyFile = common.keyFile
+        }
         options.serverName = serverName ?? common.serverName
         if common.oldestVersion == .tls13 { options.oldestVersion = .tls13 }
         return options
@@ -116,22 +127,23 @@ extension NodeEndpoint.TLSOptions {
 }
 
 extension HostSyntax {
-    /// A host as an address has it: a name or an IP literal in lower case, and the zone as it was. Nil for anything else.
-    fileprivate static func host(_ text: String) -> String? {
+    /// Converts a host name or an IP literal to lower case, except for an IPv6 zone; nil if the text is neither.
+    fileprivate static func normalizedHost(_ text: String) -> String? {
         if ipv6(text) != nil {
             let (address, zone) = splitZone(text)
             return address.lowercased() + zone
         }
         let name = text.lowercased()
-        return isName(text) && (!endsInNumber(name) || isIPv4(name)) ? name : nil
+        guard isName(text), !endsInNumber(name) || isIPv4(name) else { return nil }
+        return name
     }
 }
 
 // MARK: - Printing
 
 extension NodeEndpoint: CustomStringConvertible, CustomDebugStringConvertible {
-    /// The URL without user, password and query: safe to show, and itself a valid URL. The user is left out too, because a mistyped URL can
-    /// have the password in its place.
+    /// The URL without user, password and query, which is safe to show and still a valid URL. The user is omitted
+    /// because a mistyped URL can have the password in its place.
     package var description: String {
         switch address {
         case .host(let host, let port):
@@ -145,7 +157,7 @@ extension NodeEndpoint: CustomStringConvertible, CustomDebugStringConvertible {
 
     package var debugDescription: String { description }
 
-    /// Escapes what would read differently in a URL, and all that is not ASCII, so that nothing invisible gets into a log.
+    /// Escapes URL delimiters, and everything that is not ASCII, so that no invisible character gets into a log.
     private static func percentEncoded(_ text: String) -> String {
         let plain = "/-._~:+,=&!$'()*;".utf8
         return text.utf8.reduce(into: "") { shown, byte in
@@ -159,21 +171,22 @@ extension NodeEndpoint: CustomStringConvertible, CustomDebugStringConvertible {
 }
 
 extension NodeEndpoint.Credentials: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
-    /// Shows nothing, because it would end in logs.
+    /// A placeholder without the user and the password, because descriptions end up in logs.
     package var description: String { "Credentials(…)" }
     package var debugDescription: String { description }
-    /// Has no children, or `dump` would print the password.
+    /// A mirror without children, so that `dump` does not print the password.
     package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
 // MARK: - Identity
 
 extension NodeEndpoint {
-    /// What two endpoints of the same node have in common: host and port, or the path of the socket. Bytes, because equal strings can be
-    /// different paths.
+    /// A key for finding duplicate endpoints: the host and port, or the path of the socket. It consists of bytes,
+    /// because Swift strings that compare equal can be different paths.
     ///
-    /// Spellings of one IPv6 address are equal, and a name with and without its root dot. No name is resolved, so `localhost` and
-    /// `127.0.0.1` differ: this finds mistakes early, but does not prove that two endpoints are two nodes.
+    /// All spellings of one IPv6 address have the same identity, as do a name with and without its trailing dot. Names
+    /// are not resolved, so `localhost` and `127.0.0.1` differ. The identity finds mistakes early, but does not prove
+    /// that two endpoints are two servers.
     package var identity: [UInt8] {
         switch address {
         case .host(let host, let port): Array("\(HostSyntax.canonical(host)):\(port)".utf8)
@@ -181,7 +194,8 @@ extension NodeEndpoint {
         }
     }
 
-    /// The name to send (SNI) and to verify over TLS; nil without TLS, and if the host is an IP literal, to be verified as such.
+    /// The host name to send as SNI and to verify in the certificate. It is nil without TLS, and for an IP literal,
+    /// which is verified as an address.
     package var tlsServerName: String? {
         guard let tls else { return nil }
         if let name = tls.serverName { return HostSyntax.withoutRootDot(name) }

@@ -1,7 +1,7 @@
-/// Why a text is not the URL of a node, or parts make none, and what to write instead.
+/// Why a URL or a set of parts is not a valid node endpoint, and what to write instead.
 ///
-/// These are fixed words without any piece of the URL: in a broken URL any piece can be the password. To tell which of several URLs is
-/// meant, the caller names its position.
+/// The messages are constant and quote nothing, because any part of a malformed URL may be the password. The caller
+/// identifies the URL by its position in the list.
 package enum NodeEndpointError: String, Error, CustomStringConvertible {
     case tooLong = "it is longer than 4096 bytes: write one URL"
     case invisible = "it has white space or a control character in it: remove that, or write a space as %20"
@@ -14,7 +14,7 @@ package enum NodeEndpointError: String, Error, CustomStringConvertible {
     case query = "the query is wrong: write ca, cert, key, servername or tls with rediss://, db with redis+unix://, each once as name=value"
     case tlsVersion = "tls is not a version of TLS that can be asked for: write 1.2 or 1.3"
 
-    // Also without a URL.
+    // The following errors also apply to endpoints that are made from parts.
     case address = "the host is not a host name or an IP address: write it without a port, and IPv6 without brackets"
     case port = "the port is not between 1 and 65535; in a URL, user:password has an @ after it"
     case database = "the database is not between 0 and 2147483647, written as redis://host:port/1 or redis+unix:///path/to.sock?db=1"

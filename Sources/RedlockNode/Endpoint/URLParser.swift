@@ -1,4 +1,5 @@
-/// A piece of the URL. Bytes, not characters: a combining mark after a delimiter makes it another Character, and hides it.
+/// A part of a URL. The parser works on bytes, because a combining mark after a delimiter would form another Character
+/// with it and hide the delimiter.
 private typealias Bytes = ArraySlice<UInt8>
 
 extension NodeEndpoint {
@@ -11,56 +12,64 @@ extension NodeEndpoint {
         var isUnixSocket: Bool { self == .redisUnix || self == .unix }
     }
 
-    /// Reads the URL of a node. What could be read in two ways is an error that says what to write.
+    /// Parses the URL of a node. An ambiguous URL is rejected with an error that says what to write instead.
     package init(_ text: String) throws(NodeEndpointError) {
         let url = text.withoutSurroundings
         guard url.utf8.count <= Self.longestURL else { throw .tooLong }
         guard !url.hasControlCharacter, !url.unicodeScalars.contains(where: \.properties.isWhitespace) else { throw .invisible }
         let bytes = Array(url.utf8)
-        guard let mark = bytes.firstRange(of: "://".utf8),
-            // Not `lowercased()`, which makes ASCII letters of others.
-            let scheme = Scheme(
-                rawValue: String(decoding: bytes[..<mark.lowerBound].map { $0.isASCIILetter ? $0 | 0x20 : $0 }, as: UTF8.self))
-        else { throw .scheme }
-        self = try URLParser(scheme: scheme).endpoint(bytes[mark.upperBound...])
+        guard let separator = bytes.firstRange(of: "://".utf8) else { throw .scheme }
+        // `lowercased()` would not do, because it maps some non-ASCII letters to ASCII.
+        let schemeName = bytes[..<separator.lowerBound].map { $0.isASCIILetter ? $0 | 0x20 : $0 }
+        guard let scheme = Scheme(rawValue: String(decoding: schemeName, as: UTF8.self)) else { throw .scheme }
+        self = try URLParser(scheme: scheme).endpoint(bytes[separator.upperBound...])
     }
 }
 
-/// Reads what comes after the `://`.
+/// Parses the part of a node's URL after the `://`.
 private struct URLParser {
     let scheme: NodeEndpoint.Scheme
 
-    /// Cuts the text at its delimiters, and reads the pieces.
+    /// Splits the text at its delimiters, and parses the parts.
     ///
-    /// A password with a `/`, `?`, `#` or `@` in it would move a delimiter and put the rest of the password into the host or the path. So an
-    /// `@` is accepted in one place only, and a `#` nowhere.
+    /// An unescaped `/`, `?`, `#` or `@` in a password would move a delimiter, and put the rest of the password into
+    /// the host or the path, which are logged. So an `@` is accepted in one place only, and a `#` nowhere.
     func endpoint(_ text: Bytes) throws(NodeEndpointError) -> NodeEndpoint {
         guard !text.contains(UInt8(ascii: "#")) else { throw .delimiter }
-        let end = text.firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") } ?? text.endIndex
-        let (path, query) = text[end...].cut(at: "?")
-        guard text[..<end].last != UInt8(ascii: ":") || !path.starts(with: "//".utf8) else { throw .severalURLs }
-        let (beforeAt, afterAt) = text[..<end].cut(at: "@")
-        guard !text[end...].contains(UInt8(ascii: "@")), afterAt?.contains(UInt8(ascii: "@")) != true else { throw .delimiter }
+        let authorityEnd = text.firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") } ?? text.endIndex
+        let authority = text[..<authorityEnd]
+        let pathAndQuery = text[authorityEnd...]
+        let (path, query) = pathAndQuery.cut(at: "?")
+        let hasSecondScheme = authority.last == UInt8(ascii: ":") && path.starts(with: "//".utf8)
+        guard !hasSecondScheme else { throw .severalURLs }
+        let (beforeAt, afterAt) = authority.cut(at: "@")
+        let hasStrayAt = pathAndQuery.contains(UInt8(ascii: "@")) || afterAt?.contains(UInt8(ascii: "@")) == true
+        guard !hasStrayAt else { throw .delimiter }
         let host = afterAt ?? beforeAt
 
         let parameters = try parameters(query)
         let credentials = afterAt == nil ? nil : try credentials(beforeAt)
         let tls = scheme.isTLS ? try tlsOptions(parameters) : nil
-        let (address, database) =
-            if scheme.isUnixSocket {
-                (try socketAddress(host: host, path: path), try database(parameters[.db]))
-            } else {
-                // Nothing, `/` or `/db`.
-                (try hostAddress(host), try database(path.count < 2 ? nil : path.dropFirst()))
-            }
+        let address: NodeEndpoint.Address
+        let databaseDigits: Bytes?
+        if scheme.isUnixSocket {
+            address = try socketAddress(host: host, path: path)
+            databaseDigits = parameters[.db]
+        } else {
+            address = try hostAddress(host)
+            // The path is empty, `/` or `/db`.
+            databaseDigits = path.count < 2 ? nil : path.dropFirst()
+        }
+        let database = try database(databaseDigits)
         var endpoint = try NodeEndpoint(address, database: database, tls: tls)
         endpoint.login = credentials.map { .credentials($0) }
         return endpoint
     }
 
-    /// Decodes the percent escapes of one part.
+    /// Decodes the percent escapes in one part of the URL.
     ///
-    /// A control character is refused: a NUL ends a path early, and a line break at the end of a password comes from a file.
+    /// Control characters are rejected: a NUL would truncate a path, and a line break at the end of a password was
+    /// copied from a file by mistake.
     private func decode(_ text: Bytes) throws(NodeEndpointError) -> String {
         var decoded: [UInt8] = []
         var rest = text
@@ -77,9 +86,9 @@ private struct URLParser {
         return string
     }
 
-    /// Reads `user:password` or `:password`.
+    /// Parses `user:password` or `:password`.
     private func credentials(_ text: Bytes) throws(NodeEndpointError) -> NodeEndpoint.Credentials {
-        // The first colon: a user name has none, a password can.
+        // Splits at the first colon, because a password may contain colons and a user name may not.
         let (user, password) = text.cut(at: ":")
         // `secret@host` is refused: tools differ on whether it names the user or the password.
         guard let password, !password.isEmpty else { throw .login }
@@ -88,7 +97,7 @@ private struct URLParser {
 
     // MARK: Address
 
-    /// Reads `host`, `host:port`, `[ipv6]` or `[ipv6]:port`.
+    /// Parses `host`, `host:port`, `[ipv6]` or `[ipv6]:port`.
     private func hostAddress(_ text: Bytes) throws(NodeEndpointError) -> NodeEndpoint.Address {
         if text.first == UInt8(ascii: "[") {
             let (bracketed, after) = text.dropFirst().cut(at: "]")
@@ -100,7 +109,7 @@ private struct URLParser {
         let (host, port) = text.cut(at: ":")
         guard port?.contains(UInt8(ascii: ":")) != true else { throw .host }
         let name = try decode(host)
-        // `10.1` and `0x7f.1` are addresses to getaddrinfo, and `10.0.0.256` a name: nobody means that.
+        // Rejects likely typos: getaddrinfo takes `10.1` and `0x7f.1` for addresses, and `10.0.0.256` for a name.
         guard HostSyntax.isName(name), !HostSyntax.endsInNumber(name.lowercased()) || HostSyntax.isIPv4(name) else { throw .host }
         return .host(name, port: try self.port(port))
     }
@@ -117,7 +126,7 @@ private struct URLParser {
         return number
     }
 
-    /// Reads the path of a socket, which has no host before it.
+    /// Parses the path of a Unix socket. The URL must have no host.
     private func socketAddress(host: Bytes, path: Bytes) throws(NodeEndpointError) -> NodeEndpoint.Address {
         guard host.isEmpty else { throw .path }
         return .unixSocket(path: try decode(path))
@@ -125,12 +134,13 @@ private struct URLParser {
 
     // MARK: Query
 
-    /// The parameters that a query can have. Names are not escaped, and their case counts.
+    /// The supported query parameters. Their names are case-sensitive and cannot be percent-encoded.
     private enum Parameter: String {
         case ca, cert, key, servername, tls, db
     }
 
-    /// Takes the query apart, and refuses what the scheme has no use for. The values are not decoded yet.
+    /// Splits the query into its parameters, whose values stay percent-encoded. Rejects parameters that are unknown,
+    /// repeated, or do not apply to the scheme.
     private func parameters(_ query: Bytes?) throws(NodeEndpointError) -> [Parameter: Bytes] {
         var parameters: [Parameter: Bytes] = [:]
         for pair in query?.split(separator: UInt8(ascii: "&"), omittingEmptySubsequences: false) ?? [] {
@@ -139,19 +149,23 @@ private struct URLParser {
                 throw .query
             }
             if parameter == .db, !scheme.isUnixSocket { throw .database }
-            guard parameter == .db || scheme.isTLS, parameters.updateValue(value, forKey: parameter) == nil else { throw .query }
+            guard parameter == .db || scheme.isTLS else { throw .query }
+            guard parameters[parameter] == nil else { throw .query }
+            parameters[parameter] = value
         }
         return parameters
     }
 
-    /// Reads the parameters for TLS. Whether they fit together is checked with the endpoint.
+    /// Decodes the TLS parameters. The initializer of `NodeEndpoint` checks that they are consistent.
     private func tlsOptions(_ parameters: [Parameter: Bytes]) throws(NodeEndpointError) -> NodeEndpoint.TLSOptions {
         func value(_ parameter: Parameter) throws(NodeEndpointError) -> String? {
             guard let text = parameters[parameter] else { return nil }
             return try decode(text)
         }
         var options = NodeEndpoint.TLSOptions()
-        (options.caFile, options.certificateFile, options.keyFile) = (try value(.ca), try value(.cert), try value(.key))
+        options.caFile = try value(.ca)
+        options.certificateFile = try value(.cert)
+        options.keyFile = try value(.key)
         options.serverName = try value(.servername)
         guard let oldest = NodeEndpoint.TLSVersion(rawValue: try value(.tls) ?? "1.2") else { throw .tlsVersion }
         options.oldestVersion = oldest
@@ -160,12 +174,12 @@ private struct URLParser {
 }
 
 extension Bytes {
-    /// What is before and after the first `delimiter`; nil after it if there is none.
+    /// Splits the bytes at the first `delimiter`. If there is none, `before` has all bytes and `after` is nil.
     fileprivate func cut(at delimiter: Unicode.Scalar) -> (before: Self, after: Self?) {
         guard let index = firstIndex(of: UInt8(ascii: delimiter)) else { return (self, nil) }
         return (self[..<index], self[(index + 1)...])
     }
 
-    /// The number that these digits write, without a sign.
+    /// The bytes as an unsigned decimal number; nil if they are anything else, or if the number overflows.
     fileprivate var decimal: Int? { allSatisfy(\.isASCIIDigit) ? Int(String(decoding: self, as: UTF8.self)) : nil }
 }

@@ -1,23 +1,24 @@
 package import NIOCore
 package import RedlockCore
 
-/// What a client gets from outside: time, randomness, connections and threads. The simulator and tests in virtual time bring their own.
+/// A client's dependencies on the outside world: clocks, randomness, connections and threads. The simulator and tests
+/// in virtual time replace them.
 package struct ClientEnvironment: Sendable {
-    /// Where clients are made that the present task makes.
+    /// The environment for clients that the current task creates.
     @TaskLocal package static var current = real
 
-    /// The clock of all lease decisions; see `BootClock`.
+    /// Reads the monotonic clock on which all lease decisions are based; see `BootClock`.
     package let now: @Sendable () -> Instant
-    /// Wall time in microseconds since 1970. Only the proposal of a fencing token uses it.
+    /// Reads the wall clock, in microseconds since 1970. Lease validity never depends on it.
     package let wallClock: @Sendable () -> Int64
     /// Fills memory with unpredictable bytes, at most 256 at once.
     package let entropy: @Sendable (UnsafeMutableRawBufferPointer) -> Void
     package let transport: any NodeTransport
-    /// Runs code of the user that may block, such as a cancellation handler, where it delays nobody.
+    /// Runs user code that may block, such as a cancellation handler, on a thread where it delays nothing else.
     package let runUserCode: @Sendable (@escaping @Sendable () -> Void) -> Void
-    /// Makes the event loop of a lane; nil for a real one.
+    /// Creates the event loop of a coordinator; nil to use a real one.
     package let makeEventLoop: (@Sendable () -> any EventLoop)?
-    /// Where the client's own tasks run, such as the body of a `withLock`; nil for the global executor.
+    /// The executor of the tasks that the client starts, such as the body of a `withLock`; nil for the global executor.
     package var taskExecutor: (any TaskExecutor)?
 
     package init(
@@ -34,16 +35,17 @@ package struct ClientEnvironment: Sendable {
         self.makeEventLoop = makeEventLoop
     }
 
-    /// This machine's clocks, the operating system's entropy, and sockets.
+    /// The production environment: this machine's clocks, the operating system's entropy, and sockets.
     package static let real = ClientEnvironment(
         now: { BootClock.now() },
         wallClock: { System.wallClock() / 1_000 },
         entropy: { System.fillWithEntropy($0) },
         transport: SocketTransport(),
-        // Starts the standby thread with the first client, before threads can have run out.
+        // Reading `shared` here starts the standby thread with the first client, before the system can run out of
+        // threads.
         runUserCode: UserThreads.shared.run)
 
-    /// A seed for jitter.
+    /// Draws 64 random bits, for an ID or as the seed of jitter.
     package func seed() -> UInt64 {
         var seed: UInt64 = 0
         withUnsafeMutableBytes(of: &seed) { entropy($0) }

@@ -3,10 +3,11 @@ import Synchronization
 
 /// Runs user code in order on `UserThreads`, one job at a time. Adding a job never blocks, so an event loop may do it.
 ///
-/// A serial Dispatch queue would block the event loop for as long as the system refuses a thread.
+/// A serial Dispatch queue would block the event loop for as long as the system refuses to create a thread.
 package final class SerialUserQueue: Sendable {
     private struct State {
         var jobs = CircularBuffer<@Sendable () -> Void>()
+        /// Whether a thread is running the jobs, or has been requested to.
         var isDraining = false
     }
 

@@ -2,7 +2,7 @@ import NIOCore
 package import RedlockCore
 import Synchronization
 
-// The C library. No other file of the library imports it, so this one has all that differs between systems.
+// No other file of the library imports the C library, so all differences between platforms are in this file.
 #if canImport(Darwin)
 import Darwin
 #elseif canImport(Musl)
@@ -11,22 +11,25 @@ import Musl
 import Glibc
 #endif
 
-/// The clock of all lease decisions. It is monotonic, counts the time that the machine was suspended, and is never corrected
-/// (Protocol.md#time).
+/// The clock on which all lease decisions are based. It is monotonic, keeps counting while the machine is suspended,
+/// and is never adjusted by time synchronization (Protocol.md#time).
 ///
-/// On Darwin, CLOCK_MONOTONIC_RAW is all of that. On Linux, it stands still during a suspension, and the clocks that don't are corrected.
-/// NIODeadline is one of those, so it is used only for waking up.
+/// On Darwin, CLOCK_MONOTONIC_RAW has all these properties. On Linux it stops during a suspension, and the clocks that
+/// keep counting are adjusted. So on Linux this clock adds the total time of suspension to CLOCK_MONOTONIC_RAW.
+///
+/// `NIODeadline` uses an adjusted clock, so it serves only to schedule wake-ups.
 package enum BootClock {
     package static func now() -> Instant {
         let uncorrected = read(CLOCK_MONOTONIC_RAW)
         #if canImport(Darwin)
         return Instant(nanoseconds: uncorrected)
         #else
-        let known = suspended.load(ordering: .relaxed)
-        if readSuspended() < known + moment { return Instant(nanoseconds: uncorrected + known) }
-        // The machine was suspended, or only this thread was interrupted between two readings. That hardly happens three times in a row.
-        let suspended = min(readSuspended(), readSuspended(), readSuspended())
-        if suspended >= known + moment { Self.suspended.store(suspended, ordering: .relaxed) }
+        let known = suspendedTime.load(ordering: .relaxed)
+        if readSuspendedTime() < known + suspensionThreshold { return Instant(nanoseconds: uncorrected + known) }
+        // Either the machine was suspended, or this thread was preempted between two clock reads. Preemption hardly
+        // happens three times in a row, so the smallest of three measurements tells them apart.
+        let measured = min(readSuspendedTime(), readSuspendedTime(), readSuspendedTime())
+        if measured >= known + suspensionThreshold { suspendedTime.store(measured, ordering: .relaxed) }
         return now()
         #endif
     }
@@ -38,20 +41,22 @@ package enum BootClock {
     }
 
     #if !canImport(Darwin)
-    /// How long the machine was suspended since its start.
-    private static let suspended = Atomic<Int64>(.min)
-    /// Longer than it takes to read a clock, and shorter than any suspension.
-    private static let moment: Int64 = 10_000
+    /// The total time for which the machine has been suspended since boot, in nanoseconds, as last measured.
+    private static let suspendedTime = Atomic<Int64>(.min)
+    /// The smallest growth of the suspended time that counts as a suspension, in nanoseconds. It is longer than a clock
+    /// read, and shorter than any real suspension.
+    private static let suspensionThreshold: Int64 = 10_000
 
-    /// Both clocks are corrected alike, so they differ by the suspensions alone, and by the moment between the two readings.
-    private static func readSuspended() -> Int64 {
+    /// Measures the total time of suspension as CLOCK_BOOTTIME minus CLOCK_MONOTONIC. Both clocks are adjusted alike,
+    /// so the only error is the time between the two reads.
+    private static func readSuspendedTime() -> Int64 {
         let running = read(CLOCK_MONOTONIC)
         return read(CLOCK_BOOTTIME) - running
     }
     #endif
 }
 
-/// A thread that is there, or an error. Foundation and Dispatch do not say that the system refuses one.
+/// Starts POSIX threads and reports failure. Foundation and Dispatch do not report that the system refused a thread.
 package enum SystemThread {
     private final class Body {
         let run: @Sendable () -> Void
@@ -59,9 +64,9 @@ package enum SystemThread {
         init(_ run: @escaping @Sendable () -> Void) { self.run = run }
     }
 
-    /// Starts a thread that ends with `run`.
+    /// Starts a detached thread that calls `run` and then exits.
     ///
-    /// - Returns: 0, or the number of the error with which the system refused it.
+    /// - Returns: 0, or the error number of `pthread_create`.
     package static func start(_ run: @escaping @Sendable () -> Void) -> Int32 {
         #if canImport(Darwin)
         var thread: pthread_t?
@@ -69,22 +74,24 @@ package enum SystemThread {
         var thread = pthread_t()
         #endif
         let body = Unmanaged.passRetained(Body(run))
-        let code = pthread_create(
+        let errorNumber = pthread_create(
             &thread, nil,
             { context in
                 pthread_detach(pthread_self())
-                // Only some systems declare that it can be nil.
-                if let context = context as UnsafeMutableRawPointer? { Unmanaged<Body>.fromOpaque(context).takeRetainedValue().run() }
+                // Only some platforms declare the context as optional.
+                if let context = context as UnsafeMutableRawPointer? {
+                    Unmanaged<Body>.fromOpaque(context).takeRetainedValue().run()
+                }
                 return nil
             }, body.toOpaque())
-        if code != 0 { body.release() }
-        return code
+        if errorNumber != 0 { body.release() }
+        return errorNumber
     }
 }
 
-/// What else the library asks of the operating system.
+/// The library's calls to the operating system, other than `BootClock` and `SystemThread`.
 package enum System {
-    /// Nanoseconds since 1970.
+    /// Reads the wall clock, in nanoseconds since 1970.
     package static func wallClock() -> Int64 {
         var time = timespec()
         clock_gettime(CLOCK_REALTIME, &time)
@@ -96,7 +103,8 @@ package enum System {
         #if canImport(Darwin)
         if let start = memory.baseAddress { arc4random_buf(start, memory.count) }
         #else
-        guard getentropy(memory.baseAddress, memory.count) != 0 else { return }
+        if getentropy(memory.baseAddress, memory.count) == 0 { return }
+        // `getentropy` failed, so the standard library's generator is the fallback.
         var system = SystemRandomNumberGenerator()
         for index in memory.indices { memory[index] = system.next() }
         #endif
@@ -106,12 +114,12 @@ package enum System {
 
     package static var hostName: String {
         var buffer = [CChar](repeating: 0, count: 256)
-        // The last byte stays the end, also of a name that was cut.
+        // The last byte stays NUL, so that a truncated name is terminated too.
         guard gethostname(&buffer, buffer.count - 1) == 0 else { return "?" }
         return String(decoding: buffer.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    /// All addresses of a host. This may take as long as the DNS does.
+    /// Resolves a host name to all its addresses. This blocks for as long as the DNS lookup takes.
     static func addresses(of host: String, port: Int) throws(NodeFault) -> [SocketAddress] {
         var hints = addrinfo()
         #if canImport(Glibc)
@@ -134,14 +142,16 @@ package enum System {
         }
     }
 
-    /// The 4 bytes of an IPv4 literal, or the 16 of an IPv6 literal; nil for what the C library does not read as one.
+    /// The 4 bytes of an IPv4 literal or the 16 bytes of an IPv6 literal; nil if `inet_pton` rejects the text.
     static func bytes(ofAddress literal: String, isIPv6: Bool) -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: isIPv6 ? 16 : 4)
-        // It would read no further than a NUL.
-        return !literal.utf8.contains(0) && inet_pton(isIPv6 ? AF_INET6 : AF_INET, literal, &bytes) == 1 ? bytes : nil
+        // `inet_pton` would ignore everything after a NUL.
+        guard !literal.utf8.contains(0) else { return nil }
+        let family = isIPv6 ? AF_INET6 : AF_INET
+        return inet_pton(family, literal, &bytes) == 1 ? bytes : nil
     }
 
-    /// The names in a directory; nil if `path` is none, or cannot be read. This may take as long as the file system does.
+    /// The entries of a directory; nil if `path` is not a readable directory. This blocks on the file system.
     static func names(inDirectory path: String) -> [String]? {
         guard let directory = opendir(path) else { return nil }
         defer { closedir(directory) }
@@ -154,12 +164,14 @@ package enum System {
         return names
     }
 
-    /// For a socket that drops what it has not sent when it is closed. In a release build, the compiler takes the initializer for one of a C module
-    /// of SwiftNIO, which cannot be imported.
+    /// The SO_LINGER value with which a socket discards its unsent data when it is closed.
+    ///
+    /// It is a bit cast because, in a release build, the compiler attributes the initializer of `linger` to a C module
+    /// of SwiftNIO that cannot be imported.
     static var noLinger: linger { unsafeBitCast((isOn: Int32(1), seconds: Int32(0)), to: linger.self) }
 }
 
-/// What changes when a file is written or replaced.
+/// The inode, size and modification time of a file, which show whether it was rewritten or replaced.
 struct FileStamp: Equatable {
     private let inode: UInt64
     private let size: Int64
@@ -178,7 +190,7 @@ struct FileStamp: Equatable {
         modifiedNanoseconds = modified.tv_nsec
     }
 
-    /// Nil if there is no such file. This may take as long as the file system does.
+    /// Reads the stamp of a file; nil if there is no such file. This blocks on the file system.
     init?(ofFile path: String) {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }
@@ -187,11 +199,11 @@ struct FileStamp: Equatable {
 }
 
 extension IOError {
-    /// Whether it only says that the other side has hung up, as a killed server does.
+    /// Whether the error only means that the peer has dropped the connection, as a killed server does.
     var isHangUp: Bool { [ECONNRESET, EPIPE].contains(errnoCode) }
 
-    /// The error number's meaning without the name of the call that returned it.
-    var localizedReason: String {
+    /// The meaning of the error number for an operator, without the name of the system call that failed.
+    var operatorDescription: String {
         switch errnoCode {
         case ECONNREFUSED: "connection refused; is the server running, and is this the right port?"
         case ETIMEDOUT: "connection timed out"

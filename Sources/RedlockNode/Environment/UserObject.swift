@@ -1,7 +1,7 @@
 /// Holds a user's object or closure, and releases it on `UserThreads`.
 ///
-/// The last reference to a client's state usually ends on its event loop, which other clients share. A `deinit` is user code, too: that of a
-/// log handler may flush a file.
+/// The last reference to a client's state is usually dropped on its event loop, which other clients share. A `deinit`
+/// is user code too and may block: that of a log handler may flush a file.
 package final class UserObject<Value: Sendable>: Sendable {
     private final class Storage: Sendable {
         let value: Value
@@ -9,7 +9,8 @@ package final class UserObject<Value: Sendable>: Sendable {
         init(_ value: Value) { self.value = value }
     }
 
-    /// Unmanaged, so that the thread which runs `deinit` has no reference that could turn out to be the last one.
+    /// The only reference to the user's object. It is unmanaged, so that the thread which runs this class's `deinit`
+    /// holds no reference that could turn out to be the last one.
     private let storage: Unmanaged<Storage>
 
     package init(_ value: Value) { storage = .passRetained(Storage(value)) }

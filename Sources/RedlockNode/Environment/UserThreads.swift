@@ -2,29 +2,31 @@ import Dispatch
 import NIOCore
 import Synchronization
 
-/// Runs code of the user, such as cancellation handlers, which may block.
+/// A thread pool for user errorNumber that may block, such as cancellation handlers.
 ///
-/// Neither of the obvious places would do. An event loop that is blocked extends no lease. Swift's own threads are as many as
-/// there are cores, and so are those of Dispatch's global queues on Linux: one more comes every second. Dispatch also blocks its caller
-/// for as long as the system refuses a thread.
+/// No existing executor is suitable. A blocked event loop extends no leases. Swift's cooperative pool has one thread
+/// per core. So do Dispatch's global queues on Linux, which add only one thread per second, and Dispatch blocks its
+/// caller for as long as the system refuses to create a thread.
 ///
-/// So threads are started as needed, and end when there are no jobs. One standby thread stays, for when the system refuses another.
+/// So this pool starts threads on demand, and they exit when no jobs are left. One standby thread always stays, in case
+/// the system refuses to create another.
 final class UserThreads: Sendable {
-    /// Starts a thread, and returns 0 or the number of an error.
+    /// A function that starts a thread, and returns 0 or an error number.
     typealias ThreadStarter = @Sendable (@escaping @Sendable () -> Void) -> Int32
 
     static let shared = UserThreads()
 
     private struct State {
         var jobs = CircularBuffer<@Sendable () -> Void>()
-        /// A thread was asked for and has not begun yet.
-        var isThreadComing = false
+        /// Whether a thread was requested and has not started running yet.
+        var isThreadStarting = false
         var hasStandby = false
 
-        /// Whether one more thread has to be asked for, because those that run may all be blocked.
-        mutating func needsThread() -> Bool {
-            guard !jobs.isEmpty, !isThreadComing else { return false }
-            isThreadComing = true
+        /// Returns whether the caller must start a thread, and records that it will. A waiting job always needs a new
+        /// thread, because all running threads may be blocked.
+        mutating func claimThreadStart() -> Bool {
+            guard !jobs.isEmpty, !isThreadStarting else { return false }
+            isThreadStarting = true
             return true
         }
     }
@@ -35,32 +37,33 @@ final class UserThreads: Sendable {
 
     init(startThread: @escaping ThreadStarter = SystemThread.start) {
         self.startThread = startThread
-        let code = startThread {
+        let errorNumber = startThread {
             while true {
                 self.standbyWakeUp.wait()
                 self.work()
             }
         }
-        state.withLock { $0.hasStandby = code == 0 }
+        state.withLock { $0.hasStandby = errorNumber == 0 }
     }
 
-    /// Runs `job` soon, whatever became of the jobs before it, and never on the caller's thread.
+    /// Runs `job` soon, even if earlier jobs are blocked, and never on the caller's thread.
     func run(_ job: @escaping @Sendable () -> Void) {
         let needsThread = state.withLock { state in
             state.jobs.append(job)
-            return state.needsThread()
+            return state.claimThreadStart()
         }
         if needsThread { addThread() }
     }
 
+    /// Starts a worker thread, or wakes the standby thread if the system refuses one.
     private func addThread() {
-        let code = startThread {
-            self.state.withLock { $0.isThreadComing = false }
+        let errorNumber = startThread {
+            self.state.withLock { $0.isThreadStarting = false }
             self.work()
         }
-        guard code != 0 else { return }
+        guard errorNumber != 0 else { return }
         let hasStandby = state.withLock { state in
-            state.isThreadComing = false
+            state.isThreadStarting = false
             return state.hasStandby
         }
         if hasStandby {
@@ -71,11 +74,13 @@ final class UserThreads: Sendable {
         }
     }
 
+    /// Runs jobs until none is left. Before each job it starts another thread for the remaining ones, because the job
+    /// may block.
     private func work() {
         while true {
             let (job, needsThread) = state.withLock { state in
                 let job = state.jobs.popFirst()
-                return (job, state.needsThread())
+                return (job, state.claimThreadStart())
             }
             guard let job else { return }
             if needsThread { addThread() }
@@ -84,7 +89,7 @@ final class UserThreads: Sendable {
     }
 }
 
-/// Runs tasks wherever `run` does: on an event loop, or where code of the user may block.
+/// A task executor that passes each job to a closure, which runs it on an event loop or on `UserThreads`, for example.
 package final class ClosureExecutor: TaskExecutor {
     private let run: @Sendable (@escaping @Sendable () -> Void) -> Void
 

@@ -3,36 +3,42 @@ import NIOPosix
 import NIOSSL
 
 extension NIOSSLCertificate {
-    /// Whether one of its names is this one, or covers it with a `*`. Only for words: NIOSSL itself checks the name.
-    fileprivate func isFor(_ host: String) -> Bool {
+    /// Whether the certificate names this host, literally or with a wildcard. This only selects an error message:
+    /// NIOSSL does the actual verification.
+    fileprivate func matches(_ host: String) -> Bool {
         let host = host.lowercased()
-        // Its description lists the names.
-        return "\(self)".lowercased().split { ";=,>".contains($0) }.contains { $0 == host || $0 == "*" + host.drop { $0 != "." } }
+        // The certificate's description lists its names.
+        let words = "\(self)".lowercased().split { ";=,>".contains($0) }
+        let wildcard = "*" + host.drop { $0 != "." }
+        return words.contains { $0 == host || $0 == wildcard }
     }
 }
 
 extension NodeFault {
-    /// An error of the channel, in words.
+    /// Describes an error of the NIO channel for an operator.
     ///
     /// - Parameters:
-    ///   - certificate: what the server showed. With the system's roots, a Mac only says that it does not trust one for another name.
-    ///   - name: the name that it had to have; nil if it was checked for an address.
+    ///   - name: the host name that the certificate had to match; nil if it was verified against an IP address.
+    ///   - certificate: the server's certificate. With the system's trust roots, macOS reports a name mismatch only as
+    ///     an untrusted certificate, so the names are compared here.
     init(connecting error: any Error, to name: String? = nil, with certificate: NIOSSLCertificate? = nil) {
         switch error {
         case let fault as NodeFault: self = fault
         case let error as NIOConnectionError: self.init(connection: error)
         case let error as NIOSSLError:
-            self.init(tls: "\(error)", isForOtherName: name.flatMap { name in certificate.map { !$0.isFor(name) } } ?? false)
+            let isForOtherName = if let name, let certificate { !certificate.matches(name) } else { false }
+            self.init(tls: "\(error)", isForOtherName: isForOtherName)
         case let error as BoringSSLError: self.init(tls: "\(error)")
         case let error as NIOSSLExtraError: self.init(tls: "\(error)")
-        case let error as IOError: self.init(.notConnected, "cannot be reached: \(Self.safe(error.localizedReason))")
+        case let error as IOError: self.init(.notConnected, "cannot be reached: \(Self.safe(error.operatorDescription))")
         case ChannelError.connectTimeout: self.init(.notConnected, "did not accept a connection in time")
         default: self.init(.notConnected, "cannot be reached: \(Self.safe("\(error)"))")
         }
     }
 
     private init(connection error: NIOConnectionError) {
-        if error.dnsAError != nil || error.dnsAAAAError != nil, error.connectionErrors.isEmpty {
+        let lookupFailed = error.dnsAError != nil || error.dnsAAAAError != nil
+        if lookupFailed, error.connectionErrors.isEmpty {
             self.init(.notConnected, "has a name that cannot be resolved (\(error.host)); check its spelling and the DNS")
         } else if let first = error.connectionErrors.first?.error {
             self.init(connecting: first)
@@ -41,11 +47,11 @@ extension NodeFault {
         }
     }
 
-    /// The words for an end in the middle of the TLS handshake, by whatever sign it is noticed.
+    /// The explanation for a connection that ends during the TLS handshake, however that end is detected.
     static let mayNotSpeakTLS = "it does not seem to speak TLS on this port (write redis:// if it does not)"
 
-    /// BoringSSL's words are exact and long; the causes that people meet get a sentence of their own. Which of them there
-    /// are, and for what, is known from tests against real servers.
+    /// Describes a TLS error. BoringSSL's messages are precise but long, so each common cause gets a sentence of its
+    /// own. Tests against real servers show which message belongs to which cause.
     private init(tls text: String, isForOtherName: Bool = false) {
         let cause =
             if text.contains("CERTIFICATE_VERIFY_FAILED"), !isForOtherName {
@@ -70,13 +76,13 @@ extension NodeFault {
         self.init(.tls, "cannot be used over TLS: \(cause)")
     }
 
-    /// The one word that matters between the numbers before it and the path of a source file behind.
+    /// Extracts the reason code from a BoringSSL message, where it stands between error numbers and a source path.
     private static func reason(inBoringSSL text: String) -> String {
         guard let start = text.firstRange(of: "OPENSSL_internal:")?.upperBound else { return safe(text) }
         return safe(String(text[start...].prefix { $0 != " " }))
     }
 
-    /// Whether an error only says that the other side has hung up, as a killed server does.
+    /// Whether an error only means that the peer has dropped the connection, as a killed server does.
     static func isHangUp(_ error: any Error) -> Bool {
         switch error {
         case NIOSSLError.uncleanShutdown: true

@@ -1,35 +1,36 @@
-/// Why a node could not be used, and what to do. Never contains a password or a token.
+/// The reason why a node could not be used, with the remedy if there is one. It never contains a password or a token.
 package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     package let kind: Kind
-    /// What happened, and the fix if there is one. The text continues a sentence that begins with the node's name.
+    /// What happened and how to fix it, as the rest of a sentence that begins with the node's name.
     package let detail: String
 
     package enum Kind: Hashable, Sendable {
-        /// No connection: refused, unresolvable, timed out, or not yet tried.
+        /// There is no connection: it was refused or timed out, the name cannot be resolved, or no attempt was made
+        /// yet.
         case notConnected
-        /// One of the two sides refused TLS.
+        /// The client or the server rejected the TLS handshake.
         case tls
         /// The server rejected the user, the password or a command.
         case denied
-        /// It does not let this user subscribe to a channel. Only connections that are made for that have this fault.
+        /// The server does not let this user subscribe to a channel. Only handover subscriptions have this fault.
         case cannotListen
-        /// It answers, but not as Redis does.
+        /// The server replies, but not as Redis does.
         case protocolViolation
-        /// It is Redis, but cannot serve now: loading, read-only, out of memory or misconfigured.
+        /// The server is Redis, but cannot serve locks now: it is loading, read-only, out of memory or misconfigured.
         case notServing
-        /// The connection is up, but nothing comes back.
+        /// The connection is open, but the server sends no replies.
         case stalled
-        /// Too many requests wait for an answer, so no more are sent.
+        /// Too many requests are waiting for a reply, so no more are sent.
         case overloaded
         /// A command was not answered in time.
         case timedOut
-        /// Nobody knows, because this process ran too late to find out.
+        /// The node's state is unknown, because this process got too little CPU time to finish connecting.
         case tooBusy
-        /// The client was closed.
+        /// The node client was closed.
         case closed
-        /// It restarted recently and may have forgotten locks, so its votes are ignored.
+        /// The server restarted recently and may have forgotten locks, so its votes are ignored.
         case quarantined
-        /// It cannot be a node: a replica, a Sentinel, or a server that is listed twice.
+        /// The server is unsuitable as a node: it is a replica or a Sentinel, or it is listed twice.
         case unfit
     }
 
@@ -42,21 +43,22 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
 
     package var description: String { detail }
 
-    /// Makes a server's text safe to show: one line, limited length, and without the arguments that Redis repeats for an unknown
-    /// command. They may contain a token or a password.
+    /// Sanitizes a server's text for display: one printable line of limited length. The arguments that Redis echoes for
+    /// an unknown command are removed, because they may contain a token or a password.
     package static func safe(_ text: String) -> String {
-        let mark = "with args beginning with".unicodeScalars
-        // Cuts first, because the server can send megabytes, and this runs on the event loop.
-        var shown = text.unicodeScalars.prefix(longestShown + mark.count)
-        if let end = shown.indices.first(where: { shown[$0...].starts(with: mark) }) { shown = shown[..<end] }
-        var result = String(String.UnicodeScalarView(shown.prefix(longestShown).map { isPrintable($0) ? $0 : " " }))
+        let echoPrefix = "with args beginning with".unicodeScalars
+        // Truncates before searching, because the server can send megabytes and this runs on the event loop.
+        var shown = text.unicodeScalars.prefix(displayLimit + echoPrefix.count)
+        if let end = shown.indices.first(where: { shown[$0...].starts(with: echoPrefix) }) { shown = shown[..<end] }
+        var result = String(String.UnicodeScalarView(shown.prefix(displayLimit).map { isPrintable($0) ? $0 : " " }))
         while let last = result.last, last == " " || last == "," { result.removeLast() }
         return result
     }
 
-    private static let longestShown = 200
+    /// The maximum length of a sanitized text, in Unicode scalars.
+    private static let displayLimit = 200
 
-    /// Characters that move a terminal's cursor or reverse the text are not printable.
+    /// Whether a character is safe to print. Characters that move a terminal's cursor or reverse the text are not.
     private static func isPrintable(_ scalar: Unicode.Scalar) -> Bool {
         if scalar.isASCII { return (0x20..<0x7F).contains(scalar.value) }
         return switch scalar.properties.generalCategory {
@@ -65,23 +67,26 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The word that an error reply begins with. Redis 6.2 has it further inside if a command of a script failed, as in
-    /// `ERR Error running script (call to f_…): @user_script:4: -OOM command not allowed`.
+    /// The error code of an error reply, which is usually its first word.
+    ///
+    /// If a command fails inside a script, Redis 6.2 nests the code, as in `ERR Error running script (call to f_…):
+    /// @user_script:4: -OOM command not allowed`.
     private static func code(of text: String) -> Substring {
         let first = text.prefix { $0 != " " }
-        guard first == "ERR", let inner = text.prefix(2 * longestShown).firstRange(of: ": -")?.upperBound else { return first }
-        return text[inner...].prefix { $0 != " " }
+        guard first == "ERR" else { return first }
+        guard let nested = text.prefix(2 * displayLimit).firstRange(of: ": -")?.upperBound else { return first }
+        return text[nested...].prefix { $0 != " " }
     }
 
-    /// Whether a server that answers a lock request like this is not the master any more that it was in the greeting.
+    /// Whether an error reply shows that the server has stopped being the primary that the handshake found.
     static func endsMastership(_ errorReply: String) -> Bool { ["READONLY", "MASTERDOWN", "LOADING"].contains(code(of: errorReply)) }
 
-    /// Whether an error concerns the whole server, and not only one key or command.
+    /// Whether an error reply means that the server refuses all writes, and not only one key or command.
     static func stopsAllWrites(_ errorReply: String) -> Bool {
         endsMastership(errorReply) || ["OOM", "MISCONF", "NOREPLICAS", "BUSY", "CLUSTERDOWN"].contains(code(of: errorReply))
     }
 
-    /// What an error reply means.
+    /// Classifies an error reply of the server, and adds the remedy.
     package init(errorReply text: String) {
         let shown = Self.safe(text)
         switch Self.code(of: text) {
@@ -100,7 +105,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "WRONGPASS": self.init(.denied, "does not accept this user and password (\(shown))")
         case "NOPERM":
             self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
-        // How a script's own calls are refused, since Redis 7 and before.
+        // A command inside a script was denied. The first wording is that of Redis 7, the second that of earlier
+        // versions.
         case _ where text.hasPrefix("ERR ACL failure in script") || text.contains("executing the script can't"):
             self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
         case "DENIED":

@@ -1,9 +1,10 @@
 import CHiredis
 import NIOCore
 
-/// Turns bytes into replies, with hiredis' reader and a `ReplyTape`.
+/// Parses the bytes of one connection into replies. hiredis' reader does the parsing, and records each reply on a
+/// `ReplyTape`.
 ///
-/// Belongs to one connection. After an error, the end of a reply is unknown, so the connection cannot be used any more.
+/// After an error the start of the next reply is unknown, so the connection must be closed.
 final class RESPDecoder {
     private let reader: UnsafeMutablePointer<redisReader>
     let tape = ReplyTape()
@@ -11,7 +12,7 @@ final class RESPDecoder {
     init?() {
         guard let reader = redisReaderCreateWithFunctions(Self.functions) else { return nil }
         self.reader = reader
-        // A buffer that grew in a burst is kept up to this size.
+        // hiredis frees an empty input buffer that a burst has grown beyond this size.
         reader.pointee.maxbuf = 256 << 10
         reader.pointee.privdata = Unmanaged.passUnretained(tape).toOpaque()
     }
@@ -20,26 +21,29 @@ final class RESPDecoder {
         redisReaderFree(reader)
     }
 
+    /// Adds received bytes. Throws if more unparsed bytes are buffered than a reply may have.
     func feed(_ buffer: ByteBuffer) throws(NodeFault) {
         let status = buffer.withUnsafeReadableBytes { bytes -> CInt in
             guard let base = bytes.baseAddress else { return REDIS_OK }
             return redisReaderFeed(reader, base.assumingMemoryBound(to: CChar.self), bytes.count)
         }
-        guard status == REDIS_OK else { throw malformed() }
+        guard status == REDIS_OK else { throw parseFault() }
         guard reader.pointee.len &- reader.pointee.pos <= ReplyTape.byteLimit else {
             throw NodeFault(.protocolViolation, "sent a reply of more than \(ReplyTape.byteLimit >> 20) MiB")
         }
     }
 
-    /// Returns true if a complete reply has arrived. It stays on the tape until the next call.
+    /// Parses the next reply. Returns true if it is complete, and it then stays on the tape until the next call.
     func next() throws(NodeFault) -> Bool {
-        if reader.pointee.ridx == -1 { tape.clear() }  // not in the middle of one
+        let isBetweenReplies = reader.pointee.ridx == -1
+        if isBetweenReplies { tape.clear() }
         var reply: UnsafeMutableRawPointer?
-        guard redisReaderGetReply(reader, &reply) == REDIS_OK else { throw malformed() }
+        guard redisReaderGetReply(reader, &reply) == REDIS_OK else { throw parseFault() }
         return reply != nil
     }
 
-    private func malformed() -> NodeFault {
+    /// The fault that describes why the reader has failed.
+    private func parseFault() -> NodeFault {
         if tape.hasRESP3 { return NodeFault(.protocolViolation, "sent bytes that are not RESP2, but a type of RESP3") }
         if reader.pointee.err == REDIS_ERR_OOM {
             return NodeFault(.protocolViolation, "sent a reply larger than any that was asked for")
@@ -48,29 +52,43 @@ final class RESPDecoder {
         return NodeFault(.protocolViolation, "sent bytes that are not RESP (\(NodeFault.safe(text)))")
     }
 
-    /// Notes something that was read. hiredis wants an object for it, but only checks whether that is nil.
-    private static func note(_ task: UnsafePointer<redisReadTask>?, _ append: (ReplyTape) -> Bool) -> UnsafeMutableRawPointer? {
+    /// Records a parsed value on the tape, from a hiredis callback.
+    ///
+    /// hiredis expects a reply object in return, but only checks whether it is nil. So this returns a dummy pointer, or
+    /// nil to stop the reader.
+    private static func record(
+        _ task: UnsafePointer<redisReadTask>?, _ append: (ReplyTape) -> Bool
+    ) -> UnsafeMutableRawPointer? {
         guard let tape = task?.pointee.privdata else { return nil }
-        return Unmanaged<ReplyTape>.fromOpaque(tape)._withUnsafeGuaranteedRef(append) ? UnsafeMutableRawPointer(bitPattern: 1) : nil
+        let isRecorded = Unmanaged<ReplyTape>.fromOpaque(tape)._withUnsafeGuaranteedRef(append)
+        return isRecorded ? UnsafeMutableRawPointer(bitPattern: 1) : nil
     }
 
-    /// Stops the reader at a type of RESP3. hiredis parses those from 1.0 on, but a node is never asked to send them.
+    /// Stops the reader at a RESP3 type. hiredis parses these from version 1.0 on, but the client never asks a node for
+    /// them.
     private static func refuseRESP3(_ task: UnsafePointer<redisReadTask>?) -> UnsafeMutableRawPointer? {
-        note(task) { tape in
+        record(task) { tape in
             tape.hasRESP3 = true
             return false
         }
     }
 
-    /// Arrays in arrays. No answer needs many, and each costs stack when it is read. Newer readers have no limit of their own.
-    private static let deepest = 7
+    /// The limit for the nesting of arrays. No reply needs more, each level costs stack when the reply is copied, and
+    /// newer versions of hiredis have no limit of their own.
+    private static let nestingLimit = 7
 
+    /// The number of arrays that enclose the value being parsed. Counting stops just above `nestingLimit`.
     private static func depth(of task: UnsafePointer<redisReadTask>?) -> Int {
-        var (depth, parent) = (0, task?.pointee.parent)
-        while let task = parent, depth <= deepest { (depth, parent) = (depth + 1, task.pointee.parent) }
+        var depth = 0
+        var parent = task?.pointee.parent
+        while let task = parent, depth <= nestingLimit {
+            depth += 1
+            parent = task.pointee.parent
+        }
         return depth
     }
 
+    /// The callbacks with which hiredis' reader reports each value. All decoders share them, and they are never freed.
     nonisolated(unsafe) private static let functions: UnsafeMutablePointer<redisReplyObjectFunctions> = {
         let functions = UnsafeMutablePointer<redisReplyObjectFunctions>.allocate(capacity: 1)
         functions.initialize(to: redisReplyObjectFunctions())
@@ -83,21 +101,21 @@ final class RESPDecoder {
             default: return RESPDecoder.refuseRESP3(task)
             }
             let text = UnsafeRawBufferPointer(start: start, count: Int(length))
-            return RESPDecoder.note(task) { $0.append(kind, text: text) }
+            return RESPDecoder.record(task) { $0.append(kind, text: text) }
         }
         functions.pointee.createArray = { task, count in
             guard task?.pointee.type == REDIS_REPLY_ARRAY else { return RESPDecoder.refuseRESP3(task) }
-            guard RESPDecoder.depth(of: task) <= RESPDecoder.deepest else { return nil }
-            return RESPDecoder.note(task) { $0.append(.array, value: Int64(count)) }
+            guard RESPDecoder.depth(of: task) <= RESPDecoder.nestingLimit else { return nil }
+            return RESPDecoder.record(task) { $0.append(.array, value: Int64(count)) }
         }
-        functions.pointee.createInteger = { task, value in RESPDecoder.note(task) { $0.append(.integer, value: value) } }
+        functions.pointee.createInteger = { task, value in RESPDecoder.record(task) { $0.append(.integer, value: value) } }
         functions.pointee.createNil = { task in
             // RESP2 writes nil as a string or an array of length -1.
             let type = task?.pointee.type
             guard type == REDIS_REPLY_STRING || type == REDIS_REPLY_ARRAY else { return RESPDecoder.refuseRESP3(task) }
-            return RESPDecoder.note(task) { $0.append(.null, value: 0) }
+            return RESPDecoder.record(task) { $0.append(.null, value: 0) }
         }
-        // Without these, hiredis would skip doubles and booleans silently.
+        // Without these callbacks, hiredis would skip doubles and booleans silently.
         redlock_set_resp3_callbacks(
             functions, { task, _, _, _ in RESPDecoder.refuseRESP3(task) }, { task, _ in RESPDecoder.refuseRESP3(task) })
         functions.pointee.freeObject = { _ in }

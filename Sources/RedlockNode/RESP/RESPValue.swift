@@ -1,4 +1,5 @@
-/// A reply of a Redis server, copied out of the connection. For plain commands and handshakes; votes are read without one.
+/// A reply of a Redis server as a value that owns its bytes, for plain commands and handshakes. Votes are read directly
+/// from the `ReplyTape`, which avoids this copy.
 package enum RESPValue: Hashable, Sendable {
     case status(String)
     case error(String)
@@ -7,7 +8,7 @@ package enum RESPValue: Hashable, Sendable {
     case null
     case array([RESPValue])
 
-    /// The text of a status or a bulk string, if that is what it is and if it is UTF-8.
+    /// The text of a status or of a bulk string; nil for other replies, and for bytes that are not UTF-8.
     package var text: String? {
         switch self {
         case .status(let text): text

@@ -1,64 +1,72 @@
 import NIOCore
 import RedlockCore
 
-/// Writes RESP into memory that is large enough, with one check per command instead of one per field.
+/// Encodes a command as RESP into memory that was reserved for it, so the buffer grows once per command and not once
+/// per field.
 struct RESPWriter {
     private let capacity: Int
     private let start: UnsafeMutablePointer<UInt8>
     private(set) var count = 0
 
     fileprivate init(into memory: UnsafeMutableRawBufferPointer) {
-        // Without these bytes, all following replies would be taken for the wrong requests.
+        // Skipping the command is no option: every later reply would be matched with the wrong request.
         guard let start = memory.baseAddress else { preconditionFailure("a buffer without memory") }
         self.start = start.assumingMemoryBound(to: UInt8.self)
         capacity = memory.count
     }
 
+    /// Writes text that is already encoded as RESP.
     mutating func literal(_ text: StaticString) {
         text.withUTF8Buffer { raw(UnsafeRawBufferPointer($0)) }
     }
 
+    /// Writes the header of an array with this many elements.
     mutating func array(_ elements: Int) {
-        header(0x2A, elements)
+        header(UInt8(ascii: "*"), elements)
     }
 
     mutating func bulk(_ text: String) {
-        header(0x24, text.utf8.count)
+        header(UInt8(ascii: "$"), text.utf8.count)
         utf8(text)
         newline()
     }
 
+    /// Writes one bulk string that consists of `prefix` and `text`.
     mutating func bulk(_ prefix: StaticString, _ text: String) {
-        header(0x24, prefix.utf8CodeUnitCount + text.utf8.count)
+        header(UInt8(ascii: "$"), prefix.utf8CodeUnitCount + text.utf8.count)
         literal(prefix)
         utf8(text)
         newline()
     }
 
     mutating func bulk(_ number: Int64) {
-        let length = Self.digits(number)
-        header(0x24, length)
+        let length = Self.decimalLength(number)
+        header(UInt8(ascii: "$"), length)
         decimal(number, length)
         newline()
     }
 
-    /// A lock's value: the token, and the holder's name if it has one.
+    /// Writes a lock's value as one bulk string: the token, then `suffix`, which has the holder's name.
     mutating func bulk(_ token: LockToken, _ suffix: [UInt8] = []) {
-        header(0x24, LockToken.wireLength + suffix.count)
+        header(UInt8(ascii: "$"), LockToken.wireLength + suffix.count)
         token.writeWireForm(to: UnsafeMutableRawBufferPointer(start: reserve(LockToken.wireLength), count: LockToken.wireLength))
         suffix.withUnsafeBytes { raw($0) }
         newline()
     }
 
     mutating func bulk(_ bytes: [UInt8]) {
-        header(0x24, bytes.count)
+        header(UInt8(ascii: "$"), bytes.count)
         bytes.withUnsafeBytes { raw($0) }
         newline()
     }
 
-    private mutating func header(_ sigil: UInt8, _ length: Int) {
-        byte(sigil)
-        decimal(Int64(length), Self.digits(Int64(length)))
+    mutating func emptyBulk() {
+        literal("$0\r\n\r\n")
+    }
+
+    private mutating func header(_ typeByte: UInt8, _ length: Int) {
+        byte(typeByte)
+        decimal(Int64(length), Self.decimalLength(Int64(length)))
         newline()
     }
 
@@ -69,11 +77,12 @@ struct RESPWriter {
 
     private mutating func newline() {
         let end = reserve(2)
-        end[0] = 0x0D
-        end[1] = 0x0A
+        end[0] = UInt8(ascii: "\r")
+        end[1] = UInt8(ascii: "\n")
     }
 
-    private static func digits(_ number: Int64) -> Int {
+    /// The length of a number in decimal, including its minus sign.
+    private static func decimalLength(_ number: Int64) -> Int {
         var digits = number < 0 ? 2 : 1
         var rest = number.magnitude
         while rest >= 10 {
@@ -83,17 +92,17 @@ struct RESPWriter {
         return digits
     }
 
-    /// Writes `number`, which has this many digits.
+    /// Writes `number` in decimal. `length` must be `decimalLength(number)`.
     private mutating func decimal(_ number: Int64, _ length: Int) {
         let text = reserve(length)
         var rest = number.magnitude
         var position = length
         repeat {
             position -= 1
-            text[position] = 0x30 + UInt8(truncatingIfNeeded: rest % 10)
+            text[position] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10)
             rest /= 10
         } while rest != 0
-        if number < 0 { text[0] = 0x2D }
+        if number < 0 { text[0] = UInt8(ascii: "-") }
     }
 
     private mutating func byte(_ value: UInt8) {
@@ -105,7 +114,7 @@ struct RESPWriter {
         reserve(bytes.count).update(from: source.assumingMemoryBound(to: UInt8.self), count: bytes.count)
     }
 
-    /// The next `length` bytes, for the caller to fill. This is the one check that they exist.
+    /// Claims the next `length` bytes for the caller to fill. This is the writer's only bounds check.
     @inline(__always)
     private mutating func reserve(_ length: Int) -> UnsafeMutablePointer<UInt8> {
         precondition(capacity - count >= length, "a command is longer than its own estimate")
@@ -124,8 +133,9 @@ extension ByteBuffer {
         }
     }
 
-    /// A whole command of arbitrary arguments; off the hot path.
+    /// Appends a command with arbitrary arguments. Lock requests do not use it, because the arrays need allocations.
     mutating func writeCommand(_ arguments: [[UInt8]]) {
+        // 32 bytes are enough for the framing of the array, and of each argument.
         let capacity = arguments.reduce(32) { $0 + $1.count + 32 }
         writeRESP(capacity: capacity) { out in
             out.array(arguments.count)

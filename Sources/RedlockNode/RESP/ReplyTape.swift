@@ -1,20 +1,23 @@
 import RedlockCore
 
-/// What hiredis' reader found, as a flat list in the order of the bytes.
+/// One parsed reply, as a flat list of tokens in wire order. An array is a token followed by the tokens of its
+/// elements.
 ///
-/// hiredis' own reply objects need an allocation each, and a hostile server can make it allocate for a billion elements. The tape
-/// is reused and limited to `byteLimit` bytes and `tokenLimit` tokens.
+/// The tape replaces hiredis' reply objects. Those need an allocation each, and a hostile server can make hiredis
+/// allocate for a billion elements. The tape is reused for every reply, and is limited to `byteLimit` bytes and
+/// `tokenLimit` tokens.
 final class ReplyTape {
     enum Kind: UInt8 { case status, error, integer, bulk, null, array }
 
+    /// One RESP value, or the header of an array.
     struct Token {
         var kind: Kind
-        /// The integer, or the number of bytes or elements.
+        /// The value of an integer, the length of a string in bytes, or the number of elements of an array.
         var value: Int64
-        /// Where the bytes of a string begin.
+        /// The position of a string's first byte in the tape's storage.
         var offset: Int
 
-        /// Whether it has bytes.
+        /// Whether the token has bytes on the tape.
         var isString: Bool { kind == .status || kind == .error || kind == .bulk }
     }
 
@@ -23,7 +26,7 @@ final class ReplyTape {
 
     @exclusivity(unchecked) private(set) var tokens: ContiguousArray<Token> = []
     @exclusivity(unchecked) private var bytes: ContiguousArray<UInt8> = []
-    /// The reader has stopped at a type that RESP2 does not have.
+    /// Whether the decoder has stopped at a RESP3 type, which a node must not send.
     var hasRESP3 = false
 
     func clear() {
@@ -32,13 +35,14 @@ final class ReplyTape {
         if !bytes.isEmpty { bytes.removeAll(keepingCapacity: true) }
     }
 
-    /// `append` returns false if the reply is larger than the tape allows.
+    /// Appends an integer, a null or an array header. Returns false if the reply exceeds the tape's limits.
     func append(_ kind: Kind, value: Int64) -> Bool {
         guard tokens.count < Self.tokenLimit, kind != .array || value <= Int64(Self.tokenLimit) else { return false }
         tokens.append(Token(kind: kind, value: value, offset: bytes.count))
         return true
     }
 
+    /// Appends a status, an error or a bulk string. Returns false if the reply exceeds the tape's limits.
     func append(_ kind: Kind, text: UnsafeRawBufferPointer) -> Bool {
         guard tokens.count < Self.tokenLimit, bytes.count + text.count <= Self.byteLimit else { return false }
         tokens.append(Token(kind: kind, value: Int64(text.count), offset: bytes.count))
@@ -46,7 +50,7 @@ final class ReplyTape {
         return true
     }
 
-    /// The first token of the reply: all of it, unless it is an array.
+    /// The first token of the reply. Unless it is an array header, it is the whole reply.
     var head: Token? { tokens.first }
 
     /// Whether the bytes of `token` are exactly `text`.
@@ -59,36 +63,37 @@ final class ReplyTape {
         return text.withUTF8Buffer { text in text.indices.allSatisfy { bytes[token.offset + $0] == text[$0] } }
     }
 
-    /// The text of `token`. It is empty for numbers, arrays and nil.
+    /// The text of a string token, or an empty string for any other token.
     func text(_ token: Token) -> String {
         guard token.isString else { return "" }
         return String(decoding: bytes[token.offset..<token.offset + Int(token.value)], as: UTF8.self)
     }
 
-    /// Whether the bytes of `token` are these.
+    /// Whether the bytes of `token` are exactly `text`.
     func isText(_ token: Token, _ text: [UInt8]) -> Bool {
         token.isString && bytes[token.offset..<token.offset + Int(token.value)].elementsEqual(text)
     }
 
-    /// The answer to TIME, since 1970; nil if it is something else.
+    /// The reply read as that of TIME: the server's wall clock since 1970. It is nil for a reply of another form.
     var time: Nanoseconds? {
-        guard tokens.count == 3, tokens[0].kind == .array, let seconds = number(tokens[1]), let microseconds = number(tokens[2]) else {
-            return nil
-        }
+        guard tokens.count == 3, tokens[0].kind == .array else { return nil }
+        guard let seconds = number(tokens[1]), let microseconds = number(tokens[2]) else { return nil }
         return .seconds(seconds) + Nanoseconds(1_000) * microseconds
     }
 
-    /// A number that was sent as text, without making a string of it.
+    /// Parses a bulk string of decimal digits without allocating. At most 18 digits are accepted, which cannot
+    /// overflow.
     private func number(_ token: Token) -> Int64? {
         guard token.kind == .bulk, (1...18).contains(token.value) else { return nil }
         var number: Int64 = 0
         for digit in bytes[token.offset..<token.offset + Int(token.value)] {
-            guard (0x30...0x39).contains(digit) else { return nil }
-            number = number * 10 + Int64(digit & 0xF)
+            guard digit.isASCIIDigit else { return nil }
+            number = number * 10 + Int64(digit - UInt8(ascii: "0"))
         }
         return number
     }
 
+    /// Copies the reply out of the tape.
     func value() -> RESPValue {
         var position = 0
         return value(at: &position)

@@ -1,100 +1,179 @@
-/// The scripts of shared locks (Protocol.md#shared-locks).
+/// The scripts of shared locks, which several readers hold at once (Protocol.md#shared-locks).
 ///
-/// The key of a shared lock has the value `redlock.shared`, so everybody else sees that it is taken. `redlock.readers:K` is a sorted set
-/// of the values of those who share it, each with its own expiry in milliseconds. The key expires with the last of them.
+/// ## The problem
+///
+/// A lock's key has room for one token and one expiry, but each reader needs its own. Writers, including those of
+/// other Redlock libraries, must still see an ordinary lock that is taken.
+///
+/// ## The idea
+///
+/// The readers are kept in a sorted set beside the lock. The lock's key gets a placeholder value that matches no token,
+/// so `SET NX` refuses writers. After every change to the set, the scripts drop the expired readers and give both keys
+/// the expiry of the last reader (R2). The last reader to leave frees the lock (R1).
+///
+/// ## The keys
+///
+/// | Name | Type | Content |
+/// |---|---|---|
+/// | `K` (`lockKey`) | string | `redlock.shared` |
+/// | `redlock.readers:K` (`readersKey`) | sorted set | the readers' tokens, scored by expiry in Unix milliseconds |
+///
+/// Waiting readers use the same queue as waiting writers, which `LockScripts+WaitQueue.swift` describes.
+///
+/// ## An example
+///
+/// 1. Reader A acquires K until second 30, and reader B until second 40. K expires at second 40.
+/// 2. Writer W is refused and enqueues. From now on new readers are refused, or W might never get the lock.
+/// 3. B releases. K expires at second 30, with A.
+/// 4. A releases. It was the last reader, so the same call hands K over to W.
 extension LockScripts {
-    /// ARGV: token, ttl ms. Joins those who share the lock, or takes it if it is free. Returns 1, or 0 if one client has it alone. It also
-    /// returns 0 if somebody waits, who would never get the lock otherwise.
+    /// The script that adds a reader to a lock that is free or shared.
+    ///
+    /// The reply is 1, or 0 if a writer holds the lock, if the token is a reader's already, or if any client is in the
+    /// wait queue. Without the last rule, a steady stream of readers would starve a waiting writer.
     package static let acquireShared = LockScript(
         name: "acquireShared",
         source: """
-            local holder = redis.pcall('GET', KEYS[1])
-            if type(holder) == 'table' then return string.find(holder.err, 'WRONGTYPE', 1, true) and 0 or holder end
-            if holder and holder ~= 'redlock.shared' or redis.call('EXISTS', 'redlock.line:' .. KEYS[1]) == 1 then return 0 end
-            \(share)
-            if redis.call('ZSCORE', readers, ARGV[1]) then return 0 end
-            share(ARGV[1], ARGV[2])
+            local lockKey = KEYS[1]
+            local token = ARGV[1]
+            local ttlMs = ARGV[2]
+
+            \(readHolder)
+            if holder and holder ~= 'redlock.shared' then return 0 end
+            if redis.call('EXISTS', 'redlock.line:' .. lockKey) == 1 then return 0 end
+
+            \(readerSet)
+            if redis.call('ZSCORE', readersKey, token) then return 0 end
+            addReader(token, ttlMs)
             return 1
             """,
-        digest: "28c9ee6a0cf1fd3512e8f5e56545b413b720668b")
+        digest: "a1e2547895cef47eeac563bc625680cad1cb1a6e")
 
-    /// ARGV: token, ttl ms. Lets the client share the lock for longer, as the extend script does for one who has it alone. If this client
-    /// has it alone, others may share it from now on. Returns 1 if extended, 2 if stored again, 0 if another client has the lock.
+    /// The script that extends a reader's share, or downgrades the caller's exclusive lock to a shared one.
+    ///
+    /// | Reply | Meaning |
+    /// |---|---|
+    /// | 1 | The share was extended, or the lock was downgraded. |
+    /// | 2 | The node had lost the share, and stored it again. |
+    /// | 0 | A writer has the key here, and the caller is put at the head of the wait queue (L7). |
+    /// | 0 | An operator released the lease by force, or the key has another type. |
     package static let extendShared = LockScript(
         name: "extendShared",
         source: """
-            local holder = redis.pcall('GET', KEYS[1])
-            if type(holder) == 'table' then return string.find(holder.err, 'WRONGTYPE', 1, true) and 0 or holder end
-            \(share)
-            -- Redis refuses only the first write if its memory is full, and no ZREM.
-            redis.call('ZREM', readers, '')
-            if holder == ARGV[1] then
-              share(ARGV[1], math.max(ARGV[2], redis.call('PTTL', KEYS[1])))
-              \(handOver)
-              pcall(handOver, '', true)
+            local lockKey = KEYS[1]
+            local token = ARGV[1]
+            local ttlMs = ARGV[2]
+
+            \(readHolder)
+            \(readerSet)
+            -- This ZREM removes nothing. It comes first, so that later writes succeed if the server's memory is full.
+            redis.call('ZREM', readersKey, '')
+
+            local isShared = holder == 'redlock.shared'
+            if isShared and redis.call('ZSCORE', readersKey, token) then
+              addReader(token, ttlMs)
               return 1
             end
-            local known = holder == 'redlock.shared' and redis.call('ZSCORE', readers, ARGV[1])
-            local function isTaken(value)
-              return type(redis.pcall('GET', 'redlock.broken:' .. KEYS[1] .. ':' .. value)) == 'string'
+
+            \(queueKeys)
+            if holder == token then
+              -- A downgrade: the writer becomes a reader that expires no earlier, and waiting readers join it.
+              addReader(token, math.max(ttlMs, redis.call('PTTL', lockKey)))
+              \(grant)
+              \(handOver)
+              pcall(handOver, NO_CALLER, true)
+              return 1
             end
-            if not known and (isTaken('redlock.shared') or isTaken(ARGV[1])) then return 0 end
-            if holder and holder ~= 'redlock.shared' then
-              \(joinLine)
-              pcall(joinLine, ARGV[1], 0, 2, 2000, '0 0 0')
+
+            -- A forced release of a shared lock leaves one marker for all its readers.
+            local function wasReleasedByForce(value)
+              local markerKey = 'redlock.broken:' .. lockKey .. ':' .. value
+              return type(redis.pcall('GET', markerKey)) == 'string'
+            end
+            if wasReleasedByForce('redlock.shared') or wasReleasedByForce(token) then return 0 end
+
+            if holder and not isShared then
+              \(joinQueue)
+              local HEAD_OF_QUEUE = 0
+              local SHARED_POLLING = '2'
+              local NO_FENCING = '0 0 0'
+              pcall(joinQueue, token, HEAD_OF_QUEUE, SHARED_POLLING, ENTRY_LIFETIME_MS, ttlMs, NO_FENCING, token)
               return 0
             end
-            share(ARGV[1], ARGV[2])
-            return known and 1 or 2
-            """,
-        digest: "034c886dfe28190119d4455f8456fa8419d288d8")
 
-    /// ARGV: token[, who stood in line with it, or ''[, ms]]. Leaves those who share the lock, after that time if there is one. The last
-    /// one hands it on, or deletes it. Takes the place in line back too. Returns 1, or 0 if the client does not share the lock.
+            -- The node has lost the share.
+            addReader(token, ttlMs)
+            return 2
+            """,
+        digest: "7a3ad598205cb24dbde40e1eefbefce6d24a4c64")
+
+    /// The script that removes a reader. The last reader hands the lock over to the first waiter, or deletes the key.
+    ///
+    /// The script also removes the token's entry from the wait queue. With `keepMs`, the share expires after that time
+    /// instead of ending at once. The key may still have the caller's own token, if a downgrade has not reached this
+    /// node. The reply is 1 if the script changed the caller's share or freed the lock, and 0 otherwise.
     package static let releaseShared = LockScript(
         name: "releaseShared",
         source: """
-            \(leaveLine)
-            local holder = redis.pcall('GET', KEYS[1])
-            \(share)
-            if ARGV[3] and (holder == ARGV[1] or holder == 'redlock.shared' and redis.call('ZSCORE', readers, ARGV[1])) then
-              redis.call('ZREM', readers, ARGV[1])
-              share(ARGV[1], ARGV[3])
+            local lockKey = KEYS[1]
+            local token = ARGV[1]
+            local member = ARGV[2] -- absent or '' if the lease never waited
+            local keepMs = ARGV[3] -- optional
+
+            \(queueKeys)
+            \(leaveQueue)
+            \(readHolder)
+            local isShared = holder == 'redlock.shared'
+            if not isShared and holder ~= token then return 0 end
+
+            \(readerSet)
+            if keepMs and (holder == token or redis.call('ZSCORE', readersKey, token)) then
+              -- The reader is removed first, because addReader never moves an expiry earlier.
+              redis.call('ZREM', readersKey, token)
+              addReader(token, keepMs)
               return 1
             end
-            if holder == 'redlock.shared' then
-              local left = redis.call('ZREM', readers, ARGV[1])
-              if isShared() then return left end
-            elseif holder ~= ARGV[1] then
-              return type(holder) == 'table' and not string.find(holder.err, 'WRONGTYPE', 1, true) and holder or 0
+            if isShared then
+              local removed = redis.call('ZREM', readersKey, token)
+              if refreshReaders() then return removed end
             end
+
+            -- No reader is left. If the handover fails, the lock must still be released, unless it has a new holder.
+            \(grant)
             \(handOver)
-            if not pcall(handOver, '', false) and redis.call('GET', KEYS[1]) == holder and not isShared() then
-              redis.call('DEL', KEYS[1])
+            local succeeded = pcall(handOver, NO_CALLER, false)
+            if not succeeded and redis.call('GET', lockKey) == holder and not refreshReaders() then
+              redis.call('DEL', lockKey)
             end
             return 1
             """,
-        digest: "9a53965109f7e56da2b3fbf4c54390b97b9950a9")
+        digest: "b0005aa1ef99faa55634e4f6fdf86d1d4b8e5276")
 
-    /// What the scripts know about those who share a lock.
-    static let share = """
-        local readers = 'redlock.readers:' .. KEYS[1]
-        -- Whether somebody shares the lock. The key lasts as long as the last of them.
-        local function isShared()
+    /// A Lua fragment that defines `readersKey` and the functions that maintain the readers of `lockKey`.
+    ///
+    /// `refreshReaders` drops the expired readers and returns whether any are left. If so, it marks the lock as shared
+    /// until the last of them expires. If not, it leaves the lock's key to its caller.
+    ///
+    /// `addReader` adds a reader for `ttlMs`, or moves its expiry later, but never earlier.
+    static let readerSet = """
+        local readersKey = 'redlock.readers:' .. lockKey
+
+        local function refreshReaders()
           local time = redis.call('TIME')
-          redis.call('ZREMRANGEBYSCORE', readers, '-inf', string.format('(%.0f', time[1] * 1000 + math.floor(time[2] / 1000)))
-          local last = redis.call('ZREVRANGE', readers, 0, 0, 'WITHSCORES')[2]
-          if not last then return false end
-          redis.call('SET', KEYS[1], 'redlock.shared', 'PXAT', last)
-          redis.call('PEXPIREAT', readers, last)
+          local nowMs = time[1] * 1000 + math.floor(time[2] / 1000)
+          redis.call('ZREMRANGEBYSCORE', readersKey, '-inf', string.format('(%.0f', nowMs))
+          local lastExpiryMs = redis.call('ZREVRANGE', readersKey, 0, 0, 'WITHSCORES')[2]
+          if not lastExpiryMs then return false end
+          redis.call('SET', lockKey, 'redlock.shared', 'PXAT', lastExpiryMs)
+          redis.call('PEXPIREAT', readersKey, lastExpiryMs)
           return true
         end
-        -- Lets somebody share the lock, for this time at least.
-        local function share(value, ttl)
+
+        local function addReader(token, ttlMs)
           local time = redis.call('TIME')
-          local till = time[1] * 1000 + math.floor(time[2] / 1000) + ttl
-          redis.call('ZADD', readers, 'GT', string.format('%.0f', till), value)
-          isShared()
+          local nowMs = time[1] * 1000 + math.floor(time[2] / 1000)
+          redis.call('ZADD', readersKey, 'GT', string.format('%.0f', nowMs + ttlMs), token)
+          refreshReaders()
         end
         """
 }

@@ -1,174 +1,325 @@
-/// The scripts that know about waiting in line (Protocol.md#waiting-in-line).
+/// The scripts that keep the wait queue of a lock on one node, and hand the lock over (Protocol.md#wait-queue).
 ///
-/// `redlock.line:K` is a sorted set of those who wait for lock K, by the time of their first request. `redlock.turn:K` has what each of
-/// them wants: its kind; until when it counts as still there; the ttl; hint, clamp and ttl for the fencing counter; and the lock's value.
-/// The kind is 1 if it listens, and 2 more if it would share the lock; or 5 if it listens, and the message must have a proof: the server's time,
-/// and which data it has. A server that becomes a replica replaces all its data, and so the field `data`.
+/// ## The problem
 ///
-/// Both names are made in the scripts, because most releases need neither.
+/// If refused clients only retry, the lock goes to whichever client happens to retry first after a release. The lock
+/// is idle until then, and an unlucky client can starve.
+///
+/// ## The idea
+///
+/// A refused client leaves its request in a queue on every node. The release script stores the token of the first
+/// waiter in the lock's key, in the same atomic step, and notifies that waiter by Pub/Sub. This *handover* is one
+/// node's vote, so the waiter still needs a quorum of them. All nodes sort their queues by a time that the client
+/// sends, so they agree on who is first.
+///
+/// Waiters may crash. So a waiter must renew its entry, and a handover skips entries that were not renewed in time,
+/// and waiters whose notification reaches no subscriber.
+///
+/// ## The keys
+///
+/// | Name | Type | Content |
+/// |---|---|---|
+/// | `redlock.line:K` (`queueKey`) | sorted set | the members that wait for lock K, scored by `sinceMs` |
+/// | `redlock.turn:K` (`entriesKey`) | hash | each member's entry, and the field `data` (see below) |
+/// | `redlock.inbox:ID` | channel | the handover messages for one client |
+///
+/// The scripts derive these names from K, because most releases do not need them. Both keys expire 2 s after a waiter
+/// last renewed its entry.
+///
+/// A *member* names a waiting lease: 16 hexadecimal digits for the ID of the client's channel, 16 for the lease, and
+/// the holder's name, if any. `sinceMs` is the time of the lease's first request. Both stay the same when the waiter
+/// renews its entry, whereas its token is new each time (L3). A holder that `extend` puts at the head of the queue
+/// uses its token as its member, and 0 as its time.
+///
+/// An *entry* is `KIND ALIVE_UNTIL_MS TTL_MS HINT CLAMP_US COUNTER_TTL_MS TOKEN`. A handover skips the entry from
+/// `ALIVE_UNTIL_MS` on, by the node's clock. The last five fields are the arguments of `acquire`, and `HINT` is 0
+/// without fencing. `KIND` says what the waiter wants, and how it learns of a handover:
+///
+/// | `KIND` | Lock | The waiter |
+/// |---|---|---|
+/// | 0 | exclusive | polls: it learns of the handover from its next request |
+/// | 1 | exclusive | is subscribed, and understands no proof (clients of earlier versions) |
+/// | 2 | shared | polls |
+/// | 3 | shared | is subscribed |
+/// | 5 | exclusive | is subscribed, and wants a proof in the message |
+///
+/// A *handover message* is `LEASE FENCE TOKEN`, where `FENCE` is 0 without fencing and `TOKEN` lacks the holder's name.
+/// The *proof* adds `NOW_US REPLICATION_ID`. With it, the client can rule out a clock step and a spell as a replica
+/// without another request. The replication ID is cached in the field `data` of the entries. That cache cannot go
+/// stale, because a server that becomes a replica replaces all its data, including this field.
+///
+/// ## An example
+///
+/// 1. A holds K. B and then C call `enqueue`, which stores their entries and refuses them.
+/// 2. B crashes, which ends its subscription.
+/// 3. A calls `release`. The script pops B, stores B's token in K and publishes to B's channel. Nobody receives that.
+/// 4. The same call pops C, stores C's token in K and publishes to C's channel. C has this node's vote, and K was
+///    never free for a newcomer to take.
 extension LockScripts {
-    /// ARGV: token[, who stood in line with it, or ''[, ms]]. Gives the lock back if it is ours: to the first in line, or deletes it.
-    /// With a time, the lock stays taken for that long instead. Takes the place in line back too. Returns 1, or 0 if the lock is not ours.
+    /// The script that releases an exclusive lock: it hands the lock over to the first waiter, or deletes the key.
     ///
-    /// If it cannot be handed on, because a right is missing for example, it is deleted like any other. If others share the lock, those behind
-    /// the one who left the line may share it now.
+    /// The script also removes the token's entry from the wait queue, so it serves a waiter that gives up as well. With
+    /// `keepMs`, the key expires after that time instead of being released at once. The reply is 1, or 0 if the caller
+    /// does not hold the lock.
     package static let release = LockScript(
         name: "release",
         source: """
-            local holder = redis.pcall('GET', KEYS[1])
-            if redis.pcall('EXISTS', 'redlock.line:' .. KEYS[1]) ~= 1 then
-              if holder == ARGV[1] then return ARGV[3] and redis.call('PEXPIRE', KEYS[1], ARGV[3]) or redis.call('DEL', KEYS[1]) end
-              return type(holder) == 'table' and not string.find(holder.err, 'WRONGTYPE', 1, true) and holder or 0
-            end
-            \(leaveLine)
-            if holder ~= ARGV[1] and holder ~= 'redlock.shared' then return 0 end
-            if holder == ARGV[1] and ARGV[3] then return redis.call('PEXPIRE', KEYS[1], ARGV[3]) end
-            \(share)
-            \(handOver)
-            if holder == 'redlock.shared' then
-              pcall(function() handOver('', isShared()) end)
+            local lockKey = KEYS[1]
+            local token = ARGV[1]
+            local member = ARGV[2] -- absent or '' if the lease never waited
+            local keepMs = ARGV[3] -- optional
+
+            local holder = redis.pcall('GET', lockKey)
+            -- The usual case: nobody waits, or this user may not see the queue.
+            if redis.pcall('EXISTS', 'redlock.line:' .. lockKey) ~= 1 then
+              if holder == token then
+                if keepMs then return redis.call('PEXPIRE', lockKey, keepMs) end
+                return redis.call('DEL', lockKey)
+              end
+              -- A key of another type counts as another client's lock. Any other error becomes the reply.
+              if type(holder) == 'table' and not string.find(holder.err, 'WRONGTYPE', 1, true) then return holder end
               return 0
             end
-            if not pcall(handOver, '', false) and redis.call('GET', KEYS[1]) == holder then redis.call('DEL', KEYS[1]) end
+
+            \(queueKeys)
+            \(leaveQueue)
+            if holder ~= token and holder ~= 'redlock.shared' then return 0 end
+            if holder == token and keepMs then return redis.call('PEXPIRE', lockKey, keepMs) end
+
+            \(readerSet)
+            \(grant)
+            \(handOver)
+            if holder == 'redlock.shared' then
+              -- The caller was a waiting writer. The readers that were queued behind it may join now.
+              pcall(function() handOver(NO_CALLER, refreshReaders()) end)
+              return 0
+            end
+            -- If the handover fails, for lack of an ACL permission for example, the lock must still be released.
+            local succeeded = pcall(handOver, NO_CALLER, false)
+            if not succeeded and redis.call('GET', lockKey) == holder then redis.call('DEL', lockKey) end
             return 1
             """,
-        digest: "7b4c668b23b5517557cb121bb08e5b0b415f87a7")
+        digest: "83d53902dd4fb8a233c1d673d0abd50dd1152d41")
 
-    /// ARGV: token, ttl ms, who asks, since when in ms, the token given back for this one or '', its kind, hint µs or 0
-    /// without fencing, clamp µs, fence ttl ms. Takes the lock if it may and nobody is ahead, and stands in line otherwise. Returns the
-    /// proposal for the fencing token, or 1 without fencing; or −1 − PTTL of the other client's key (≤ 0): the grant may follow.
+    /// The script that takes a lock if it is available and no waiter is ahead, and otherwise adds or renews the
+    /// caller's entry in the wait queue.
+    ///
+    /// If the lock was handed over to the caller's previous token (`oldToken`), that grant is rolled back first (L1).
+    ///
+    /// | Reply | Meaning |
+    /// |---|---|
+    /// | > 0 | Granted. The reply is the proposed fencing token, or 1 without fencing. |
+    /// | −1 − PTTL (≤ 0) | Queued behind an exclusive holder, whose key has this PTTL. A handover may follow. |
+    /// | −1 | Not granted, because readers hold the lock or another waiter was first. A handover may follow. |
+    /// | 0 | Not queued, because the key has another type. |
     package static let enqueue = LockScript(
         name: "stand",
         source: """
-            local holder = redis.pcall('GET', KEYS[1])
-            if type(holder) == 'table' then return string.find(holder.err, 'WRONGTYPE', 1, true) and 0 or holder end
-            \(joinLine)
-            local function join()
-              -- Whoever does not listen asks more often.
-              joinLine(ARGV[3], ARGV[4], ARGV[6], ARGV[6] % 2 == 1 and 2000 or 600, ARGV[7] .. ' ' .. ARGV[8] .. ' ' .. ARGV[9])
+            local lockKey = KEYS[1]
+            local token = ARGV[1]
+            local ttlMs = ARGV[2]
+            local member = ARGV[3]
+            local sinceMs = ARGV[4]
+            local oldToken = ARGV[5] -- '' if there is none
+            local kind = ARGV[6]
+            local hint = ARGV[7] -- '0' without fencing
+            local clampUs = ARGV[8]
+            local counterTtlMs = ARGV[9]
+
+            \(readHolder)
+            \(queueKeys)
+            \(joinQueue)
+            local function enqueueCaller()
+              local isSubscribed = kind % 2 == 1
+              -- A waiter that polls renews its entry more often.
+              local POLLING_LIFETIME_MS = 600
+              local lifetimeMs = isSubscribed and ENTRY_LIFETIME_MS or POLLING_LIFETIME_MS
+              local fencing = hint .. ' ' .. clampUs .. ' ' .. counterTtlMs
+              joinQueue(member, sinceMs, kind, lifetimeMs, ttlMs, fencing, token)
             end
-            if holder and (holder ~= ARGV[5] or holder == '') and holder ~= 'redlock.shared' then
-              join()
-              return -1 - redis.call('PTTL', KEYS[1])
+
+            -- Another library may hold the lock with an empty value, which is not the absent oldToken.
+            local isHeldByOldToken = oldToken ~= '' and holder == oldToken
+            local isShared = holder == 'redlock.shared'
+            if holder and not isHeldByOldToken and not isShared then
+              enqueueCaller()
+              return -1 - redis.call('PTTL', lockKey)
             end
-            \(share)
-            \(handOver)
-            -- Most who come back to a free lock find that nobody waits. They need no place.
-            local isAlone = ARGV[6] ~= '2' and ARGV[6] ~= '3'
-            if isAlone and holder ~= 'redlock.shared' and redis.pcall('EXISTS', 'redlock.line:' .. KEYS[1]) == 0 then
+
+            -- From here on, the lock is free, shared, or held by the token that the caller gives back.
+            \(readerSet)
+            \(grant)
+            -- A shortcut for the usual case, in which nobody waits: the caller needs no entry.
+            local wantsExclusive = kind ~= '2' and kind ~= '3'
+            if wantsExclusive and not isShared and redis.pcall('EXISTS', queueKey) == 0 then
               local time = redis.call('TIME')
-              local fence = grant(ARGV[1], ARGV[2], false, time[1] * 1000000 + time[2], ARGV[7], ARGV[8], ARGV[9])
+              local nowUs = time[1] * 1000000 + time[2]
+              local fence = grant(token, ttlMs, false, nowUs, hint, clampUs, counterTtlMs)
               if fence then return fence == '0' and 1 or tonumber(fence) end
             end
-            join()
-            local others = false
-            if holder == 'redlock.shared' then
-              redis.call('ZREM', readers, ARGV[5])
-              others = isShared()
+
+            -- The caller joins the queue, and the head of the queue gets the lock. That may be the caller.
+            \(handOver)
+            enqueueCaller()
+            local hasReaders = false
+            if isShared then
+              redis.call('ZREM', readersKey, oldToken)
+              hasReaders = refreshReaders()
             end
-            return handOver(ARGV[3], others) or -1
+            return handOver(member, hasReaders) or -1
             """,
-        digest: "ee055038869ab2c1ebee52ac40d199e74f31a56e")
+        digest: "3ce9a7790f529f1ed50a925fd8ecedfa396c5c09")
 
-    /// Takes back the place in line that was for this token: that of a client that waited, or of a holder.
-    static let leaveLine = """
-        for _, member in ipairs({ARGV[1], ARGV[2]}) do
-          local turn = member ~= '' and redis.pcall('HGET', 'redlock.turn:' .. KEYS[1], member)
-          if type(turn) == 'string' and string.sub(turn, -#ARGV[1]) == ARGV[1] then
-            redis.pcall('ZREM', 'redlock.line:' .. KEYS[1], member)
-            redis.pcall('HDEL', 'redlock.turn:' .. KEYS[1], member)
-          end
-        end
+    // MARK: Fragments
+
+    /// A Lua fragment that names the keys and the time limits of the wait queue of `lockKey`.
+    static let queueKeys = """
+        local queueKey = 'redlock.line:' .. lockKey
+        local entriesKey = 'redlock.turn:' .. lockKey
+        local QUEUE_TTL_MS = 2000
+        local ENTRY_LIFETIME_MS = 2000
         """
 
-    /// Gives the token a place in line under a name. `fencing` is hint, clamp and ttl of the fencing counter.
+    /// A Lua fragment that defines `joinQueue`, which adds or renews an entry in the wait queue. Needs `queueKeys`.
     ///
-    /// The first ZADD changes nothing yet. It fails if the server's memory is full, which Redis checks only before the first write. The first
-    /// PEXPIRE fails on a missing right before a key is made that never expires.
-    static let joinLine = """
-        local function joinLine(member, since, kind, trust, fencing)
-          local line, turns, time = 'redlock.line:' .. KEYS[1], 'redlock.turn:' .. KEYS[1], redis.call('TIME')
-          local till = string.format('%.0f', time[1] * 1000 + math.floor(time[2] / 1000) + trust)
-          redis.call('ZADD', line, 'XX', since, member)
-          local isNew = redis.call('PEXPIRE', turns, 2000) == 0
-          redis.call('HSET', turns, member, table.concat({kind, till, ARGV[2], fencing, ARGV[1]}, ' '))
-          if isNew then redis.call('PEXPIRE', turns, 2000) end
-          if kind == '5' and (isNew or not redis.call('HGET', turns, 'data')) then
-            local data = string.match(tostring(redis.pcall('INFO', 'replication')), 'master_replid:(%x+)')
-            if data then redis.call('HSET', turns, 'data', data) end
+    /// The entry stays valid for `lifetimeMs`. `fencing` is its three fields `HINT CLAMP_US COUNTER_TTL_MS`.
+    static let joinQueue = """
+        local function joinQueue(member, sinceMs, kind, lifetimeMs, ttlMs, fencing, token)
+          local time = redis.call('TIME')
+          local nowMs = time[1] * 1000 + math.floor(time[2] / 1000)
+          local aliveUntilMs = string.format('%.0f', nowMs + lifetimeMs)
+          -- This ZADD adds nothing. As the first write, it fails if the server's memory is full.
+          redis.call('ZADD', queueKey, 'XX', sinceMs, member)
+          -- Without the ACL permission for PEXPIRE, this fails before HSET creates a key that never expires.
+          local isNewQueue = redis.call('PEXPIRE', entriesKey, QUEUE_TTL_MS) == 0
+          redis.call('HSET', entriesKey, member, table.concat({kind, aliveUntilMs, ttlMs, fencing, token}, ' '))
+          if isNewQueue then redis.call('PEXPIRE', entriesKey, QUEUE_TTL_MS) end
+          local wantsProof = kind == '5'
+          if wantsProof and (isNewQueue or not redis.call('HGET', entriesKey, 'data')) then
+            local info = tostring(redis.pcall('INFO', 'replication'))
+            local replicationId = string.match(info, 'master_replid:(%x+)')
+            if replicationId then redis.call('HSET', entriesKey, 'data', replicationId) end
           end
-          redis.call('ZADD', line, since, member)
-          redis.call('PEXPIRE', line, 2000)
+          redis.call('ZADD', queueKey, sinceMs, member)
+          redis.call('PEXPIRE', queueKey, QUEUE_TTL_MS)
         end
         """
 
-    /// Hands the lock over. The message goes out last, because nothing may fail after it. A client that does not listen finds out when it
-    /// asks again. A message that nobody gets means that the client is gone, so the next one is served.
-    static let handOver = """
-        -- Gives the lock to the client with this value. Returns its fencing token, or '0' without fencing; nil if it cannot have the lock.
-        local function grant(value, ttl, shares, now, hint, clamp, keep)
-          local counter, fence = 'redlock.fence:' .. KEYS[1], '0'
-          if hint ~= '0' then
-            local count = tonumber(redis.call('GET', counter) or '0') or 0
-            if not (count < 9007199254740991) then return end
-            local proposal = math.max(count + 1, now - clamp, math.min(tonumber(hint), now + clamp))
-            fence = proposal == tonumber(hint) and hint or string.format('%.0f', proposal)
-            local ahead = proposal - now - clamp
-            if ahead > 0 then keep = string.format('%.0f', keep + math.ceil(ahead / 1000)) end
+    /// A Lua fragment that removes the entry of `token` from the wait queue. Needs `queueKeys`, `token` and `member`.
+    ///
+    /// A waiter is queued under its member, and a holder that `extend` has queued under its token. An entry that ends
+    /// in another token stays: the waiter has renewed it, and this is the late release of its previous token.
+    static let leaveQueue = """
+        for _, name in ipairs({token, member}) do
+          local entry = name ~= '' and redis.pcall('HGET', entriesKey, name)
+          if type(entry) == 'string' and string.sub(entry, -#token) == token then
+            redis.pcall('ZREM', queueKey, name)
+            redis.pcall('HDEL', entriesKey, name)
           end
-          if shares then share(value, ttl) elseif redis.pcall('SET', KEYS[1], value, 'PX', ttl).err then return end
-          if hint ~= '0' then redis.call('SET', counter, fence, 'PX', keep) end
+        end
+        """
+
+    /// A Lua fragment that defines `grant`, which gives the lock to a token without checking who holds it. Needs
+    /// `readerSet`.
+    ///
+    /// `grant` proposes a fencing token as `acquire` does, and returns it as text, or '0' without fencing. It returns
+    /// nil and stores nothing if the fencing counter is too large, or if the server refuses to store an exclusive lock.
+    static let grant = """
+        local function grant(token, ttlMs, wantsShare, nowUs, hint, clampUs, counterTtlMs)
+          local counterKey = 'redlock.fence:' .. lockKey
+          local isFenced = hint ~= '0'
+          local fence = '0'
+          if isFenced then
+            local MAX_COUNTER = 2 ^ 53 - 1
+            local counter = tonumber(redis.call('GET', counterKey) or '0') or 0
+            if not (counter < MAX_COUNTER) then return nil end
+            local hintUs = tonumber(hint)
+            local proposal = math.max(counter + 1, nowUs - clampUs, math.min(hintUs, nowUs + clampUs))
+            fence = proposal == hintUs and hint or string.format('%.0f', proposal)
+            local aheadUs = proposal - nowUs - clampUs
+            if aheadUs > 0 then counterTtlMs = string.format('%.0f', counterTtlMs + math.ceil(aheadUs / 1000)) end
+          end
+          if wantsShare then
+            addReader(token, ttlMs)
+          elseif redis.pcall('SET', lockKey, token, 'PX', ttlMs).err then
+            return nil
+          end
+          if isFenced then redis.call('SET', counterKey, fence, 'PX', counterTtlMs) end
           return fence
         end
-        -- The lock is free, or others share it. The first in line who can be told gets it, and those behind him too if all want to share
-        -- it. Returns what `own` must know if he is among them.
-        local function handOver(own, others)
-          local line, turns = 'redlock.line:' .. KEYS[1], 'redlock.turn:' .. KEYS[1]
+        """
+
+    /// A Lua fragment that defines `handOver`, which gives the lock to the head of the wait queue. Needs `queueKeys`,
+    /// `readerSet` and `grant`.
+    ///
+    /// Call `handOver` only when no exclusive holder is left. It serves one writer, or all readers up to the first
+    /// writer, and deletes the key if nobody has the lock in the end. `hasReaders` says whether readers hold the lock.
+    ///
+    /// `caller` is the member that runs the script, or `NO_CALLER`. If that member is served, it gets no message, and
+    /// `handOver` returns the reply for it. Otherwise `handOver` returns nil.
+    ///
+    /// A waiter is notified last, after its grant is stored, because a message cannot be undone if a later command
+    /// fails. If the message reaches no subscriber, the waiter is gone, and the next grant replaces its grant.
+    static let handOver = """
+        local NO_CALLER = ''
+
+        -- Publishes a handover message. Returns whether the waiter's client received it.
+        local function notify(member, kind, token, fence, nowUs)
+          local channel = 'redlock.inbox:' .. string.sub(member, 1, 16)
+          local lease = string.sub(member, 17, 32)
+          local message = lease .. ' ' .. fence .. ' ' .. string.sub(token, 1, 32)
+          local wantsProof = kind == '5'
+          local replicationId = wantsProof and redis.call('HGET', entriesKey, 'data')
+          if replicationId then message = message .. ' ' .. string.format('%.0f', nowUs) .. ' ' .. replicationId end
+          local receivers = redis.pcall('PUBLISH', channel, message)
+          -- PUBLISH also counts pattern subscribers, such as monitoring tools. NUMSUB does not, but may be denied.
+          local subscribers = redis.pcall('PUBSUB', 'NUMSUB', channel)[2] or receivers
+          return type(receivers) == 'number' and subscribers > 0
+        end
+
+        local function handOver(caller, hasReaders)
           local time = redis.call('TIME')
-          local now = time[1] * 1000000 + time[2]
-          local answer
+          local nowUs = time[1] * 1000000 + time[2]
+          local callerReply = nil
           while true do
-            local first, since = unpack(redis.call('ZPOPMIN', line))
-            if not first then break end
-            local turn = redis.call('HGET', turns, first)
-            local kind, till, ttl, hint, clamp, keep, value =
-              string.match(type(turn) == 'string' and turn or '', '^(%d) (%d+) (%d+) (%d+) (%d+) (%d+) (.+)$')
-            local shares, isThere = kind == '2' or kind == '3', value and now < till * 1000
-            -- Whoever shares the lock already is not told again. If he cannot be told, his share must stay.
-            if others and redis.call('ZSCORE', readers, value or '') then isThere = false end
-            if isThere and others and not shares then
-              redis.call('ZADD', line, since, first)
-              redis.call('PEXPIRE', line, 2000)
-              return answer
+            local member, sinceMs = unpack(redis.call('ZPOPMIN', queueKey))
+            if not member then break end
+            -- All fields are nil if the entry is missing or malformed.
+            local entry = redis.call('HGET', entriesKey, member) or ''
+            local kind, aliveUntilMs, ttlMs, hint, clampUs, counterTtlMs, token =
+              string.match(entry, '^(%d) (%d+) (%d+) (%d+) (%d+) (%d+) (.+)$')
+            local wantsShare = kind == '2' or kind == '3'
+            local isPolling = kind == '0' or kind == '2'
+            local isWaiting = token and nowUs < aliveUntilMs * 1000
+            -- R3: a reader is not served twice, or a message that it misses would cost it the share that it has.
+            if hasReaders and redis.call('ZSCORE', readersKey, token or '') then isWaiting = false end
+
+            if isWaiting and hasReaders and not wantsShare then
+              -- A writer must wait for the readers, so it goes back to the head of the queue.
+              redis.call('ZADD', queueKey, sinceMs, member)
+              redis.call('PEXPIRE', queueKey, QUEUE_TTL_MS)
+              return callerReply
             end
-            redis.pcall('HDEL', turns, first)
-            if isThere then
-              local fence = grant(value, ttl, shares, now, hint, clamp, keep)
+
+            redis.pcall('HDEL', entriesKey, member)
+            if isWaiting then
+              local fence = grant(token, ttlMs, wantsShare, nowUs, hint, clampUs, counterTtlMs)
               if not fence then break end
-              local isTold = kind == '0' or kind == '2'
-              if first == own then
-                answer, isTold = hint == '0' and 1 or tonumber(fence), true
-              elseif not isTold then
-                local told = string.sub(first, 17, 32) .. ' ' .. fence .. ' ' .. string.sub(value, 1, 32)
-                local data = kind == '5' and redis.call('HGET', turns, 'data')
-                if data then told = told .. ' ' .. string.format('%.0f', now) .. ' ' .. data end
-                local inbox = 'redlock.inbox:' .. string.sub(first, 1, 16)
-                local listeners = redis.pcall('PUBLISH', inbox, told)
-                -- Whoever watches all channels is not the client.
-                local named = redis.pcall('PUBSUB', 'NUMSUB', inbox)
-                isTold = type(listeners) == 'number' and (named[2] or listeners) > 0
-              end
-              if isTold and not shares then return answer end
-              if isTold then
-                others = true
-              elseif shares then
-                redis.call('ZREM', readers, value)
-                others = isShared()
+              local isCaller = member == caller
+              if isCaller then callerReply = hint == '0' and 1 or tonumber(fence) end
+              local isServed = isCaller or isPolling or notify(member, kind, token, fence, nowUs)
+              if isServed then
+                if not wantsShare then return callerReply end
+                hasReaders = true
+              elseif wantsShare then
+                -- The reader is gone. A writer that is gone needs no undo: its key is overwritten or deleted.
+                redis.call('ZREM', readersKey, token)
+                hasReaders = refreshReaders()
               end
             end
           end
-          if not others then redis.call('DEL', KEYS[1]) end
-          return answer
+          if not hasReaders then redis.call('DEL', lockKey) end
+          return callerReply
         end
         """
 }

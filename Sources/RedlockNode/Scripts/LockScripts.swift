@@ -1,129 +1,234 @@
-/// A Lua script that runs atomically on one node, and the SHA-1 digest that EVALSHA uses for it.
+/// A Lua script that runs atomically on one node, with the SHA-1 digest by which EVALSHA names it.
 ///
-/// The digest is written here instead of computed. SCRIPT LOAD answers with the node's own digest, and the handshake fails if the
-/// two differ.
+/// The digest is a literal and is not computed. SCRIPT LOAD returns the node's own digest, and the handshake fails if
+/// the two differ.
 package struct LockScript: Hashable, Sendable {
+    /// The name of the script in error messages.
     package let name: String
     package let source: String
     package let digest: String
 }
 
-/// All Lua of this package (Protocol.md#node-scripts). KEYS[1] is the lock; KEYS[2], if given, its fencing counter.
+/// The Lua scripts that acquire, extend and release a lock on one node (Protocol.md#node-scripts).
 ///
-/// Each script reads and checks everything before it writes, because Lua on Redis has no rollback. SET NX is the exception: it
-/// checks and writes in one step. GET fails for a key of another type, which counts as another client's lock, so it is called with
-/// `pcall`. Any other failure of GET is returned.
+/// This file has the scripts of an exclusive lock. `LockScripts+WaitQueue.swift` has `release` and `enqueue`, and
+/// `LockScripts+Shared.swift` has the scripts of shared locks.
 ///
-/// Where possible, a counter is stored as the text that came with the call, because formatting a number costs as much as the SET.
-/// Otherwise the format is `%.0f`: Lua's default would turn microseconds into 1.7637000001235e+15.
+/// For a lock whose key is K, the scripts in this file use these keys:
+///
+/// | Key | Type | Value |
+/// |---|---|---|
+/// | `K` | string | the holder's token |
+/// | `redlock.fence:K` | string | the fencing counter: the largest fencing token that the node has seen, in decimal |
+/// | `redlock.broken:K:TOKEN` | string | `1`: an operator released the lease with this token by force |
+///
+/// All scripts follow these conventions:
+///
+/// - A script begins by naming its `KEYS` and `ARGV`. All arguments are strings, which Lua converts for arithmetic.
+///   The suffix `Ms` means milliseconds, and `Us` means microseconds.
+/// - `token` is the whole value of the lock's key: 32 hexadecimal digits, then a space and the holder's name, if any.
+/// - A script reads and checks everything before it writes, because Lua on Redis has no rollback. `SET NX` is the
+///   exception: it checks and writes in one step.
+/// - `redis.call` aborts the script if a command fails. `redis.pcall` returns the error as a table instead. Both
+///   return `false` for a key that does not exist.
+/// - A server whose memory is full refuses a command that needs memory only if the script has not written yet. So a
+///   script that must work on such a server begins with a write that is never refused, such as `DEL` or `ZREM`.
+/// - Where possible, a counter is stored as the text of an argument, because formatting a number costs as much as the
+///   `SET`. Otherwise the format is `%.0f`: Lua's default would turn microseconds into 1.7637000001235e+15.
+/// - Redis scripts cannot import code, so common Lua is a Swift string (a *fragment*) that is pasted into each script,
+///   after the early returns that do not need it. `Fixtures/mutants/scripts.awk` expands fragments too, and requires
+///   that they do not nest and occur at most once in a script.
+///
+/// Clients of different versions share the same nodes, so what the scripts store, publish and return must not change.
+/// Their text may change: each client loads its own scripts.
 package enum LockScripts {
+    /// The scripts that the handshake loads into every node.
     package static let all = [acquire, raise, extend, release, enqueue, acquireShared, extendShared, releaseShared]
 
-    /// ARGV: token, ttl ms, hint µs, clamp µs, fence ttl ms. Takes the lock if it is free, and proposes a fencing token. Returns
-    /// the proposal (> 0), or −1 − PTTL of the other client's key (≤ 0).
+    /// The script that takes a free lock and proposes a fencing token for it (Protocol.md#fencing-tokens).
     ///
-    /// A key that already has this very token counts as another client's. No request is ever sent twice, so another client must
-    /// have the same token: a copy of this virtual machine, for example. A counter of 2^53 or more is an error, because Lua counts
-    /// in doubles and would propose the same number again.
+    /// The proposal is the client's wall clock (`hint`), moved to within `clampUs` of the node's clock, and at least
+    /// the fencing counter plus one. The script returns the proposal (> 0), or −1 − PTTL of the lock's key (≤ 0) if
+    /// the lock is taken.
     ///
-    /// `SET`, `ZADD` and `PEXPIRE` without a script would cost a server a third less CPU. But they need eight more rules, and counters that
-    /// older clients cannot read.
+    /// A key that already has the caller's token counts as taken. No request is ever sent twice, so another client
+    /// must have the same token: a copy of this virtual machine, for example. A counter of 2^53 or more is an error,
+    /// because Lua counts in doubles and would propose the same number again.
+    ///
+    /// `SET`, `ZADD` and `PEXPIRE` without a script would cost a server a third less CPU. But they need eight more
+    /// protocol rules, and counters that older clients cannot read.
     package static let acquire = LockScript(
         name: "acquire",
         source: """
-            local counter = tonumber(redis.call('GET', KEYS[2]) or '0') or 0
-            if not (counter < 9007199254740991) then return {err = 'COUNTER is 2^53 or more'} end
-            if not redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then
-              return -1 - redis.call('PTTL', KEYS[1])
+            local lockKey = KEYS[1]
+            local counterKey = KEYS[2]
+            local token = ARGV[1]
+            local ttlMs = ARGV[2]
+            local hint = ARGV[3]
+            local clampUs = ARGV[4]
+            local counterTtlMs = ARGV[5]
+
+            local MAX_COUNTER = 2 ^ 53 - 1
+            local counter = tonumber(redis.call('GET', counterKey) or '0') or 0
+            if not (counter < MAX_COUNTER) then return {err = 'COUNTER is 2^53 or more'} end
+            if not redis.call('SET', lockKey, token, 'NX', 'PX', ttlMs) then
+              return -1 - redis.call('PTTL', lockKey)
             end
+
             local time = redis.call('TIME')
-            local now = time[1] * 1000000 + time[2]
-            local hint = tonumber(ARGV[3])
-            local proposal = math.max(counter + 1, math.max(now - ARGV[4], math.min(hint, now + ARGV[4])))
-            -- If the clock was set back, the counter lives until the clock has caught up, and as long as usual after that.
-            local ahead = proposal - now - ARGV[4]
-            local ttl = ahead > 0 and string.format('%.0f', ARGV[5] + math.ceil(ahead / 1000)) or ARGV[5]
-            redis.call('SET', KEYS[2], proposal == hint and ARGV[3] or string.format('%.0f', proposal), 'PX', ttl)
+            local nowUs = time[1] * 1000000 + time[2]
+            local hintUs = tonumber(hint)
+            local clampedHintUs = math.max(nowUs - clampUs, math.min(hintUs, nowUs + clampUs))
+            local proposal = math.max(counter + 1, clampedHintUs)
+            -- After a backward clock step, the counter's ttl begins when the clock has caught up with it.
+            local aheadUs = proposal - nowUs - clampUs
+            if aheadUs > 0 then counterTtlMs = string.format('%.0f', counterTtlMs + math.ceil(aheadUs / 1000)) end
+            local fence = proposal == hintUs and hint or string.format('%.0f', proposal)
+            redis.call('SET', counterKey, fence, 'PX', counterTtlMs)
             return proposal
             """,
-        digest: "4eda90f90e58d91e9b2c1c515bc60ec273e261af")
+        digest: "9c1a2802b53782cc4f13a28f22d3732d7a3c76e1")
 
-    /// ARGV: token, fencing token, fence ttl ms. Stores the agreed fencing token if the lock is still ours (C9). Returns 1, or 0 if
-    /// the lock is not ours.
+    /// The script that raises a node's fencing counter to the fencing token that the quorum agreed on.
+    ///
+    /// The counter is raised only while the caller still holds the lock on this node (C9), and is never lowered. The
+    /// script returns 1, or 0 if the caller does not hold the lock.
     package static let raise = LockScript(
         name: "raise",
         source: """
-            local holder = redis.pcall('GET', KEYS[1])
-            if holder ~= ARGV[1] then
-              return type(holder) == 'table' and not string.find(holder.err, 'WRONGTYPE', 1, true) and holder or 0
-            end
-            local counter = tonumber(redis.call('GET', KEYS[2]) or '0') or 0
+            local lockKey = KEYS[1]
+            local counterKey = KEYS[2]
+            local token = ARGV[1]
+            local fence = ARGV[2]
+            local counterTtlMs = ARGV[3]
+
+            \(readHolder)
+            if holder ~= token then return 0 end
+
+            local counter = tonumber(redis.call('GET', counterKey) or '0') or 0
             local time = redis.call('TIME')
-            local ahead = math.max(counter, ARGV[2]) - time[1] * 1000000 - time[2]
-            local ttl = string.format('%.0f', ARGV[3] + math.max(0, math.ceil(ahead / 1000)))
-            -- Redis refuses only the first write if its memory is full, and no PEXPIRE.
-            redis.call('PEXPIRE', KEYS[2], ttl)
-            if counter < tonumber(ARGV[2]) then redis.call('SET', KEYS[2], ARGV[2], 'PX', ttl) end
+            -- The counter's ttl begins when the clock has caught up with it.
+            local aheadUs = math.max(counter, fence) - time[1] * 1000000 - time[2]
+            local keepMs = string.format('%.0f', counterTtlMs + math.max(0, math.ceil(aheadUs / 1000)))
+            -- PEXPIRE comes first, so that the SET succeeds even if the server's memory is full.
+            redis.call('PEXPIRE', counterKey, keepMs)
+            if counter < tonumber(fence) then redis.call('SET', counterKey, fence, 'PX', keepMs) end
             return 1
             """,
-        digest: "f1a791481ab360330e5683c6268d28113639a60e")
+        digest: "d59a5f74f4ac644a891720b30c89afa112f7e617")
 
-    /// ARGV: token, ttl ms[, fence ttl ms, fencing token]. Moves the expiry later, never earlier (C5), and that of the fencing counter too if
-    /// the last two are given. If the node lost the keys, they are stored again, unless an operator took this lease away. Counter and mark
-    /// are rarely needed, so they are not among KEYS. The client counts the answer only in the old validity (C6). Returns 1 if extended, 2
-    /// if stored again, 0 if another client has the lock here. Then the holder comes first in line.
+    /// The script that extends an exclusive lock: it moves the expiry later, and never earlier (C5).
+    ///
+    /// If `counterTtlMs` and `fence` are given, the fencing counter is extended too. The client counts the reply only
+    /// if it arrives within the lease's old validity (C6).
+    ///
+    /// | Reply | Meaning |
+    /// |---|---|
+    /// | 1 | The key was extended. |
+    /// | 2 | The node had lost the key, and stored it again. |
+    /// | 0 | Another client has the key here, and the caller is put at the head of the wait queue (L7). |
+    /// | 0 | An operator released the lease by force, or the key has another type. |
+    ///
+    /// The fencing counter and the forced-release marker are rarely needed, so their names are not sent in `KEYS`.
     package static let extend = LockScript(
         name: "extend",
         source: """
-            local holder = redis.pcall('GET', KEYS[1])
-            if type(holder) == 'table' then return string.find(holder.err, 'WRONGTYPE', 1, true) and 0 or holder end
-            if holder ~= ARGV[1] then
-              if type(redis.pcall('GET', 'redlock.broken:' .. KEYS[1] .. ':' .. ARGV[1])) == 'string' then return 0 end
-              if holder then
-                \(joinLine)
-                -- Whoever has the lock here may only wait for it, and give it back soon.
-                pcall(joinLine, ARGV[1], 0, 0, 2000, '0 0 0')
-                return 0
-              end
-              redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-              if ARGV[3] then redis.pcall('SET', 'redlock.fence:' .. KEYS[1], ARGV[4], 'PX', ARGV[3], 'NX') end
-              return 2
-            end
-            if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
-            if ARGV[3] then
-              local left = redis.pcall('PTTL', 'redlock.fence:' .. KEYS[1])
-              if type(left) == 'number' and left < tonumber(ARGV[3]) then redis.pcall('PEXPIRE', 'redlock.fence:' .. KEYS[1], ARGV[3]) end
-            end
-            return 1
-            """,
-        digest: "976da9d2c6e200481948866b6bacd4a27d98df1d")
+            local lockKey = KEYS[1]
+            local token = ARGV[1]
+            local ttlMs = ARGV[2]
+            local counterTtlMs = ARGV[3] -- optional
+            local fence = ARGV[4] -- given together with counterTtlMs
 
-    /// For an operator who takes a lock away. Deletes exactly the value that was shown, and marks the holder's, so that he cannot store
-    /// it again. KEYS[2], if given, is the fencing counter. ARGV: the value to delete, or empty; the holder's value, or empty if there
-    /// was none; how long the mark lasts, in ms[, fencing token, fence ttl ms]. Returns 1 if deleted, 0 if there was no key, −1 if
-    /// another client holds the lock now, −2 for a key of another type.
+            \(readHolder)
+            if holder == token then
+              if redis.call('PTTL', lockKey) < tonumber(ttlMs) then redis.call('PEXPIRE', lockKey, ttlMs) end
+              if counterTtlMs then
+                local counterKey = 'redlock.fence:' .. lockKey
+                local remainingMs = redis.pcall('PTTL', counterKey)
+                if type(remainingMs) == 'number' and remainingMs < tonumber(counterTtlMs) then
+                  redis.pcall('PEXPIRE', counterKey, counterTtlMs)
+                end
+              end
+              return 1
+            end
+
+            local markerKey = 'redlock.broken:' .. lockKey .. ':' .. token
+            if type(redis.pcall('GET', markerKey)) == 'string' then return 0 end
+
+            if holder then
+              -- The other client may be a waiter without a quorum, which will soon give the key back.
+              \(queueKeys)
+              \(joinQueue)
+              local HEAD_OF_QUEUE = 0
+              local EXCLUSIVE_POLLING = '0'
+              local NO_FENCING = '0 0 0'
+              pcall(joinQueue, token, HEAD_OF_QUEUE, EXCLUSIVE_POLLING, ENTRY_LIFETIME_MS, ttlMs, NO_FENCING, token)
+              return 0
+            end
+
+            -- The node has lost the key.
+            redis.call('SET', lockKey, token, 'PX', ttlMs)
+            if counterTtlMs then redis.pcall('SET', 'redlock.fence:' .. lockKey, fence, 'PX', counterTtlMs, 'NX') end
+            return 2
+            """,
+        digest: "3c59d3e85eff95f6a0ced8c1726d0f7002652cb4")
+
+    /// The script with which an operator releases a lock by force. It is rarely needed, so it is sent in full by EVAL.
     ///
-    /// There is one mark for each removed value: with one for each key, a second removal would replace the first one's mark, and the old
-    /// holder could store its lock again. The mark's name is not among KEYS, because every extension would have to send it. So it does
-    /// not work in Cluster mode, or for users who may not read it.
+    /// The script deletes the key only if it still has the value that the operator saw on this node (`seenValue`). It
+    /// also stores a marker key for the lease's token (`holderToken`), which keeps `extend` from storing the key again.
+    /// With a `counterKey`, it raises the fencing counter to at least `fence`.
     ///
-    /// Sent in full by EVAL, because it is rarely needed.
+    /// | Reply | Meaning |
+    /// |---|---|
+    /// | 1 | The key was deleted. |
+    /// | 0 | There was no key. |
+    /// | −1 | Another client has taken the lock since. |
+    /// | −2 | The key has another type. |
+    ///
+    /// There is one marker for each released token. With one for each lock, a second forced release would replace the
+    /// first one's marker, and the first holder could store its key again. The marker's name is not sent in `KEYS`,
+    /// because every extension would have to send it. So markers do not work in Cluster mode, or for users whose ACL
+    /// permissions do not let them read the marker.
     package static let breakSource = """
-        local holder = redis.pcall('GET', KEYS[1])
+        local lockKey = KEYS[1]
+        local counterKey = KEYS[2] -- optional
+        local seenValue = ARGV[1] -- '' if this node had no key
+        local holderToken = ARGV[2] -- '' if no node had a key
+        local markerTtlMs = ARGV[3]
+        local fence = ARGV[4] -- given together with counterKey
+        local counterTtlMs = ARGV[5] -- given together with counterKey
+
+        local holder = redis.pcall('GET', lockKey)
         if type(holder) == 'table' then return -2 end
-        if holder and holder ~= ARGV[1] then return -1 end
-        local counter = KEYS[2] and (tonumber(redis.call('GET', KEYS[2]) or '0') or 0)
-        local mark = 'redlock.broken:' .. KEYS[1] .. ':' .. ARGV[2]
-        -- Redis refuses only the first write if its memory is full, and no DEL.
-        redis.call('DEL', mark)
-        redis.pcall('ZREM', 'redlock.line:' .. KEYS[1], ARGV[2])
-        if ARGV[2] ~= '' then redis.call('SET', mark, 1, 'PX', ARGV[3]) end
-        if holder then redis.call('DEL', KEYS[1]) end
-        if holder == 'redlock.shared' then redis.call('DEL', 'redlock.readers:' .. KEYS[1]) end
+        if holder and holder ~= seenValue then return -1 end
+        local counter = counterKey and (tonumber(redis.call('GET', counterKey) or '0') or 0)
+
+        local markerKey = 'redlock.broken:' .. lockKey .. ':' .. holderToken
+        -- DEL comes first, so that the SETs succeed even if the server's memory is full.
+        redis.call('DEL', markerKey)
+        -- An extension may have put the holder into the wait queue.
+        redis.pcall('ZREM', 'redlock.line:' .. lockKey, holderToken)
+        if holderToken ~= '' then redis.call('SET', markerKey, 1, 'PX', markerTtlMs) end
+        if holder then redis.call('DEL', lockKey) end
+        if holder == 'redlock.shared' then redis.call('DEL', 'redlock.readers:' .. lockKey) end
+
         if counter then
-          local ttl = math.max(redis.call('PTTL', KEYS[2]), ARGV[5])
-          redis.call('SET', KEYS[2], string.format('%.0f', math.max(counter, ARGV[4])), 'PX', string.format('%.0f', ttl))
+          local keepMs = string.format('%.0f', math.max(redis.call('PTTL', counterKey), counterTtlMs))
+          redis.call('SET', counterKey, string.format('%.0f', math.max(counter, fence)), 'PX', keepMs)
         end
         return holder and 1 or 0
+        """
+
+    /// A Lua fragment that defines `holder`: the value of `lockKey`, or `false` if the lock is free.
+    ///
+    /// If GET fails, the fragment ends the script. A key of another type counts as another client's lock, so the reply
+    /// is 0. Any other error, such as a missing ACL permission, becomes the reply.
+    static let readHolder = """
+        local holder = redis.pcall('GET', lockKey)
+        if type(holder) == 'table' then
+          if string.find(holder.err, 'WRONGTYPE', 1, true) then return 0 end
+          return holder
+        end
         """
 }

@@ -6,10 +6,10 @@ import RedlockNodeModel
 import RedlockSimulation
 import Testing
 
-/// Compares the model of a node with a real redis-server: the same random commands must give the same replies and times to live.
+/// Compares the node model with a real redis-server: the same random commands must give the same replies and ttls.
 struct SimulatedNodeContractTests {
-    /// What a server answered, and its clock right before and after the command. Its time alone decides who is still in line, however
-    /// long the way there and back took.
+    /// A server's reply, with its clock right before and after the command. The model runs at the server's time, so
+    /// network delays cannot change which queue entries have expired.
     private struct TimedReply {
         let text: String
         let (start, end): (Instant, Instant)
@@ -18,11 +18,13 @@ struct SimulatedNodeContractTests {
             guard case .array(let parts) = reply, parts.count > 1, let start = parts[0].text.flatMap({ Int64($0) }),
                 let end = parts[1].text.flatMap({ Int64($0) })
             else { return nil }
-            (self.start, self.end) = (Instant(nanoseconds: start * 1_000), Instant(nanoseconds: end * 1_000))
+            self.start = Instant(nanoseconds: start * 1_000)
+            self.end = Instant(nanoseconds: end * 1_000)
             text = parts.count > 2 ? parts[2].printed : ""
         }
 
-        /// The command reads the clock several times, and the model once.
+        /// How long the command took, in milliseconds. The script reads the clock several times, and the model only
+        /// once.
         var duration: Int64 { (end - start).wholeMilliseconds }
     }
 
@@ -32,19 +34,19 @@ struct SimulatedNodeContractTests {
             var random = PRNG(seed: seed)
             var node = SimulatedNode(startedAt: Self.now)
             var granted = 0
-            // How many milliseconds a time to live may be off, or a proposal that follows the clock. A key's end depends on when the
-            // command ran that set it, so the slowest one counts for all that follow.
-            var leeway: Int64 = 2
-            // Only newer servers can.
-            let canCompare = try await server.cli("SET", "a", "x", "IFEQ", "x", "PXAT", "1").isEmpty
+            // How many milliseconds a ttl or a clock-based proposal may be off. A key's expiry depends on when the
+            // command that set it ran, so the slowest command so far counts for all that follow.
+            var tolerance: Int64 = 2
+            // Only newer servers support SET IFEQ.
+            let supportsIfEqual = try await server.cli("SET", "a", "x", "IFEQ", "x", "PXAT", "1").isEmpty
             for step in 0..<500 {
-                let command = Self.command(&random, canCompare: canCompare)
+                let command = Self.command(&random, supportsIfEqual: supportsIfEqual)
                 let printed = try #require(
                     try await TimedReply(real.client.command(Self.timed(command.arguments()), timeout: .seconds(10))))
-                leeway = max(leeway, printed.duration + 2)
+                tolerance = max(tolerance, printed.duration + 2)
                 let reply = node.apply(command, at: printed.start)
                 #expect(
-                    Self.agree(reply.text, printed.text, command, within: leeway),
+                    Self.agree(reply.text, printed.text, command, within: tolerance),
                     "step \(step): \(command) gave \(printed.text), the model says \(reply.text)")
                 // Proposals follow two readings of the clock; the model goes on with the server's.
                 if case .acquire(let key, _, _, _, _, let fenceTTL) = command, let proposal = UInt64(printed.text), proposal > 0 {
@@ -96,12 +98,12 @@ struct SimulatedNodeContractTests {
 
     private static var now: Instant { Instant(nanoseconds: Int64(Date().timeIntervalSince1970 * 1_000_000) * 1_000) }
 
-    private static func command(_ random: inout PRNG, canCompare: Bool) -> NodeCommand {
+    private static func command(_ random: inout PRNG, supportsIfEqual: Bool) -> NodeCommand {
         let key = LockKey(random.pick(["a", "b"]))
         let token = LockToken(high: 7, low: UInt64(random.below(3)))
         let ttl = random.pick([30_000, 60_000, 90_000] as [Int64])
         let fence = UInt64(now.nanoseconds / 1_000 + random.pick([-5_000_000, 5_000_000]))
-        if canCompare, random.chance(1, in: 5) { return .setIfEqual(key, token: token, ttl: random.pick([nil, ttl])) }
+        if supportsIfEqual, random.chance(1, in: 5) { return .setIfEqual(key, token: token, ttl: random.pick([nil, ttl])) }
         switch random.below(29) {
         case 0: return .setIfAbsent(key, token: token, ttl: random.pick([1, ttl]))
         case 1...3:
@@ -121,12 +123,13 @@ struct SimulatedNodeContractTests {
                 key, token: token, member: random.chance(1, in: 2) ? LockToken(high: 1, low: token.low) : nil,
                 rest: random.chance(1, in: 4) ? ttl : nil)
         case 14...19:
-            // Each waits under one name and gives one token for the next. Some listen, and nobody hears them.
-            let turn = QueuedRequest(
+            // Each waiter has one member, and may give back a previous token. Some claim a subscription that does not
+            // exist.
+            let request = QueuedRequest(
                 member: LockToken(high: 1, low: token.low), since: Int64(random.below(3)), listens: random.chance(1, in: 2),
                 token: token, ttl: ttl, hint: random.chance(1, in: 3) ? 0 : now.nanoseconds / 1_000, clamp: 1_000_000,
                 fenceTTL: 86_400_000, isShared: random.chance(1, in: 2))
-            return .enqueue(key, turn, insteadOf: random.chance(1, in: 2) ? LockToken(high: 7, low: UInt64(random.below(3))) : nil)
+            return .enqueue(key, request, insteadOf: random.chance(1, in: 2) ? LockToken(high: 7, low: UInt64(random.below(3))) : nil)
         case 9: return .get(random.pick([.lock(key), .fence(key)]))
         case 10: return .pttl(random.pick([.lock(key), .fence(key)]))
         case 11: return .delete(random.pick([.lock(key), .fence(key)]))
@@ -136,7 +139,7 @@ struct SimulatedNodeContractTests {
         }
     }
 
-    /// The same command or script inside one that also returns the server's clock.
+    /// Wraps a command or a script in a script that also returns the server's clock.
     private static func timed(_ arguments: [String]) -> [String] {
         let isScript = arguments[0] == "EVAL"
         let source = """

@@ -2,16 +2,16 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// A listener on a free port of 127.0.0.1 that is no Redis.
+/// A listener on a free port of 127.0.0.1 that is not Redis.
 final class FakeServer: Sendable {
     enum Behaviour: Sendable {
-        /// Accepts, reads, and says nothing.
+        /// Accepts connections and reads from them, but never replies.
         case silence
         /// Closes each connection as soon as it is accepted.
         case close
-        /// Says this as soon as something was sent to it, then nothing more.
+        /// Replies to the first bytes with this text, and is silent after that.
         case say(String)
-        /// Says this and closes.
+        /// Replies to the first bytes with this text, and closes the connection.
         case sayAndClose(String)
     }
 
@@ -31,7 +31,7 @@ final class FakeServer: Sendable {
         port = channel.localAddress?.port ?? 0
     }
 
-    /// How many connections it has accepted.
+    /// The number of connections that the server has accepted.
     var accepted: Int { counter.value }
 
     var url: String { "redis://127.0.0.1:\(port)" }

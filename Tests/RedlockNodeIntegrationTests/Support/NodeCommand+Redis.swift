@@ -3,9 +3,9 @@ import RedlockNode
 import RedlockNodeModel
 
 extension NodeCommand {
-    /// What a client sends for it.
+    /// The arguments with which a real server executes this command.
     ///
-    /// - Parameter source: what to send for a script, if not the script itself.
+    /// - Parameter source: returns the Lua text to send for a script, so that a test can alter it.
     func arguments(_ source: (LockScript) -> String = \.source) -> [String] {
         func eval(_ script: LockScript, _ key: LockKey, _ isFenced: Bool, _ rest: [String]) -> [String] {
             ["EVAL", source(script), isFenced ? "2" : "1", key.name] + (isFenced ? [key.fenceName] : []) + rest
@@ -35,12 +35,12 @@ extension NodeCommand {
             return eval(LockScripts.extendShared, key, false, [token.wireForm, "\(ttl)"])
         case .releaseShared(let key, let token, let member, let rest):
             return eval(LockScripts.releaseShared, key, false, [token.wireForm, member?.wireForm ?? ""] + (rest.map { ["\($0)"] } ?? []))
-        case .enqueue(let key, let turn, let old):
-            let kind = (turn.listens ? 1 : 0) + (turn.isShared ? 2 : 0)
-            let fence = ["\(turn.hint)", "\(turn.clamp)", "\(turn.fenceTTL)"]
+        case .enqueue(let key, let request, let old):
+            let kind = (request.listens ? 1 : 0) + (request.isShared ? 2 : 0)
+            let fence = ["\(request.hint)", "\(request.clamp)", "\(request.fenceTTL)"]
             return eval(
                 LockScripts.enqueue, key, false,
-                [turn.token.wireForm, "\(turn.ttl)", turn.member.wireForm, "\(turn.since)", old?.wireForm ?? "", "\(kind)"]
+                [request.token.wireForm, "\(request.ttl)", request.member.wireForm, "\(request.since)", old?.wireForm ?? "", "\(kind)"]
                     + fence)
         case .get(let key): return ["GET", name(key)]
         case .pttl(let key): return ["PTTL", name(key)]
@@ -54,7 +54,7 @@ extension NodeCommand {
 }
 
 extension NodeReply {
-    /// As redis-cli prints it when nobody reads along.
+    /// The reply as redis-cli prints it when its output is not a terminal.
     var text: String {
         switch self {
         case .ok: "OK"
@@ -70,7 +70,7 @@ extension NodeReply {
 }
 
 extension RESPValue {
-    /// The same for a server's reply. Of several values, only the first.
+    /// A real server's reply in the format of `NodeReply.text`. Of an array, only the first element is kept.
     var printed: String {
         switch self {
         case .integer(let number): "\(number)"

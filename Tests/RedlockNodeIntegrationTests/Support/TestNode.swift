@@ -5,7 +5,7 @@ import RedlockNode
 import Synchronization
 import TestSupport
 
-/// A node client with an owner that writes requests and remembers every answer, as a lane does.
+/// A node client with a delegate that stands in for the coordinator: it writes requests and records every answer.
 final class TestNode: NodeClientDelegate, Sendable {
     /// One request or release.
     struct Request: Sendable {
@@ -35,7 +35,7 @@ final class TestNode: NodeClientDelegate, Sendable {
     private struct State {
         var answers: [NodeAnswer] = []
         var changes: [Bool] = []
-        var nextSlot: UInt32 = 0
+        var nextLeaseID: UInt32 = 0
     }
 
     static let fences = FencingParameters(quarantine: .seconds(60))
@@ -60,10 +60,10 @@ final class TestNode: NodeClientDelegate, Sendable {
     // MARK: What has happened so far
 
     var answers: [NodeAnswer] { state.withLock(\.answers) }
-    /// Up and down, in their order.
+    /// The reported changes of the connection in order: true for up, false for down.
     var changes: [Bool] { state.withLock(\.changes) }
 
-    /// Runs `body` where the client lives.
+    /// Runs `body` on the client's event loop.
     func onLoop<Value: Sendable>(_ body: @escaping @Sendable (NodeClient) throws -> Value) async throws -> Value {
         try await client.eventLoop.submit { try body(self.client) }.get()
     }
@@ -78,13 +78,13 @@ final class TestNode: NodeClientDelegate, Sendable {
 
     // MARK: Requests
 
-    /// Writes all requests with one flush; answers with their tickets, whose slots count up.
+    /// Writes all requests with one flush. Returns their tickets, which have consecutive lease IDs.
     @discardableResult
     func write(_ requests: [Request]) async throws -> [NodeTicket] {
         try await onLoop { client in
             var batch = CommandBatch(allocator: ByteBufferAllocator())
             let tickets = requests.map { request in
-                let ticket = NodeTicket(request.kind, lease: self.takeSlot(), round: 1)
+                let ticket = NodeTicket(request.kind, lease: self.takeLeaseID(), round: 1)
                 self.append(request, to: NodeSet([client.id]), ticket, &batch)
                 return ticket
             }
@@ -106,10 +106,10 @@ final class TestNode: NodeClientDelegate, Sendable {
         }
     }
 
-    private func takeSlot() -> UInt32 {
+    private func takeLeaseID() -> UInt32 {
         state.withLock { state in
-            defer { state.nextSlot += 1 }
-            return state.nextSlot
+            defer { state.nextLeaseID += 1 }
+            return state.nextLeaseID
         }
     }
 
@@ -120,18 +120,18 @@ final class TestNode: NodeClientDelegate, Sendable {
         return answers.last { $0.ticket == ticket }?.vote
     }
 
-    /// Waits until that many answers have come in all.
+    /// Waits until the total number of answers has reached `count`.
     func waitForAnswers(_ count: Int) async throws -> [NodeAnswer] {
         try await eventually("\(count) answers") { self.answers.count >= count }
         return answers
     }
 
-    /// Waits until it is up, however many attempts that takes.
+    /// Waits until the node is connected, however many attempts that takes.
     func waitUntilUp() async throws {
         try await eventually("the node to be up") { try await self.isUp }
     }
 
-    /// Waits until a fault satisfies `condition`, and answers with it.
+    /// Waits until a fault satisfies `condition`, and returns that fault.
     @discardableResult
     func waitForFault(_ what: String = "a fault", _ condition: @escaping @Sendable (NodeFault) -> Bool) async throws -> NodeFault {
         let found = Mutex<NodeFault?>(nil)
@@ -143,7 +143,7 @@ final class TestNode: NodeClientDelegate, Sendable {
         return try found.withLock { $0 } ?? { throw TimedOut(what: what) }()
     }
 
-    /// What an owner's sweep does.
+    /// Lets the client check its timeouts, as the coordinator does periodically.
     func sweep() async throws {
         try await onLoop { $0.check(at: BootClock.now()) }
     }
@@ -158,7 +158,7 @@ extension TestNode.Request {
         Self(content: .request(.acquire(token: token, ttl: ttl, fencing: true)), key: key, hint: hint)
     }
 
-    static func stand(_ key: String, _ token: LockToken, ttl: Nanoseconds = .seconds(30)) -> Self {
+    static func enqueue(_ key: String, _ token: LockToken, ttl: Nanoseconds = .seconds(30)) -> Self {
         Self(content: .request(.enqueue(token: token, ttl: ttl, insteadOf: nil, fencing: false)), key: key)
     }
 
@@ -174,7 +174,7 @@ extension TestNode.Request {
         Self(content: .release(token), key: key)
     }
 
-    /// The same, with its script in full.
+    /// This request with the script's source (EVAL) instead of its digest.
     var inFull: Self {
         var copy = self
         copy.form = .source
@@ -187,7 +187,7 @@ extension LockToken {
 }
 
 extension NodeClientOptions {
-    /// Reconnects quickly. Connecting may take long, because test machines are slow; tests that mean it set it.
+    /// Options with fast reconnects and long timeouts, because test machines are slow. Tests of timeouts set their own.
     static var test: NodeClientOptions {
         var options = NodeClientOptions()
         options.connectTimeout = .seconds(10)

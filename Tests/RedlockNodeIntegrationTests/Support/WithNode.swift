@@ -2,7 +2,7 @@ import RedisServers
 import RedlockCore
 import RedlockNode
 
-/// A node client for the time of `body`, started but not necessarily up; closed on every way out.
+/// Runs `body` with a node client that is started but perhaps not connected yet, and closes the client afterwards.
 func withNode<Value>(
     _ url: String, options: NodeClientOptions = .test, _ body: (TestNode) async throws -> Value
 ) async throws -> Value {
@@ -18,7 +18,7 @@ func withNode<Value>(
     }
 }
 
-/// A server of its own and a node client that is up.
+/// Runs `body` with a new server and a node client that is connected to it.
 func withServerAndNode<Value>(
     _ server: RedisServer.Options = .init(), options: NodeClientOptions = .test, _ body: (RedisServer, TestNode) async throws -> Value
 ) async throws -> Value {
@@ -30,7 +30,7 @@ func withServerAndNode<Value>(
     }
 }
 
-/// Connects once to what cannot be connected to, and answers with the reason.
+/// Makes one connection attempt that is expected to fail, and returns its fault.
 func faultOfConnecting(to url: String, options: NodeClientOptions = .test) async throws -> NodeFault {
     try await withNode(url, options: options) { node in
         do {

@@ -4,7 +4,7 @@ import RedlockNode
 import Testing
 
 extension TestNode {
-    /// The counter that a fenced acquire is granted with.
+    /// Sends a fenced acquire and returns the proposed fencing token. Records an issue if it is not granted.
     func fence(_ request: Request, sourceLocation: SourceLocation = #_sourceLocation) async throws -> UInt64 {
         let vote = try await ask(request)
         guard case .granted(let fence) = vote else {
@@ -16,7 +16,7 @@ extension TestNode {
 }
 
 extension RedisServer {
-    /// What a command about one key answers, a number.
+    /// Runs a command such as PTTL on one key, and returns its integer reply.
     func milliseconds(_ command: String, _ key: String) async throws -> Int64 {
         let text = try await cli(command, key)
         return try #require(Int64(text), "\(command) answered \(text)")
