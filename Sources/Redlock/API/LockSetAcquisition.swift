@@ -75,12 +75,7 @@ struct LockSetAcquisition {
             for request in requests { try redlock.refuseNesting(request) }
         }
         do throws(RedlockError) {
-            if waitsForHolders {
-                try await waitForAll()
-            } else {
-                try await acquireWithoutWaiting(requests)
-            }
-            let lease = try await combineHeldLeases()
+            let lease = try await acquireAndCombine(waitsForHolders: waitsForHolders)
             redlock.noteEnd(of: limits.startedAt, wasTaken: wasRefused)
             return lease
         } catch {
@@ -90,6 +85,31 @@ struct LockSetAcquisition {
                 throw error
             }
             throw redlock.explainNesting(error, request)
+        }
+    }
+
+    /// Acquires all locks and agrees on their fencing token. Starts over if the agreement fails and the call has time left.
+    private mutating func acquireAndCombine(waitsForHolders: Bool) async throws(RedlockError) -> Lease {
+        var failures = 0
+        while true {
+            if waitsForHolders {
+                try await waitForAll()
+            } else {
+                try await acquireWithoutWaiting(requests)
+            }
+            let startedAt = redlock.now
+            do throws(RedlockError) {
+                return try await combineHeldLeases()
+            } catch {
+                let isOutageWithOwnLimit = error.code == .unreachable && limits.outageBudget != nil
+                let hasTime = isOutageWithOwnLimit ? limits.mayOutlast(error) : waitsForHolders && hasTimeToWait
+                guard error.isRetryable, hasTime, !redlock.waitsNoLonger else { throw error }
+                await rollBack(held, awaitingConfirmation: false)
+                held = []
+                failures += 1
+                await backOff(failures, roundTrip: .zero, until: isOutageWithOwnLimit ? .distantFuture : limits.giveUpAt)
+                if isOutageWithOwnLimit { limits.chargeOutage(from: startedAt, to: redlock.now) }
+            }
         }
     }
 
@@ -150,7 +170,7 @@ struct LockSetAcquisition {
     /// Acquires all `wanted` locks without waiting for a holder, and retries while the call may be tied with another.
     private mutating func acquireWithoutWaiting(_ wanted: [LockRequest]) async throws(RedlockError) {
         var round = try await requestOutlastingOutage(wanted)
-        let tieEndsAt = redlock.now + redlock.configuration.attemptTimeout * 2
+        let tieEndsAt = min(redlock.now, limits.giveUpAt) + redlock.configuration.attemptTimeout * 2
         var retries = 0
         while let refusal = round.refusal {
             // A call that got nothing cannot have caused the refusal of another call.
@@ -218,6 +238,7 @@ struct LockSetAcquisition {
         let round = try await requestConcurrently(wanted, waitingForNodes: limits.outageBudget)
         limits.chargeOutage(from: requestedAt, to: redlock.now)
         limits.endOutage()
+        if round.refusal != nil { wasRefused = true }
         return round
     }
 

@@ -20,7 +20,9 @@ extension PermitSearch {
             guard isOutageReported else { throw allTakenError }
             return try await request(queue.claimAnyPermit(startingAt: randomSlot()))
         }
-        if isOverdue, refusals >= Self.maxConsecutiveRefusals { return try await requestAllUnverified() }
+        // On a slow network, even a few more requests in sequence would take the call far beyond its limit.
+        let refusalLimit = redlock.now >= deadline + attemptTimeout ? 1 : Self.maxConsecutiveRefusals
+        if isOverdue, refusals >= refusalLimit { return try await requestAllUnverified() }
         if let claim = queue.claimFreePermit(for: waiter, outOfTurn: isOverdue) { return try await request(claim) }
         if queue.hasFreePermit {
             // Older calls choose first.

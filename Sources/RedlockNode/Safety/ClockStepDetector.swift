@@ -49,9 +49,11 @@ package struct ClockStepDetector: Sendable {
     /// - Returns: the largest step that fits the readings (C4b), negative for a step back; nil if slewing and drift
     ///   explain them.
     package mutating func observe(_ serverTime: Nanoseconds, askedAt: Instant, answeredAt: Instant) -> Nanoseconds? {
-        let reading = OffsetRange(
+        var reading = OffsetRange(
             lowest: Self.offset(of: serverTime, at: answeredAt), highest: Self.offset(of: serverTime, at: askedAt), at: answeredAt)
         updateEstimate(with: reading)
+        // If the server read its clock early in a slow round trip, a fast clock has gained more by the time of the reply.
+        reading.highest = reading.highest + drift.divergence(over: answeredAt - askedAt)
         let expected = expectedRange(at: answeredAt)
         range = reading
         guard let expected else { return nil }

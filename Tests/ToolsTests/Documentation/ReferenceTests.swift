@@ -59,7 +59,7 @@ import Testing
         }
     }
 
-    /// `4. `drain`, `acquire` in `QuorumCoordinator.swift`, `Lane+Requests.swift`: …`: the way of an acquire through the code.
+    /// `4. `attempt` in `LeaseMachine+Acquire.swift`: …`: the way of an acquire through the code.
     @Test func functionsOfAnAcquireExist() throws {
         let rows = try Repository.text("Sources/Redlock/Redlock.docc/Architecture.md").matches(of: /\n\d+\. (`.*?`) in (`.*?`):/)
         #expect(rows.count == 10)

@@ -114,7 +114,10 @@ extension Call {
     /// How long the call may have lasted.
     fileprivate func longestDuration(_ settings: RunSettings, _ view: Availability.View) -> Nanoseconds {
         let turn = view.doubts.overlaps(interval) ? settings.waiting : .zero
-        let limit = (waiting ?? turn) + settings.overtime
+        // Each of the last requests of such a call may run into its own timeout (Guarantees.md).
+        let hasSlowRequests = (wantsPermit || resources.count > 1) && view.doubts.overlaps(interval)
+        let overtime = hasSlowRequests ? settings.attemptTimeout * 17 + settings.slack : settings.overtime
+        let limit = (waiting ?? turn) + overtime
         guard let waitingForNodes = settings.waitingForNodes else { return limit + view.pauses.length(in: interval) }
         // An outage that began before the call may have been noticed already.
         let endsOfPatience = view.outages.parts(in: startedAt - settings.detection...interval.upperBound).compactMap { outage in
