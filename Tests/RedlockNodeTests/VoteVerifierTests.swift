@@ -16,8 +16,8 @@ struct VoteVerifierTests {
 
         /// Reads one reply to a lock request.
         mutating func receive(_ vote: Vote, to kind: NodeTicket.Kind = .acquire) {
-            let sentInQuarantine = verifier.countReply()
-            verifier.add(NodeAnswer(NodeTicket(kind, lease: 0, round: 1), vote), sentInQuarantine: sentInQuarantine)
+            let phase = verifier.countReply()
+            verifier.add(NodeAnswer(NodeTicket(kind, lease: 0, round: 1), vote), sentIn: phase)
         }
 
         /// Reads the reply to a `TIME` that ends a verification, and returns whether the verification succeeded.

@@ -83,6 +83,14 @@ public struct RedlockConfiguration: Sendable {
     /// ignored in any case.
     public var quarantinesRestartedNodes: Bool = true
 
+    /// Declares that the nodes' addresses fail over to replicas, as those of managed services do. Nil by default.
+    ///
+    /// The value is the longest time for which an address may still lead some clients to the former primary after it has
+    /// led another to the new one, such as the lifetime of its DNS record. It has the same effect as `?failover=` in each
+    /// URL that lacks it. No client can check this value, and one that is too short can give a lock to two holders.
+    /// URLs that list three or more Sentinels or Cluster nodes need none, and ignore it.
+    public var failover: Duration?
+
     /// How long `acquire` and `withLock` wait for a lock, unless the call passes its own `waiting`. 10 s by default.
     public var waiting: Duration = .seconds(10)
 

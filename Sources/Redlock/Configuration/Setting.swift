@@ -43,6 +43,9 @@ package struct Setting: Sendable {
             configuration.driftFactor = factor
         },
         Setting("quarantine", flag: \.quarantinesRestartedNodes),
+        Setting("failover") { text, configuration throws(Remedy) in
+            configuration.failover = try duration(text, .zero ... .seconds(3600), "0s to 1h")
+        },
         Setting("timeout") { text, configuration throws(Remedy) in
             configuration.connection.timeout = try duration(text, .milliseconds(10) ... .seconds(3600), "10ms to 1h")
         },
@@ -122,8 +125,22 @@ package struct Setting: Sendable {
     }
 
     /// Splits a list of URLs at commas and white space. Strips quotes around each URL or around the whole list, and a
-    /// byte-order mark.
+    /// byte-order mark. The commas between the hosts of a Sentinel or Cluster URL do not split it.
     package static func urls(in text: String) -> [String] {
+        var urls: [String] = []
+        for piece in pieces(of: text) {
+            let listsHosts = urls.last?.lowercased().prefixMatch(of: /rediss?\+(sentinel|cluster):/) != nil
+            if listsHosts, piece.firstRange(of: "://") == nil {
+                urls[urls.count - 1] += ",\(piece)"
+            } else {
+                urls.append(piece)
+            }
+        }
+        return urls
+    }
+
+    /// Splits a text at all commas and white space, and strips the quotes around each piece.
+    private static func pieces(of text: String) -> [String] {
         let quotes = "\"'“”‘’\u{FEFF}"
         return text.split { $0 == "," || $0.isWhitespace }.compactMap { url in
             guard let first = url.firstIndex(where: { !quotes.contains($0) }),

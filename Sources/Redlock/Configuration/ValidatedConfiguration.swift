@@ -27,8 +27,11 @@ struct ValidatedConfiguration: Sendable {
     private static let visibleASCII = UInt8(ascii: "!")...UInt8(ascii: "~")
 
     init(_ settings: RedlockConfiguration) throws(RedlockError) {
+        var settings = settings
+        var endpoints = try Self.endpoints(settings.nodes)
+        try settings.applyFailover(to: &endpoints)
         self.settings = settings
-        endpoints = try Self.endpoints(settings.nodes)
+        self.endpoints = endpoints
         quorum = Quorum(nodes: endpoints.count)
         try Self.require(
             settings.keyPrefix.utf8.count <= 1024, "keyPrefix has \(settings.keyPrefix.utf8.count) bytes; at most 1024 are allowed")
@@ -102,6 +105,8 @@ struct ValidatedConfiguration: Sendable {
         client.quarantine = settings.quarantine
         client.drift = settings.drift
         client.handshakeKind = settings.handshakeKind
+        client.keyPrefix = settings.keyPrefix
+        client.isOnlyNode = settings.nodes.count == 1
         return client
     }
 

@@ -103,6 +103,16 @@ extension CoordinatorState {
         }
     }
 
+    /// Lets the leases that a node that fails over has announced a handover to ask for their locks again.
+    mutating func claim(_ handovers: [Handover]) {
+        tick { state in
+            for handover in handovers {
+                guard let record = state.leases[handover.lease] else { continue }
+                state.step(record, .handoverAnnounced(token: handover.token, fresh: state.tokens.next()), at: state.environment.now())
+            }
+        }
+    }
+
     // MARK: Changes of a node
 
     mutating func connectionChanged(of id: NodeID, isUp: Bool) {

@@ -77,6 +77,7 @@ final class HandoverSubscription: NodeClientDelegate {
         guard let coordinator else { return }
         let runID = subscriptions.first { $0.id == id }?.identity?.runID
         let node = coordinator.nodes[id.index]
+        guard node.endpoint.failover == nil else { return coordinator.enter { $0.claim(handovers) } }
         // A handover is a vote, so the node's clock and role must be verified: by the message's own proof, or else by a
         // query on the command connection.
         if handovers.allSatisfy({ node.confirms($0.proof) }) {

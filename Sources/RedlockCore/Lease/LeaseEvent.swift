@@ -10,6 +10,8 @@ package enum LeaseEvent: Hashable, Sendable {
     case voted(NodeID, Vote, RoundID)
     /// A node has handed the lock over to a token in its wait queue.
     case handedOver(NodeID, token: LockToken, Vote)
+    /// A node that fails over has announced a handover to `token`. Its message is no vote, so the lease asks again with `fresh`.
+    case handoverAnnounced(token: LockToken, fresh: LockToken)
     /// The machine's `wakeAt` has come. The token `fresh` is used only if a new attempt begins.
     case woke(fresh: LockToken)
     /// A node has reconnected, and may have lost the key. A held lease restores its key there at `restoreAt`.

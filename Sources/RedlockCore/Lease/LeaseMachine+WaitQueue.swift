@@ -109,6 +109,15 @@ extension LeaseMachine {
         }
     }
 
+    /// Renews the queue entry at once, so that the node that announced a handover grants the lock in a reply.
+    ///
+    /// Queue entries and messages are replicated, so on a node that fails over, the message may come from a server of
+    /// another term (F4).
+    mutating func claimHandover(to token: LockToken, with fresh: LockToken, _ step: inout Step) {
+        guard case .queuedAtNodes(let entry) = state, entry.attempt.token == token else { return }
+        renew(entry, fresh, &step)
+    }
+
     /// Acts on a queue entry's tally after each answer or handover.
     mutating func decide(_ entry: QueueEntry, _ step: inout Step) {
         var entry = entry

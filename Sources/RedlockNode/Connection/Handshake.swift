@@ -23,14 +23,17 @@ struct Handshake {
 
     private let steps: [Step]
     private let clientName: String
+    private let discovery: NodeEndpoint.Discovery?
     /// The index in `steps` of the command whose reply comes next.
     private var nextStep = 0
     private var identity: ServerIdentity?
 
     init(
-        credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, handshakeKind: NodeClientOptions.HandshakeKind = .full
+        credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, handshakeKind: NodeClientOptions.HandshakeKind = .full,
+        discovery: NodeEndpoint.Discovery? = nil
     ) {
         self.clientName = clientName
+        self.discovery = discovery
         var steps: [Step] = []
         if let credentials { steps.append(.authenticate(credentials)) }
         if database != 0, handshakeKind != .bare { steps.append(.select(database: database)) }
@@ -39,7 +42,8 @@ struct Handshake {
         case .full:
             steps += [.info, .clusterSlots]
             steps += LockScripts.all.map { .loadScript($0) }
-            steps.append(.readAdmissionMark)
+            // A node that fails over has a term marker instead.
+            if discovery == nil { steps.append(.readAdmissionMark) }
         case .withoutScripts(let prefix):
             steps += [.info, .clusterSlots, .probeConditionalSet(key: "\(prefix)redlock.probe"), .readAdmissionMark]
         case .bare:
@@ -87,7 +91,9 @@ struct Handshake {
             break
         case .info:
             identity = try ServerIdentity(ServerInfo(reply.text ?? ""), readAt: now)
+            identity?.failsOver = discovery != nil
         case .clusterSlots:
+            if case .cluster? = discovery { identity?.clusterNodes = reply }
             if identity?.mode == "cluster" { identity?.servedSlots = reply.text.map { ClusterSlots.served(accordingTo: $0) } }
         case .loadScript(let script):
             guard reply.text == script.digest else {

@@ -50,7 +50,7 @@ extension NodeClient {
     /// Writes an admission marker for clients that connect later, if the server's uptime would mislead them.
     package func publishAdmissionMark() {
         let now = environment.now()
-        guard isUp, !options.handshakeKind.isListening, let identity else { return }
+        guard isUp, endpoint.failover == nil, !options.handshakeKind.isListening, let identity else { return }
         guard let (mark, lifetime) = quarantine.markToPublish(at: now) else { return }
         guard mark == .young || now - markPublishedAt > Self.markRenewalInterval else { return }
         let wasSent = send(mark.command(for: identity, lasting: lifetime))

@@ -29,6 +29,8 @@ extension NodeClient {
             for connection in connections { connection?.end(fault) }
             self.verificationWaiters.removeAll()
             self.credentialsProvider?.close()
+            self.failover.connectLookup.take()?.cancel()
+            self.failover.refreshLookup.take()?.cancel()
             self.resumeConnectionWaiters(with: fault)
         }
     }
@@ -69,7 +71,7 @@ extension NodeClient {
     /// Opens the connection that `state` has a vacancy for, after the credentials provider, if any, has answered.
     func requestCredentialsAndOpen() {
         guard let credentialsProvider else {
-            openConnection()
+            openNextConnection()
             return
         }
         credentialsProvider.refresh(within: options.connectTimeout) { [weak self] fault in
@@ -77,12 +79,21 @@ extension NodeClient {
             if let fault {
                 self.connectionDidEnd(nil, because: fault)
             } else {
-                self.openConnection()
+                self.openNextConnection()
             }
         }
     }
 
-    private func openConnection() {
+    private func openNextConnection() {
+        if endpoint.failover == nil {
+            openConnection(at: nil, lookupStartedAt: .distantPast)
+        } else {
+            locatePrimaryAndOpen()
+        }
+    }
+
+    /// Opens a connection to where a lookup has led, or without a `location` to the endpoint's own address.
+    func openConnection(at location: PrimaryLocation?, lookupStartedAt: Instant) {
         let connection: NodeConnection
         do {
             connection = try NodeConnection(client: self)
@@ -90,6 +101,8 @@ extension NodeClient {
             connectionDidEnd(nil, because: error)
             return
         }
+        connection.location = location
+        connection.lookupStartedAt = lookupStartedAt
         if case .replacing(let current, _) = state {
             state = .replacing(current, with: connection)
         } else {
@@ -106,15 +119,17 @@ extension NodeClient {
     }
 
     private func dial(_ connection: NodeConnection, tls: NIOSSLContext?) {
+        var server = endpoint
+        if let location = connection.location { server.address = location.address }
         // The transport's timeout is only a backstop, because its timer does not know how late this process runs.
-        environment.transport.connect(connection, to: endpoint, tls: tls, within: options.connectTimeout * 4, on: eventLoop)
+        environment.transport.connect(connection, to: server, tls: tls, within: options.connectTimeout * 4, on: eventLoop)
     }
 
     /// The handshake for a new connection, with the latest credentials.
     func makeHandshake() -> Handshake {
         Handshake(
-            credentials: credentialsProvider?.latest ?? endpoint.credentials, database: endpoint.database,
-            clientName: options.clientName, handshakeKind: options.handshakeKind)
+            credentials: credentials, database: endpoint.database,
+            clientName: options.clientName, handshakeKind: options.handshakeKind, discovery: endpoint.failover?.discovery)
     }
 
     // MARK: The connect timeout
@@ -176,6 +191,14 @@ extension NodeClient {
     ///
     /// - Parameter server: nil after a bare handshake, which does not identify the server.
     func connectionDidFinishHandshake(_ connection: NodeConnection, with server: ServerIdentity?) {
+        if tracksTerm, let server {
+            establishTerm(on: connection, with: server) { self.connectionIsReady(connection, to: server) }
+        } else {
+            connectionIsReady(connection, to: server)
+        }
+    }
+
+    private func connectionIsReady(_ connection: NodeConnection, to server: ServerIdentity?) {
         guard state.replacement === connection else {
             activate(connection, to: server)
             return
@@ -186,10 +209,10 @@ extension NodeClient {
 
     /// Makes `connection` the one that takes requests, and closes the one that it replaces.
     private func activate(_ connection: NodeConnection, to server: ServerIdentity?) {
-        guard isUsing(connection) else { return }
+        guard isUsing(connection), connection.wire != nil else { return }
         if let server {
             quarantine.recordHandshake(with: server)
-            pollAdmissionMark(of: server)
+            if endpoint.failover == nil { pollAdmissionMark(of: server) }
             repeatHandshakeWhileRefused()
         } else {
             refusal = NodeFault(.unfit, "was not greeted as a node and is asked for no locks")
@@ -200,6 +223,7 @@ extension NodeClient {
             verificationWaiters.removeAll()
             previous?.end(NodeFault(.stalled, "left requests unanswered on a connection that was replaced"))
         }
+        adoptTerm(of: connection)
         connectionFault = nil
         lastLockError = nil
         backoff.connectionEstablished(at: environment.now())
@@ -208,6 +232,7 @@ extension NodeClient {
         // The first reading is the baseline against which later clock steps show.
         if !options.handshakeKind.isListening { readClock(at: environment.now()) }
         publishAdmissionMark()
+        if tracksTerm { reconnectSubscriptionIfElsewhere() }
     }
 
     /// Handles a connection that has closed or could not be made. The connection itself reports its unanswered

@@ -35,7 +35,9 @@ extension NodeClient {
         // A client that has waited out the quarantine publishes that at once, because its process may exit soon.
         let hasLeftQuarantine = quarantine.wasQuarantinedSinceHandshake && quarantine.quarantineEnd(at: now) == nil
         if step != nil || hasLeftQuarantine { publishAdmissionMark() }
-        if let step { delegate?.node(id, clockWasSetBy: step) }
+        guard let step else { return }
+        failover.tracker?.recordClockStep(at: now)
+        delegate?.node(id, clockWasSetBy: step)
     }
 
     /// Runs the closures passed to `verify(then:)` whose verification is complete.

@@ -10,6 +10,7 @@ package import RedlockCore
 ///
 /// - Connecting and reconnecting: `ConnectionState`, `ReconnectBackoff`
 /// - Replacing a stalled connection: `StallMonitor`
+/// - Following the primary of a node that fails over: `PrimaryLookup`, `TermTracker`
 /// - Limiting unanswered requests: `FlowControl`
 /// - Deciding whether votes count: `NodeQuarantine` for the server, `VoteVerifier` for each connection
 package final class NodeClient: @unchecked Sendable {
@@ -54,6 +55,7 @@ package final class NodeClient: @unchecked Sendable {
     @exclusivity(unchecked) var verificationWaiters = VerificationWaiters()
     /// When this client last wrote an admission marker to the server.
     var markPublishedAt = Instant.distantPast
+    var failover = FailoverState()
 
     /// Makes a client that connects after `start()`.
     ///
@@ -73,6 +75,20 @@ package final class NodeClient: @unchecked Sendable {
         var options = node.options
         options.handshakeKind = .listening(to: channelID)
         self.init(node.endpoint, id: node.id, options: options, on: node.eventLoop, in: node.environment, tls: node.tlsContext)
+        failover.commandClient = node
+        node.failover.subscription = self
+    }
+
+    /// Makes a client for one query of a lookup by `node`, to a witness or to the server that the witnesses name.
+    convenience init(querying address: NodeEndpoint.Address, credentials: NodeEndpoint.Credentials?, beside node: NodeClient) {
+        var endpoint = node.endpoint
+        endpoint.address = address
+        endpoint.failover = nil
+        endpoint.login = credentials.map { .credentials($0) }
+        var options = node.options
+        options.handshakeKind = .bare
+        options.clientName = "redlock-lookup"
+        self.init(endpoint, id: node.id, options: options, on: node.eventLoop, in: node.environment, tls: node.tlsContext)
     }
 
     private init(
@@ -86,7 +102,8 @@ package final class NodeClient: @unchecked Sendable {
         self.environment = environment
         tlsContext = tls
         stallMonitor = StallMonitor(options)
-        quarantine = NodeQuarantine(quarantine: options.quarantine, longestLock: options.longestLock, drift: options.drift)
+        quarantine = NodeQuarantine(
+            quarantine: options.quarantine, longestLock: options.longestLock, drift: options.drift, isOnlyNode: options.isOnlyNode)
         backoff = ReconnectBackoff(options.reconnect, seed: environment.seed())
         if case .provider(let provide)? = endpoint.login {
             credentialsProvider = CredentialsProvider(provide, on: eventLoop, runUserCode: environment.runUserCode)
@@ -102,6 +119,9 @@ package final class NodeClient: @unchecked Sendable {
 
     /// The connection that takes requests, or will after its handshake.
     var connection: NodeConnection? { state.current }
+
+    /// The credentials for a new connection to the node's servers.
+    var credentials: NodeEndpoint.Credentials? { credentialsProvider?.latest ?? endpoint.credentials }
 
     /// The server process that answered the latest handshake; nil before the first.
     package var identity: ServerIdentity? { quarantine.server }

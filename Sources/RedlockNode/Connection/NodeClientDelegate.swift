@@ -17,6 +17,8 @@ package protocol NodeClientDelegate: AnyObject {
     func nodeChanged(_ id: NodeID, isUp: Bool)
     /// Reports that the node's wall clock was stepped: forward if `step` is positive, back if it is negative.
     func node(_ id: NodeID, clockWasSetBy step: Nanoseconds)
+    /// Reports that a node that fails over is in another term than this client knew, and so pauses.
+    func node(_ id: NodeID, didFailOver status: FailoverStatus)
     /// Delivers the clients of this library that are connected to the node, after `NodeClient.askForClients`.
     func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>)
 }
@@ -26,5 +28,6 @@ extension NodeClientDelegate {
     package func node(_ id: NodeID, refusesForEver ticket: NodeTicket) {}
     package func node(_ id: NodeID, handed handovers: [Handover]) {}
     package func node(_ id: NodeID, clockWasSetBy step: Nanoseconds) {}
+    package func node(_ id: NodeID, didFailOver status: FailoverStatus) {}
     package func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) {}
 }

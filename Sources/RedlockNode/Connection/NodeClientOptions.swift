@@ -25,6 +25,14 @@ package struct NodeClientOptions: Sendable {
     /// How much the rates of the client's and the server's clocks may differ.
     package var drift = DriftBound()
     package var handshakeKind = HandshakeKind.full
+    /// The prefix of all lock keys. It names the term marker of a node that fails over, and chooses the hash slot in a Cluster.
+    package var keyPrefix = ""
+    /// The hash slot whose owner the client connects to in a Cluster; nil for the slot of the locks.
+    package var clusterSlot: Int?
+    /// Whether a client with the full handshake applies the failover rules. False only for clients that count no votes.
+    package var tracksTerm = true
+    /// Whether this is the only node of its configuration, so that its extensions may count during a quarantine (F5).
+    package var isOnlyNode = false
 
     package init() {}
 

@@ -41,10 +41,10 @@ extension NodeConnection {
         guard let request = pipeline.takeAnswered(at: now) else {
             throw NodeFault(.protocolViolation, "sent a reply to nothing")
         }
-        let sentInQuarantine = verifier.countReply()
+        let phase = verifier.countReply()
         switch request {
         case .lock(let ticket):
-            try receiveLockReply(reply, to: ticket, sentInQuarantine: sentInQuarantine, at: now)
+            try receiveLockReply(reply, to: ticket, sentIn: phase, at: now)
         case .clockCheck(let sentAt, let endsVerification):
             receiveClock(reply, sentAt: sentAt, endsVerification: endsVerification, at: now)
         case .roleCheck(let sentAt):
@@ -60,14 +60,16 @@ extension NodeConnection {
 
     // MARK: Lock requests
 
-    private func receiveLockReply(_ reply: ReplyTape, to ticket: NodeTicket, sentInQuarantine: Bool, at now: Instant) throws(NodeFault) {
+    private func receiveLockReply(_ reply: ReplyTape, to ticket: NodeTicket, sentIn phase: VoteVerifier.Phase, at now: Instant)
+        throws(NodeFault)
+    {
         var error: NodeFault?
         let answer = NodeAnswer(ticket, reply: reply, fault: &error)
         if ticket.kind == .probeHolder { reportHolder(in: reply, to: ticket) }
         updateAvailability(after: answer, isError: error != nil, at: now)
         if isRefusedByForeignKey(answer, reply) { client.delegate?.node(client.id, refusesForEver: ticket) }
         if ticket.kind.takesLock, case .granted = answer.vote { client.writeFault = nil }
-        verifier.add(answer, sentInQuarantine: sentInQuarantine)
+        verifier.add(answer, sentIn: phase)
         if let error { try recordLockError(error, in: reply) }
     }
 
@@ -103,6 +105,7 @@ extension NodeConnection {
         let text = reply.text(head)
         if NodeFault.stopsAllWrites(text) { client.writeFault = error }
         if NodeFault.endsMastership(text) { throw error }
+        if client.endpoint.isCluster, NodeFault.indicatesMovedSlot(text) { throw error }
     }
 
     // MARK: Checks and handshake
@@ -111,7 +114,8 @@ extension NodeConnection {
         // The reading comes first, because a clock step may start the quarantine that the held grants are judged by.
         client.connectionDidReadClock(reply.time, askedAt: sentAt, answeredAt: now)
         guard endsVerification else { return }
-        let isVerified = verifier.finishClockCheck(sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom)
+        let isVerified = verifier.finishClockCheck(
+            sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, countsUntil: client.quarantine.countsUntil)
         if isVerified {
             client.verificationWaiters.verifiedUntil = sentAt
         } else {
@@ -121,7 +125,8 @@ extension NodeConnection {
 
     private func receiveRole(_ reply: ReplyTape, sentAt: Instant, at now: Instant) throws(NodeFault) {
         let isVerified = try verifier.finishRoleCheck(
-            reply, sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, replicationID: client.identity?.replicationID)
+            reply, sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, countsUntil: client.quarantine.countsUntil,
+            replicationID: client.identity?.replicationID)
         if isVerified {
             client.verificationWaiters.verifiedUntil = sentAt
         } else {

@@ -19,7 +19,9 @@ extension NodeConnection {
             wire.write(wire.isWritable ? bytes : ByteBuffer(bytes: bytes.readableBytesView))
             if run.isFull { wire.flush() }
         }
-        verifier.batchWasWritten(at: now, unanswered: pipeline.count, restartQuarantineEnd: client.quarantine.restartQuarantineEnd)
+        verifier.batchWasWritten(
+            at: now, unanswered: pipeline.count, restartQuarantineEnd: client.quarantine.restartQuarantineEnd,
+            extensionsFrom: client.quarantine.extensionsFrom)
         wire?.flush()
     }
 

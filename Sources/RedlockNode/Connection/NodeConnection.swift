@@ -30,12 +30,19 @@ package final class NodeConnection {
     var cancelConnecting: (() -> Void)?
     private var isClosed = false
 
+    /// Where the lookup for this connection has led; nil for a plain node.
+    var location: PrimaryLocation?
+    /// When the lookup for this connection began.
+    var lookupStartedAt = Instant.distantPast
+    /// The connection's term, from when it is in the marker until the connection is activated.
+    var newTracker: TermTracker?
+
     // Properties that are used for every reply skip the run-time check for overlapping accesses.
 
     /// Where bytes are written; nil before the connection is accepted, and after it is closed.
     @exclusivity(unchecked) private(set) var wire: (any NodeWire)?
     @exclusivity(unchecked) var pipeline: RequestPipeline
-    @exclusivity(unchecked) var verifier = VoteVerifier()
+    @exclusivity(unchecked) var verifier: VoteVerifier
     /// The handover messages that were read and not yet delivered.
     var handovers: [Handover] = []
 
@@ -50,6 +57,7 @@ package final class NodeConnection {
         guard let decoder = RESPDecoder() else { throw NodeFault(.notConnected, "cannot be connected to: out of memory") }
         self.client = client
         self.decoder = decoder
+        verifier = VoteVerifier(verifiesExtensions: client.tracksTerm)
         pipeline = RequestPipeline(at: client.environment.now())
     }
 
@@ -113,7 +121,7 @@ package final class NodeConnection {
     private func failUnansweredRequests() {
         for request in pipeline.requests {
             switch request {
-            case .lock(let ticket): verifier.add(NodeAnswer(ticket, .unknown), sentInQuarantine: false)
+            case .lock(let ticket): verifier.add(NodeAnswer(ticket, .unknown), sentIn: .noQuarantine)
             case .plain(let commands): commands.fail(fault ?? NodeFault(.notConnected, "closed the connection before it answered"))
             case .query, .clockCheck, .roleCheck, .handshake: break
             }

@@ -4,14 +4,19 @@ package import NIOSSL
 ///
 /// - `redis://[[user]:password@]host[:port][/db]`, also written `valkey://`
 /// - `rediss://…` or `valkeys://…` for TLS, with the optional parameters `?ca=…&cert=…&key=…&servername=…&tls=…`
+/// - `redis+sentinel://[[user]:password@]host,host,host/name[/db]` or `redis+cluster://…host,host,host`, also with `rediss`
+/// - `…?failover=20s` for an address whose server can change
 /// - `redis+unix://[[user]:password@]/path/to.sock[?db=1]`, also `unix://`
 package struct NodeEndpoint: Sendable {
-    package let address: Address
-    package let database: Int
+    /// The server's address. For a node with witnesses, this is the first of them, and a lookup finds the server.
+    package var address: Address
+    package var database: Int
     /// The source of the credentials for AUTH; nil to connect without authentication.
     package var login: Login?
     /// The TLS options; nil for a connection without TLS.
     package let tls: TLSOptions?
+    /// How to follow the primary if the node fails over; nil for a plain node, which is one server.
+    package var failover: Failover?
 
     package enum Address: Sendable, Hashable {
         /// A TCP address. The host is a name or an IP literal in lower case. An IPv6 literal has no brackets and keeps
@@ -108,6 +113,7 @@ extension NodeEndpoint {
         if let common { mergedTLS = tls?.completed(by: common) }
         var endpoint = try NodeEndpoint(address, database: database, tls: mergedTLS)
         endpoint.login = self.login ?? login
+        endpoint.failover = failover
         return endpoint
     }
 }
@@ -145,14 +151,29 @@ extension NodeEndpoint: CustomStringConvertible, CustomDebugStringConvertible {
     /// The URL without user, password and query, which is safe to show and still a valid URL. The user is omitted
     /// because a mistyped URL can have the password in its place.
     package var description: String {
-        switch address {
-        case .host(let host, let port):
-            let shownHost = host.utf8.contains(UInt8(ascii: ":")) ? "[\(Self.percentEncoded(host))]" : host
-            let path = database == 0 ? "" : "/\(database)"
-            return "\(tls == nil ? "redis" : "rediss")://\(shownHost):\(port)\(path)"
-        case .unixSocket(let path):
+        let scheme = tls == nil ? "redis" : "rediss"
+        let path = database == 0 ? "" : "/\(database)"
+        switch (failover?.discovery, address) {
+        case (.sentinel(let hosts, let name, _)?, _):
+            let shownName = name.split(separator: "/", omittingEmptySubsequences: false).map { Self.percentEncoded(String($0)) }
+            return "\(scheme)+sentinel://\(Self.authority(hosts))/\(shownName.joined(separator: "%2F"))\(path)"
+        case (.cluster(let hosts)?, _):
+            return "\(scheme)+cluster://\(Self.authority(hosts))"
+        case (_, .host):
+            return "\(scheme)://\(Self.authority([address]))\(path)"
+        case (_, .unixSocket(let path)):
             return "redis+unix://\(Self.percentEncoded(path))"
         }
+    }
+
+    /// TCP addresses as a URL lists them.
+    private static func authority(_ addresses: [Address]) -> String {
+        var hosts: [String] = []
+        for case .host(let host, let port) in addresses {
+            let shownHost = host.utf8.contains(UInt8(ascii: ":")) ? "[\(percentEncoded(host))]" : host
+            hosts.append("\(shownHost):\(port)")
+        }
+        return hosts.joined(separator: ",")
     }
 
     package var debugDescription: String { description }
@@ -188,6 +209,14 @@ extension NodeEndpoint {
     /// are not resolved, so `localhost` and `127.0.0.1` differ. The identity finds mistakes early, but does not prove
     /// that two endpoints are two servers.
     package var identity: [UInt8] {
+        guard let witnesses = failover?.witnesses, !witnesses.isEmpty else { return Self.identity(of: address) }
+        let hosts = witnesses.map(Self.identity).sorted { $0.lexicographicallyPrecedes($1) }
+        var identity = Array(hosts.joined(separator: ",".utf8))
+        if case .sentinel(_, let name, _)? = failover?.discovery { identity += "/\(name)".utf8 }
+        return identity
+    }
+
+    private static func identity(of address: Address) -> [UInt8] {
         switch address {
         case .host(let host, let port): Array("\(HostSyntax.canonical(host)):\(port)".utf8)
         case .unixSocket(let path): Array(path.utf8)

@@ -1,3 +1,5 @@
+import RedlockCore
+
 /// A part of a URL. The parser works on bytes, because a combining mark after a delimiter would form another Character
 /// with it and hide the delimiter.
 private typealias Bytes = ArraySlice<UInt8>
@@ -7,8 +9,14 @@ extension NodeEndpoint {
     package enum Scheme: String, Sendable {
         case redis, rediss, valkey, valkeys, unix
         case redisUnix = "redis+unix"
+        case sentinel = "redis+sentinel"
+        case sentinelTLS = "rediss+sentinel"
+        case cluster = "redis+cluster"
+        case clusterTLS = "rediss+cluster"
 
-        var isTLS: Bool { self == .rediss || self == .valkeys }
+        var isTLS: Bool { [.rediss, .valkeys, .sentinelTLS, .clusterTLS].contains(self) }
+        var isSentinel: Bool { self == .sentinel || self == .sentinelTLS }
+        var isCluster: Bool { self == .cluster || self == .clusterTLS }
         var isUnixSocket: Bool { self == .redisUnix || self == .unix }
     }
 
@@ -28,6 +36,8 @@ extension NodeEndpoint {
 
 /// Parses the part of a node's URL after the `://`.
 private struct URLParser {
+    private static let defaultSentinelPort = 26379
+
     let scheme: NodeEndpoint.Scheme
 
     /// Splits the text at its delimiters, and parses the parts.
@@ -52,7 +62,22 @@ private struct URLParser {
         let tls = scheme.isTLS ? try tlsOptions(parameters) : nil
         let address: NodeEndpoint.Address
         let databaseDigits: Bytes?
-        if scheme.isUnixSocket {
+        var discovery: NodeEndpoint.Discovery?
+        if scheme.isSentinel {
+            let sentinels = try witnesses(host)
+            // The path is `/name` or `/name/db`.
+            let (name, database) = path.dropFirst().cut(at: "/")
+            guard !name.isEmpty else { throw .sentinelName }
+            discovery = .sentinel(sentinels, name: try decode(name), credentials: try sentinelCredentials(parameters))
+            address = sentinels[0]
+            databaseDigits = database?.isEmpty == true ? nil : database
+        } else if scheme.isCluster {
+            let members = try witnesses(host)
+            guard path.count < 2 || path.dropFirst().decimal == 0 else { throw .clusterDatabase }
+            discovery = .cluster(members)
+            address = members[0]
+            databaseDigits = nil
+        } else if scheme.isUnixSocket {
             address = try socketAddress(host: host, path: path)
             databaseDigits = parameters[.db]
         } else {
@@ -63,6 +88,8 @@ private struct URLParser {
         let database = try database(databaseDigits)
         var endpoint = try NodeEndpoint(address, database: database, tls: tls)
         endpoint.login = credentials.map { .credentials($0) }
+        let delay = try failoverDelay(parameters[.failover])
+        if discovery != nil || delay != nil { endpoint.failover = NodeEndpoint.Failover(discovery ?? .address, delay: delay) }
         return endpoint
     }
 
@@ -99,6 +126,7 @@ private struct URLParser {
 
     /// Parses `host`, `host:port`, `[ipv6]` or `[ipv6]:port`.
     private func hostAddress(_ text: Bytes) throws(NodeEndpointError) -> NodeEndpoint.Address {
+        guard !text.contains(UInt8(ascii: ",")) else { throw .severalHosts }
         if text.first == UInt8(ascii: "[") {
             let (bracketed, after) = text.dropFirst().cut(at: "]")
             guard let after, after.isEmpty || after.first == UInt8(ascii: ":") else { throw .host }
@@ -115,7 +143,7 @@ private struct URLParser {
     }
 
     private func port(_ digits: Bytes?) throws(NodeEndpointError) -> Int {
-        guard let digits else { return NodeEndpoint.defaultPort }
+        guard let digits else { return scheme.isSentinel ? Self.defaultSentinelPort : NodeEndpoint.defaultPort }
         guard let port = digits.decimal else { throw .port }
         return port
     }
@@ -132,11 +160,51 @@ private struct URLParser {
         return .unixSocket(path: try decode(path))
     }
 
+    // MARK: Failover
+
+    /// Parses the comma-separated hosts of Sentinels or Cluster nodes. The result is never empty.
+    private func witnesses(_ text: Bytes) throws(NodeEndpointError) -> [NodeEndpoint.Address] {
+        let hosts = text.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+        guard hosts.count <= NodeEndpoint.Failover.mostWitnesses else { throw .tooManyHosts }
+        var addresses: [NodeEndpoint.Address] = []
+        var identities: Set<[UInt8]> = []
+        for host in hosts {
+            let endpoint = try NodeEndpoint(try hostAddress(host))
+            guard identities.insert(endpoint.identity).inserted else { throw .repeatedHost }
+            addresses.append(endpoint.address)
+        }
+        return addresses
+    }
+
+    private func sentinelCredentials(_ parameters: [Parameter: Bytes]) throws(NodeEndpointError) -> NodeEndpoint.Credentials? {
+        guard let password = parameters[.sentinelPassword] else {
+            guard parameters[.sentinelUser] == nil else { throw .sentinelLogin }
+            return nil
+        }
+        let user = try parameters[.sentinelUser].map { text throws(NodeEndpointError) in try decode(text) }
+        return NodeEndpoint.Credentials(user: user, password: try decode(password))
+    }
+
+    /// Parses a whole number with a unit, such as `20s`.
+    private func failoverDelay(_ text: Bytes?) throws(NodeEndpointError) -> Nanoseconds? {
+        guard let text else { return nil }
+        let digits = text.prefix(while: \.isASCIIDigit)
+        let units: [String: Nanoseconds] = ["ms": .milliseconds(1), "s": .seconds(1), "m": .seconds(60), "h": .seconds(3600)]
+        guard let number = digits.decimal, let unit = units[String(decoding: text[digits.endIndex...], as: UTF8.self)] else {
+            throw .failoverDelay
+        }
+        let delay = unit * Int64(number)
+        guard delay <= NodeEndpoint.Failover.longestDelay else { throw .failoverDelay }
+        return delay
+    }
+
     // MARK: Query
 
     /// The supported query parameters. Their names are case-sensitive and cannot be percent-encoded.
     private enum Parameter: String {
-        case ca, cert, key, servername, tls, db
+        case ca, cert, key, servername, tls, db, failover
+        case sentinelUser = "sentinel_username"
+        case sentinelPassword = "sentinel_password"
     }
 
     /// Splits the query into its parameters, whose values stay percent-encoded. Rejects parameters that are unknown,
@@ -148,8 +216,12 @@ private struct URLParser {
             guard let value, !value.isEmpty, let parameter = Parameter(rawValue: String(decoding: name, as: UTF8.self)) else {
                 throw .query
             }
-            if parameter == .db, !scheme.isUnixSocket { throw .database }
-            guard parameter == .db || scheme.isTLS else { throw .query }
+            switch parameter {
+            case .db: guard scheme.isUnixSocket else { throw .database }
+            case .sentinelUser, .sentinelPassword: guard scheme.isSentinel else { throw .sentinelLogin }
+            case .ca, .cert, .key, .servername, .tls: guard scheme.isTLS else { throw .query }
+            case .failover: break
+            }
             guard parameters[parameter] == nil else { throw .query }
             parameters[parameter] = value
         }

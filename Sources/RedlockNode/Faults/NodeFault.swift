@@ -81,9 +81,13 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether an error reply shows that the server has stopped being the primary that the handshake found.
     static func endsMastership(_ errorReply: String) -> Bool { ["READONLY", "MASTERDOWN", "LOADING"].contains(code(of: errorReply)) }
 
+    /// Whether an error reply says that another Cluster node owns the key's hash slot.
+    static func indicatesMovedSlot(_ errorReply: String) -> Bool { code(of: errorReply) == "MOVED" }
+
     /// Whether an error reply means that the server refuses all writes, and not only one key or command.
     static func stopsAllWrites(_ errorReply: String) -> Bool {
-        endsMastership(errorReply) || ["OOM", "MISCONF", "NOREPLICAS", "BUSY", "CLUSTERDOWN"].contains(code(of: errorReply))
+        endsMastership(errorReply)
+            || ["OOM", "MISCONF", "NOREPLICAS", "BUSY", "CLUSTERDOWN", "MOVED", "ASK", "TRYAGAIN"].contains(code(of: errorReply))
     }
 
     /// Classifies an error reply of the server, and adds the remedy.
@@ -123,8 +127,12 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
                 .notServing,
                 "runs in Cluster mode, which cannot keep a lock beside its fencing counter (\(shown)); set cluster-enabled to no, or lock "
                     + "without fencing tokens")
-        case "MOVED", "ASK", "CLUSTERDOWN":
-            self.init(.notServing, "is part of a Redis Cluster (\(shown)); Redlock needs independent servers")
+        case "MOVED":
+            self.init(.notServing, "does not own the locks' hash slot (\(shown)); a redis+cluster:// URL follows the slot")
+        case "ASK", "TRYAGAIN":
+            self.init(.notServing, "is moving the locks' hash slot to another Cluster node (\(shown)); complete the migration")
+        case "CLUSTERDOWN":
+            self.init(.notServing, "is in a Cluster that is down (\(shown)); check it with `redis-cli --cluster check`")
         default: self.init(.notServing, "answered with an error (\(shown))")
         }
     }

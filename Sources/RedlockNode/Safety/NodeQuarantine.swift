@@ -26,6 +26,11 @@ struct NodeQuarantine {
     /// The longest time that any client's lock can last.
     private let longestLock: Nanoseconds
     private let drift: DriftBound
+    /// Whether the configuration has no other node, so that extensions may count during the quarantine (F5).
+    private let isOnlyNode: Bool
+    /// For a node that fails over, the window of its current term. The term's pause takes the place of the restart quarantine.
+    private var termWindow: VotingWindow?
+    private var isFirstTerm = false
 
     /// The server process that answered the latest handshake; nil before the first.
     private(set) var server: ServerIdentity?
@@ -51,8 +56,9 @@ struct NodeQuarantine {
     /// Whether the last clock reading came from a former process, which may have run on another machine.
     private var isClockOfFormerProcess = false
 
-    init(quarantine: Nanoseconds?, longestLock: Nanoseconds, drift: DriftBound) {
+    init(quarantine: Nanoseconds?, longestLock: Nanoseconds, drift: DriftBound, isOnlyNode: Bool = false) {
         duration = quarantine
+        self.isOnlyNode = isOnlyNode
         self.longestLock = longestLock
         self.drift = drift
         clock = ClockStepDetector(drift: drift)
@@ -107,7 +113,20 @@ struct NodeQuarantine {
         return step
     }
 
+    /// Takes the current window of a node that fails over.
+    ///
+    /// - Parameter isFirstTerm: whether the server had no term marker before, as at first use.
+    mutating func follow(_ window: VotingWindow, isFirstTerm: Bool) {
+        termWindow = window
+        self.isFirstTerm = isFirstTerm
+        updateRestartQuarantineEnd()
+    }
+
     private mutating func updateRestartQuarantineEnd() {
+        if let termWindow {
+            restartQuarantineEnd = termWindow.votesFrom
+            return
+        }
         guard let server else { return }
         let endByUptime = server.trusted(after: duration, drift: drift)
         restartQuarantineEnd = server.isAdmitted ? server.readAt : max(observedRestartQuarantineEnd, endByUptime)
@@ -130,6 +149,17 @@ struct NodeQuarantine {
 
     /// When the server's votes begin to count, after both the restart quarantine and any quarantine for clock steps.
     var votesFrom: Instant { max(restartQuarantineEnd, forwardSteps.quarantineEnd) }
+
+    /// From when extensions count although the restart quarantine goes on (F5); `distantFuture` if they do not.
+    ///
+    /// A plain server's former process is dead, so they count at once. Not so on a former replica, whose primary may live.
+    var extensionsFrom: Instant {
+        guard isOnlyNode, restartQuarantineEnd < .distantFuture else { return .distantFuture }
+        return termWindow?.extensionsFrom ?? .distantFuture
+    }
+
+    /// Until when the server's votes count without another lookup (F1); `distantFuture` for a plain node.
+    var countsUntil: Instant { termWindow?.countsUntil ?? .distantFuture }
 
     /// When the server's votes begin to count; nil if they count at `now`.
     func quarantineEnd(at now: Instant) -> Instant? { now < votesFrom ? votesFrom : nil }
@@ -178,6 +208,13 @@ struct NodeQuarantine {
                 "does not vote, because it was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)")
         }
         let secondsLeft = (end - now).count / 1_000_000_000 + 1
+        if termWindow != nil, now < restartQuarantineEnd {
+            let cause =
+                isFirstTerm
+                ? "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
+                : "it has failed over or restarted, and may lack locks that are still held"
+            return NodeFault(.quarantined, "is paused, \(secondsLeft) s left: \(cause)")
+        }
         let cause =
             if now < restartQuarantineEnd {
                 "it was started a short time ago and may have forgotten locks that are still held"

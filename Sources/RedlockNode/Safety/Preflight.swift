@@ -21,7 +21,7 @@ package enum Preflight {
                 "is not a master, so another server may change its locks (role \(NodeFault.safe(server.role))); "
                     + "use the URL of an independent server")
         }
-        if server.mode == "cluster" && server.servedSlots != ClusterSlots.count {
+        if server.mode == "cluster" && server.clusterNodes == nil && server.servedSlots != ClusterSlots.count {
             let served = server.servedSlots.map { "serves \($0) of \(ClusterSlots.count) slots" } ?? "does not say which slots it serves"
             return NodeFault(
                 .unfit,
@@ -47,7 +47,7 @@ package enum Preflight {
                 "may evict locks when its memory is full (maxmemory-policy \(NodeFault.safe(server.maxmemoryPolicy))); "
                     + "CONFIG SET maxmemory-policy noeviction, and write the same to redis.conf")
         }
-        if server.replicas > 0 {
+        if server.replicas > 0, !server.failsOver {
             warnings.append("has \(server.replicas) replicas; if one is promoted, the newest locks are lost; turn off automatic failover")
         }
         if !isQuarantined && !server.keepsAppendOnlyFile {
@@ -55,7 +55,7 @@ package enum Preflight {
                 "forgets its locks when it restarts, but votes at once; turn the quarantine on, or set appendonly yes and appendfsync always"
             )
         }
-        if server.mode == "cluster" {
+        if server.mode == "cluster", server.clusterNodes == nil {
             warnings.append(
                 "runs in Cluster mode, where slots and masters move and a lock's key and its fencing counter must share a slot; "
                     + "Redlock needs independent standalone servers")

@@ -26,7 +26,11 @@ package struct SharedSettings: Hashable, Sendable {
         self.maxTTL = maxTTL.wholeMilliseconds
         self.drift = drift.partsPerMillion
         nodeCount = nodes.count
-        let names = nodes.map { "\(String(decoding: $0.identity, as: UTF8.self))/\($0.database)" }
+        let names = nodes.map { node in
+            // Clients that disagree about a node's failover are as unsafe as clients with different nodes (B3).
+            let failover = node.failover.map { "?failover=\(($0.delay ?? .zero).wholeMilliseconds)" } ?? ""
+            return "\(String(decoding: node.identity, as: UTF8.self))/\(node.database)\(failover)"
+        }
         self.nodes = Self.digest(names.sorted().joined(separator: ","))
         self.prefix = Self.digest(prefix)
         self.quarantines = quarantines

@@ -34,6 +34,15 @@ struct VoteVerifier {
         case clockAndRole
     }
 
+    /// How far the server's restart quarantine, or the pause of its term, had come when a request was written.
+    enum Phase {
+        /// No vote counts.
+        case quarantine
+        /// Only extensions count, because this is the only node, and no other client can have a lock from it (F5).
+        case extensionsOnly
+        case noQuarantine
+    }
+
     /// How long a proof that the server is a primary stays valid.
     ///
     /// A server takes 20 ms or more to become a replica, drop its keys and be a primary again. It was faster, 3 ms,
@@ -42,12 +51,16 @@ struct VoteVerifier {
     /// After this many refused lock requests in a row, the next ones are written without checks behind them.
     static let refusalsBeforeSkippingChecks = 8
 
+    /// Whether extensions are held back like new locks, because they too must come from the current term (F1, F4).
+    private let verifiesExtensions: Bool
     /// The answers that have not been delivered yet, in the order of their requests.
     private var answers: [NodeAnswer] = []
     /// The index in `answers` of the first grant that awaits verification. All answers behind it wait with it.
     private var firstHeld: Int?
     /// How many of the next replies belong to requests that were written during the restart quarantine.
     private var repliesFromQuarantine = 0
+    /// How many of `repliesFromQuarantine` belong to requests that were written before even extensions counted.
+    private var repliesBeforeExtensionsCount = 0
     /// How many requests for new locks the server has refused since its last grant.
     private var consecutiveRefusals = 0
     /// Whether locks were requested without checks behind them since the last verification began.
@@ -56,7 +69,11 @@ struct VoteVerifier {
     private var primaryUntil = Instant.distantPast
     /// The last reply to `INFO replication` that proved the role. The next one is almost always equal, and needs no
     /// parsing.
-    private var lastRoleReply: [UInt8] = []
+    private var lastRoleReply: [UInt8]?
+
+    init(verifiesExtensions: Bool = false) {
+        self.verifiesExtensions = verifiesExtensions
+    }
 
     // MARK: What the connection writes
 
@@ -88,29 +105,48 @@ struct VoteVerifier {
     /// Records that a batch was written. Votes requested during the restart quarantine never count, however late they
     /// are read (C3).
     ///
-    /// - Parameter unanswered: how many replies of any kind the server owes, including those to this batch.
-    mutating func batchWasWritten(at now: Instant, unanswered: Int, restartQuarantineEnd: Instant) {
-        if now < restartQuarantineEnd { repliesFromQuarantine = unanswered }
+    /// - Parameters:
+    ///   - unanswered: how many replies of any kind the server owes, including those to this batch.
+    ///   - extensionsFrom: from when extensions count although the quarantine goes on (F5).
+    mutating func batchWasWritten(at now: Instant, unanswered: Int, restartQuarantineEnd: Instant, extensionsFrom: Instant = .distantFuture)
+    {
+        guard now < restartQuarantineEnd else { return }
+        repliesFromQuarantine = unanswered
+        if now < extensionsFrom { repliesBeforeExtensionsCount = unanswered }
+    }
+
+    /// Ignores every vote that is held or still to come, because it was requested before the server's term was known.
+    mutating func discardOutstandingVotes(unanswered: Int) {
+        repliesFromQuarantine = unanswered
+        repliesBeforeExtensionsCount = unanswered
+        releaseHeldGrants(as: .unknown)
     }
 
     // MARK: What the connection reads
 
-    /// Counts one reply of any kind, and returns whether its request was written during the restart quarantine.
-    mutating func countReply() -> Bool {
-        guard repliesFromQuarantine > 0 else { return false }
+    /// Counts one reply of any kind, and returns the phase in which its request was written.
+    mutating func countReply() -> Phase {
+        guard repliesFromQuarantine > 0 else { return .noQuarantine }
         repliesFromQuarantine -= 1
-        return true
+        guard repliesBeforeExtensionsCount > 0 else { return .extensionsOnly }
+        repliesBeforeExtensionsCount -= 1
+        return .quarantine
     }
 
     /// Queues the answer to a lock request for delivery. A grant of a new lock is held back until it is verified.
     ///
-    /// - Parameter sentInQuarantine: what `countReply` returned for this reply.
-    mutating func add(_ answer: NodeAnswer, sentInQuarantine: Bool) {
-        if sentInQuarantine, answer.needsTrust {
-            answers.append(NodeAnswer(answer.ticket, .ignored))
-            return
+    /// - Parameter phase: what `countReply` returned for this reply.
+    mutating func add(_ answer: NodeAnswer, sentIn phase: Phase) {
+        var answer = answer
+        if phase != .noQuarantine, answer.needsTrust {
+            guard phase == .extensionsOnly, !answer.ticket.kind.asksForLock else {
+                answers.append(NodeAnswer(answer.ticket, .ignored))
+                return
+            }
+            // Nobody else can have held the lock since the server lost its keys, so a restored key raises no doubt (C20).
+            if answer.vote == .restored { answer = NodeAnswer(answer.ticket, .granted()) }
         }
-        if Self.needsVerification(answer) {
+        if needsVerification(answer) {
             if firstHeld == nil { firstHeld = answers.count }
             consecutiveRefusals = 0
         } else if answer.ticket.kind.asksForLock, answer.vote == .refused {
@@ -121,14 +157,16 @@ struct VoteVerifier {
 
     /// Ends a verification of the kind `Checks.clock`, after `NodeQuarantine` has taken the server's time.
     ///
-    /// - Parameter votesFrom: when the server's quarantine ends, in the light of that time.
+    /// - Parameters:
+    ///   - votesFrom: when the server's quarantine ends, in the light of that time.
+    ///   - countsUntil: when the latest lookup of a node that fails over expires (F1).
     /// - Returns: false if the proof of the role expired while the reply was under way. The held grants then need
     ///   another verification.
-    mutating func finishClockCheck(sentAt: Instant, at now: Instant, votesFrom: Instant) -> Bool {
+    mutating func finishClockCheck(sentAt: Instant, at now: Instant, votesFrom: Instant, countsUntil: Instant = .distantFuture) -> Bool {
         guard now - primaryUntil <= Self.roleProofLifetime else { return false }
         // A grant renews the proof, because only a primary grants locks. A replica, too, says that a lock is taken.
-        if isHoldingGrants { primaryUntil = sentAt }
-        releaseVerifiedGrants(at: now, votesFrom: votesFrom)
+        if isHoldingNewLock { primaryUntil = sentAt }
+        releaseVerifiedGrants(at: now, votesFrom: votesFrom, countsUntil: countsUntil)
         return true
     }
 
@@ -136,23 +174,26 @@ struct VoteVerifier {
     ///
     /// - Parameters:
     ///   - votesFrom: when the server's quarantine ends, in the light of the time that came before this reply.
+    ///   - countsUntil: when the latest lookup of a node that fails over expires (F1).
     ///   - replicationID: the server's replication id in the handshake.
     /// - Returns: false if the reply is an error such as `-BUSY`. That proves nothing, so the held grants are ignored.
     /// - Throws: if the server is or was a replica. The held grants stay held, and the connection must be closed.
     mutating func finishRoleCheck(
-        _ reply: ReplyTape, sentAt: Instant, at now: Instant, votesFrom: Instant, replicationID: @autoclosure () -> String?
+        _ reply: ReplyTape, sentAt: Instant, at now: Instant, votesFrom: Instant, countsUntil: Instant = .distantFuture,
+        replicationID: @autoclosure () -> String?
     ) throws(NodeFault) -> Bool {
         guard let head = reply.head, head.kind == .bulk else {
             releaseHeldGrants(as: .ignored)
             return false
         }
-        if !reply.isText(head, lastRoleReply) {
+        let isKnownReply = lastRoleReply.map { reply.isText(head, $0) } ?? false
+        if !isKnownReply {
             let text = reply.text(head)
             try Self.requireUninterruptedPrimary(ServerInfo(text), replicationID: replicationID())
             lastRoleReply = Array(text.utf8)
         }
         primaryUntil = sentAt
-        releaseVerifiedGrants(at: now, votesFrom: votesFrom)
+        releaseVerifiedGrants(at: now, votesFrom: votesFrom, countsUntil: countsUntil)
         return true
     }
 
@@ -185,10 +226,17 @@ struct VoteVerifier {
 
     // MARK: Rules
 
-    /// Whether an answer grants a new lock, or part of one. An extension needs no verification, because the server says
-    /// whether it kept the key (Protocol.md#lost-keys).
-    private static func needsVerification(_ answer: NodeAnswer) -> Bool {
-        answer.ticket.kind.asksForLock && answer.needsTrust
+    /// Whether an answer grants a new lock or part of one, or extends a lease on a node that fails over. On a plain node,
+    /// an extension needs no verification, because the server says whether it kept the key (Protocol.md#lost-keys).
+    private func needsVerification(_ answer: NodeAnswer) -> Bool {
+        guard answer.needsTrust else { return false }
+        return answer.ticket.kind.asksForLock || (verifiesExtensions && answer.vote != .refused)
+    }
+
+    /// Whether a held grant is for a new lock. An extension need not write, so a replica may grant it too.
+    private var isHoldingNewLock: Bool {
+        guard let firstHeld else { return false }
+        return answers[firstHeld...].contains { $0.ticket.kind.asksForLock && $0.needsTrust }
     }
 
     /// Throws unless `info` shows a primary that has not been a replica since it had `replicationID`.
@@ -200,21 +248,27 @@ struct VoteVerifier {
         }
     }
 
-    /// Releases the held grants after a successful verification. They count unless the server is in quarantine.
-    private mutating func releaseVerifiedGrants(at now: Instant, votesFrom: Instant) {
-        if now < votesFrom {
-            releaseHeldGrants(as: .ignored)
+    /// Releases the held grants after a successful verification. They count unless the lookup has expired, or the server is
+    /// in quarantine.
+    private mutating func releaseVerifiedGrants(at now: Instant, votesFrom: Instant, countsUntil: Instant) {
+        if now >= countsUntil {
+            // Not `ignored`, because a client with a newer lookup may count this server's votes.
+            releaseHeldGrants(as: .unknown)
+        } else if now < votesFrom {
+            // Whether an extension counts in a quarantine was decided by the time of its request.
+            releaseHeldGrants(as: .ignored, exceptExtensions: true)
         } else {
             firstHeld = nil
         }
     }
 
     /// Replaces every held grant by `vote`, and releases it together with the answers behind it.
-    private mutating func releaseHeldGrants(as vote: Vote) {
+    private mutating func releaseHeldGrants(as vote: Vote, exceptExtensions: Bool = false) {
         guard let first = firstHeld else { return }
         firstHeld = nil
-        for index in first..<answers.count where Self.needsVerification(answers[index]) {
-            answers[index] = NodeAnswer(answers[index].ticket, vote)
+        for index in first..<answers.count where needsVerification(answers[index]) {
+            let ticket = answers[index].ticket
+            if ticket.kind.asksForLock || !exceptExtensions { answers[index] = NodeAnswer(ticket, vote) }
         }
     }
 }

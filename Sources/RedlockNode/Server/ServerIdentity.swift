@@ -18,6 +18,10 @@ package struct ServerIdentity: Hashable, Sendable {
     package var role = "master"
     /// How many hash slots a Cluster node serves; nil outside of a Cluster, or if the node did not say.
     package var servedSlots: Int?
+    /// Whether the server was reached through a node that fails over, so that it may have replicas or have been one.
+    package var failsOver = false
+    /// The server's reply to `CLUSTER NODES` if it was found as the owner of a hash slot; nil otherwise.
+    package var clusterNodes: RESPValue?
     /// The server's eviction policy. Any but `noeviction` may delete locks when memory is full.
     package var maxmemoryPolicy = "noeviction"
     /// How many replicas are connected to the server.

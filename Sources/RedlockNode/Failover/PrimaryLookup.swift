@@ -1,0 +1,141 @@
+import NIOCore
+import RedlockCore
+
+/// One lookup of where a node's name leads now: first the witnesses, if there are any, and then the server itself.
+///
+/// Every question goes over a new connection, because an old one may still lead to a server that was cut off. Confined
+/// to the event loop of the `NodeClient`.
+final class PrimaryLookup {
+    /// When the lookup began, read before any of its connections is opened (F1).
+    let startedAt: Instant
+    private unowned let client: NodeClient
+    private let timeout: Nanoseconds
+    private var queries: [ServerQuery] = []
+
+    /// Prepares a lookup whose two steps may each take `timeout`.
+    init(for client: NodeClient, timeout: Nanoseconds) {
+        self.client = client
+        self.timeout = timeout
+        startedAt = client.environment.now()
+    }
+
+    /// Closes the lookup's connections. No completion is called afterwards.
+    func cancel() {
+        for query in queries { query.cancel() }
+        queries = []
+    }
+
+    /// Finds the primary's address: the endpoint's own, or the one that a majority of the witnesses names.
+    func locate(then completion: @escaping (Result<PrimaryLocation, NodeFault>) -> Void) {
+        switch client.endpoint.failover?.discovery {
+        case nil, .address?:
+            completion(.success(PrimaryLocation(address: client.endpoint.address)))
+        case .sentinel(let sentinels, let name, let credentials)?:
+            let commands = WitnessReport.sentinelCommands(name: name)
+            poll(sentinels, noun: "Sentinels", credentials: credentials, commands: commands, then: completion) {
+                replies, _ throws(NodeFault) in
+                try WitnessReport(sentinelReplies: replies, name: name)
+            }
+        case .cluster(let members)?:
+            let commands = [WitnessReport.clusterCommand]
+            poll(members, noun: "Cluster nodes", credentials: client.credentials, commands: commands, then: completion) {
+                [client] replies, witness throws(NodeFault) in
+                try client.clusterReport(in: replies[0], from: witness)
+            }
+        }
+    }
+
+    /// Reads the identity of the server at `location`, and checks that it is the primary.
+    func identify(_ location: PrimaryLocation, then completion: @escaping (Result<ServerIdentity, NodeFault>) -> Void) {
+        let commands = client.endpoint.isCluster ? [["INFO"], WitnessReport.clusterCommand] : [["INFO"]]
+        query(location.address, credentials: client.credentials, commands: commands) { [client] result in
+            completion(
+                Result { () throws(NodeFault) in
+                    let replies = try result.get()
+                    if case .error(let text) = replies[0] { throw NodeFault(errorReply: text) }
+                    var server = try ServerIdentity(ServerInfo(replies[0].text ?? ""), readAt: client.environment.now())
+                    server.clusterNodes = replies.dropFirst().first
+                    try client.requirePrimary(server, at: location)
+                    return server
+                })
+        }
+    }
+
+    /// Sends `commands` to all witnesses at once, and completes as soon as a majority agrees.
+    private func poll(
+        _ witnesses: [NodeEndpoint.Address], noun: String, credentials: NodeEndpoint.Credentials?, commands: [[String]],
+        then completion: @escaping (Result<PrimaryLocation, NodeFault>) -> Void,
+        parse: @escaping ([RESPValue], NodeEndpoint.Address) throws(NodeFault) -> WitnessReport
+    ) {
+        var tally = WitnessTally(of: witnesses, noun: noun)
+        for (index, witness) in witnesses.enumerated() {
+            query(witness, credentials: credentials, commands: commands) { [weak self] result in
+                tally.record(Result { () throws(NodeFault) in try parse(result.get(), witness) }, from: index)
+                guard let outcome = tally.outcome else { return }
+                self?.cancel()
+                completion(outcome)
+            }
+        }
+    }
+
+    private func query(
+        _ address: NodeEndpoint.Address, credentials: NodeEndpoint.Credentials?, commands: [[String]],
+        then completion: @escaping ServerQuery.Completion
+    ) {
+        let server = NodeClient(querying: address, credentials: credentials, beside: client)
+        queries.append(ServerQuery(server, commands: commands, timeout: timeout, then: completion))
+    }
+}
+
+/// Connects to a server once, sends some commands, and closes the connection after their replies.
+private final class ServerQuery: NodeClientDelegate {
+    typealias Completion = (Result<[RESPValue], NodeFault>) -> Void
+
+    private let server: NodeClient
+    private let commands: [[String]]
+    private var replies: [RESPValue] = []
+    private var completion: Completion?
+    private var timer: Scheduled<Void>?
+
+    init(_ server: NodeClient, commands: [[String]], timeout: Nanoseconds, then completion: @escaping Completion) {
+        self.server = server
+        self.commands = commands
+        self.completion = completion
+        server.delegate = self
+        server.start()
+        let bound = NIOLoopBound(self, eventLoop: server.eventLoop)
+        timer = server.eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {
+            bound.value.finish(.failure(NodeFault(.notConnected, "did not answer within \(timeout)")))
+        }
+    }
+
+    func cancel() {
+        completion = nil
+        timer.take()?.cancel()
+        server.close()
+    }
+
+    private func finish(_ result: Result<[RESPValue], NodeFault>) {
+        guard let completion else { return }
+        cancel()
+        completion(result)
+    }
+
+    func nodeChanged(_ id: NodeID, isUp: Bool) {
+        guard isUp else {
+            finish(.failure(server.fault ?? NodeFault(.notConnected, "closed the connection")))
+            return
+        }
+        for command in commands {
+            server.send(command) { [weak self] reply in self?.receive(reply) }
+        }
+    }
+
+    private func receive(_ reply: RESPValue) {
+        replies.append(reply)
+        if replies.count == commands.count { finish(.success(replies)) }
+    }
+
+    /// Does nothing, because a query sends no lock request.
+    func node(_ id: NodeID, answered answers: [NodeAnswer]) {}
+}

@@ -1,0 +1,87 @@
+import RedlockCore
+import Testing
+
+@testable import RedlockNode
+
+/// The windows that lookups and readings of the term marker give. Q is 60 s, W is 5 s, D is 19 s, and clocks only slew.
+@Suite struct TermTrackerTests {
+    private static let noDrift = DriftBound(partsPerMillion: 0, constant: .zero)
+    private let timing = FailoverTiming(delay: .seconds(19), longestLock: .seconds(60), drift: noDrift)
+    private let term = Term(runID: "a", replicationID: "x", epoch: 1)
+
+    private func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: 0) + .seconds(seconds) }
+
+    /// A reading at client time `now`, when the server's clock is 1,000 s ahead.
+    private func reading(_ term: Term? = nil, since: Int64 = 1_000, lookedUp: Int64 = 0, now: Int64) -> TermReading {
+        let marker = TermMarker(term: term ?? self.term, since: .seconds(since), lookedUp: .seconds(lookedUp), isFirst: false)
+        return TermReading(marker: marker, serverTime: .seconds(1_000 + now), askedAt: at(now), answeredAt: at(now))
+    }
+
+    private func tracker() -> TermTracker { TermTracker(timing, reading: reading(now: 0), lookupStartedAt: at(-1)) }
+
+    @Test func `a new term pauses for the overlap and the longest lock, allowing for slewed clocks`() {
+        #expect(timing.overlap == .seconds(26) && timing.pause == .seconds(86))
+        let window = tracker().window
+        #expect(window.votesFrom == at(86) + (.seconds(86) + Nanoseconds(10)) / 11)
+        #expect(window.extensionsFrom == at(26) + (.seconds(26) + Nanoseconds(10)) / 11)
+        #expect(window.countsUntil == at(4))
+    }
+
+    @Test func `later readings bring the end of the pause closer to the true one`() {
+        var tracker = tracker()
+        #expect(tracker.record(reading(now: 75)) == false)
+        #expect(tracker.window.votesFrom == at(87))
+        #expect(tracker.window.extensionsFrom == .distantPast)
+    }
+
+    @Test func `the lookup of another client counts from its start, on a slow clock`() {
+        var tracker = tracker()
+        _ = tracker.record(reading(lookedUp: 1_009, now: 20))
+        #expect(tracker.window.countsUntil == at(13))
+        #expect(tracker.needsLookup(at: at(20)))
+        _ = tracker.record(reading(lookedUp: 1_020, now: 20))
+        #expect(tracker.window.countsUntil == at(25))
+        #expect(!tracker.needsLookup(at: at(21)))
+    }
+
+    @Test func `a lookup time in the server's future counts for nothing`() {
+        var tracker = tracker()
+        _ = tracker.record(reading(lookedUp: 1_030, now: 20))
+        #expect(tracker.window.countsUntil == at(4))
+    }
+
+    @Test func `a new epoch of the same server is a new term`() {
+        var tracker = tracker()
+        _ = tracker.record(reading(lookedUp: 1_100, now: 100))
+        let next = Term(runID: "a", replicationID: "x", epoch: 3)
+        tracker.recordLookup(of: next, startedAt: at(101))
+        #expect(tracker.window.countsUntil == at(105))
+        #expect(tracker.record(reading(next, since: 1_101, now: 101)) == true)
+        #expect(tracker.window.votesFrom > at(187) && tracker.window.countsUntil < at(0))
+    }
+
+    @Test func `a new replication id that keeps the start of the term needs no pause`() {
+        var tracker = tracker()
+        _ = tracker.record(reading(now: 100))
+        let renamed = Term(runID: "a", replicationID: "y", epoch: 1)
+        #expect(!tracker.describesServer(reading(renamed, now: 101).marker))
+        #expect(tracker.record(reading(renamed, now: 101)) == false)
+        #expect(tracker.window.votesFrom == .distantPast)
+    }
+
+    @Test func `after a clock step, readings shorten no pause and prolong no lookup`() {
+        var tracker = tracker()
+        let before = tracker.window
+        tracker.recordClockStep(at: at(1))
+        var stepped = reading(lookedUp: 2_000, now: 1)
+        stepped.serverTime = .seconds(2_000)
+        _ = tracker.record(stepped)
+        #expect(tracker.window == before)
+    }
+
+    @Test func `an admitted term has no pause, and still needs lookups`() {
+        var tracker = tracker()
+        _ = tracker.record(reading(since: 0, now: 1))
+        #expect(tracker.window == VotingWindow(votesFrom: .distantPast, extensionsFrom: .distantPast, countsUntil: at(4)))
+    }
+}
