@@ -41,7 +41,8 @@ struct LockScriptsTests {
         ]
         for script in LockScripts.all {
             for line in script.source.split(separator: "\n") where line.contains("redis.") {
-                #expect(allowed.contains { line.contains($0) }, "\(script.name): \(line)")
+                let isDeclared = allowed.contains { line.contains($0) }
+                #expect(isDeclared, "\(script.name): \(line)")
             }
             for definition in script.source.matches(of: /local \w+Key = (.*)/) {
                 let value = definition.1
