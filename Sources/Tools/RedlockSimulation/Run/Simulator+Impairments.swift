@@ -32,7 +32,10 @@ extension Simulator {
         case .slow: impair([fault.node], .degraded, until: end + options.delayMax * 8, for: fault.process)
         case .breakConnection: impair([fault.node], .degraded, until: now, for: fault.process)
         case .breakAll: impair(servers.indices, .degraded, until: now, for: fault.process)
-        case .forget: impair(servers.indices, .degraded, until: now + options.stallTimeout, for: fault.process)
+        case .forget:
+            // A connection stays dead until the client replaces it. On a slow network, `AdaptiveTimeout` can put that off by 32 s.
+            let backOff: Int64 = isQuick ? 0 : 32_000_000_000
+            impair(servers.indices, .degraded, until: now + options.stallTimeout + backOff, for: fault.process)
         case .freeze, .complain:
             impair([fault.node], .degraded, until: end)
             impair([fault.node], .down, until: earliestRecovery(of: fault.node))
