@@ -45,7 +45,9 @@ package func withReplicatedServers<Value>(
 
 extension RedisServer {
     /// Makes this server a primary. Its former primary is not told, so both accept writes until one is re-pointed.
-    package func promote() async throws { try requireOK(try await cli("REPLICAOF", "NO", "ONE"), to: "REPLICAOF NO ONE") }
+    package func promoteToPrimary() async throws {
+        try requireOK(try await cli("REPLICAOF", "NO", "ONE"), to: "REPLICAOF NO ONE")
+    }
 
     /// Makes this server a replica of `primary`, without waiting for the synchronization.
     package func replicate(_ primary: RedisServer) async throws {

@@ -13,7 +13,7 @@ struct ServerGroupTests {
         try await withReplicatedServers(replicas: 2, login) { group in
             #expect(try await group[0].cli("SET", "key", "copied") == "OK")
             try await group[1].waitUntilSynced(with: group[0])
-            try await group[1].promote()
+            try await group[1].promoteToPrimary()
             #expect(try await group[0].cli("SET", "key", "lost") == "OK")
             try await group.repointAll(to: group[1])
             for server in group.servers {
