@@ -199,7 +199,8 @@ let package = Package(
         .testTarget(
             name: "RedlockIntegrationTests",
             dependencies: [
-                "Holder", "RedisServers", "Redlock", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport", configuration,
+                "FaultyLinks", "Holder", "RedisServers", "Redlock", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport",
+                configuration,
                 lifecycle, logging, nioCore, nioPosix, nioSSL,
             ],
             swiftSettings: settings),

@@ -17,7 +17,7 @@ struct ValidatedConfiguration: Sendable {
     let retry: RetrySchedule
     let fences: FencingParameters
     /// The settings on which all clients of the same locks must agree, for comparison with other clients.
-    let leaseParameters: SharedSettings
+    let sharedSettings: SharedSettings
     /// The options for each `NodeClient`.
     let client: NodeClientOptions
 
@@ -55,8 +55,8 @@ struct ValidatedConfiguration: Sendable {
         if let fault = settings.holderName.flatMap({ LockValue.fault(ofName: $0.text) }) { throw Self.invalid("holderName \(fault)") }
 
         fences = settings.fences
-        leaseParameters = settings.terms(of: endpoints)
-        client = try Self.nodeClientOptions(settings, leaseParameters)
+        sharedSettings = settings.terms(of: endpoints)
+        client = try Self.nodeClientOptions(settings, sharedSettings)
         if settings.fencing { try requireScripts(for: "a fencing token", otherwise: "set fencing to false") }
     }
 

@@ -1,3 +1,4 @@
+import Logging
 import RedlockCore
 import RedlockNode
 
@@ -131,6 +132,16 @@ extension CoordinatorState {
         // A step forward may have expired keys early. Extending every lease now tells each holder whether it still has its lock.
         guard step > .zero else { return }
         coordinator.onLoop { $0.tick { state in state.restoreHeldKeys(at: state.environment.now()) } }
+    }
+
+    /// Logs and counts a failover. Every coordinator of a client sees it, and only the first reports it.
+    func reportFailover(of id: NodeID, _ status: FailoverStatus) {
+        guard nodeGroup.reporter != nil else { return }
+        metrics?.note(.failedOver(id))
+        let pause = max(status.votesFrom - environment.now(), .zero)
+        logger.log(
+            .warning, "a node has failed over, and grants no locks until those of its former primary are over",
+            node: nodeGroup.nodes[id.index].endpoint, reason: "the primary is \(status.location.address.text); \(pause.rounded) left")
     }
 
     /// Sends a reconnected node all releases that it has not confirmed.

@@ -138,6 +138,10 @@ extension QuorumCoordinator: NodeClientDelegate {
         enter { $0.clockStepped(on: id, by: step) }
     }
 
+    func node(_ id: NodeID, didFailOver status: FailoverStatus) {
+        enter { $0.reportFailover(of: id, status) }
+    }
+
     func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) {
         enter { $0.nodeGroup.warnOfDifferentSettings(among: clients, at: id) }
     }

@@ -89,7 +89,7 @@ extension NodeGroup {
 
     /// Logs a warning if other clients of a node have different settings, because two such clients can hold the same lock.
     func warnOfDifferentSettings(among clients: Set<ConnectedClient>, at id: NodeID) {
-        let own = configuration.leaseParameters
+        let own = configuration.sharedSettings
         // Clients with another prefix use other locks.
         let differing = clients.filter { $0.terms.prefix == own.prefix && $0.terms != own }
         guard let first = differing.min(by: { $0.description < $1.description }) else { return }

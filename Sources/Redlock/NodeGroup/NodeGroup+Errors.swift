@@ -68,6 +68,14 @@ extension NodeGroup {
                 "quarantined for \(secondsLeft) s more: the clocks of \(stepped) of \(nodes.count) nodes were set forward and may have ended locks "
                 + "that are still held, so too few can vote to lock \(name); wait"
         }
+        let terms = quarantined.compactMap(\.failoverStatus?.marker)
+        if !terms.isEmpty {
+            let cause =
+                terms.allSatisfy(\.isFirst)
+                ? "are used for the first time or have lost their data, so they cannot vote to lock \(name); only if they are new, run `redlock admit`"
+                : "have failed over or restarted and may lack locks that are still held, so they cannot vote to lock \(name); wait"
+            return "paused for \(secondsLeft) s more: \(quarantined.count) of \(nodes.count) nodes \(cause)"
+        }
         let advice = nodes.contains(where: \.hasRestarted) ? "wait" : "only if all servers are new, run `redlock admit`"
         return
             "quarantined for \(secondsLeft) s more: \(quarantined.count) of \(nodes.count) nodes started recently and may have forgotten locks, "
@@ -92,7 +100,7 @@ extension NodeGroup {
 
 extension Nanoseconds {
     /// The span in whole seconds, or in milliseconds if it is below one second.
-    fileprivate var rounded: String { count < 1_000_000_000 ? "\(count / 1_000_000) ms" : "\(count / 1_000_000_000) s" }
+    var rounded: String { count < 1_000_000_000 ? "\(count / 1_000_000) ms" : "\(count / 1_000_000_000) s" }
 }
 
 extension LeaseRuntime {

@@ -35,6 +35,7 @@ struct MetricsRecorder: Sendable {
         let requests: Meter
         let quarantine: Meter
         let roundTrip: Timer
+        let failovers: Counter
 
         init(_ endpoint: NodeEndpoint) {
             let dimensions = [("node", endpoint.description)]
@@ -42,6 +43,7 @@ struct MetricsRecorder: Sendable {
             requests = Meter(label: "redlock_node_requests", dimensions: dimensions)
             quarantine = Meter(label: "redlock_node_quarantine_seconds", dimensions: dimensions)
             roundTrip = Timer(label: "redlock_node_round_trip_seconds", dimensions: dimensions)
+            failovers = Counter(label: "redlock_node_failovers_total", dimensions: dimensions)
         }
     }
 
@@ -80,6 +82,7 @@ struct MetricsRecorder: Sendable {
             validityLeft.recordNanoseconds(left.count)
         case .extensionFailed(let failure): extensions[failure]?.increment()
         case .raised: fencingRaises.increment()
+        case .failedOver(let node): nodes[node.index].failovers.increment()
         case .answered(let node, let time): nodes[node.index].roundTrip.recordNanoseconds(time.count)
         }
     }

@@ -18,6 +18,8 @@ struct MetricsReport: Sendable {
         case extensionFailed(ExtensionFailure)
         /// The nodes proposed different fencing tokens, so a grant needed a second round trip to raise them.
         case raised
+        /// A node is served by another primary than before, or by one that has restarted.
+        case failedOver(NodeID)
         /// A node has answered a lightweight probe, with the given round-trip time.
         case answered(NodeID, after: Nanoseconds)
     }

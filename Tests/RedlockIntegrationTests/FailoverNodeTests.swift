@@ -1,0 +1,165 @@
+import RedisServers
+import Redlock
+import RedlockCore
+import RedlockNode
+import TestSupport
+import Testing
+
+/// Locks on real servers behind one address, Sentinels or a Cluster (Protocol.md#nodes-that-fail-over).
+@Suite(.timeLimit(.minutes(3))) struct FailoverNodeTests {
+    private func withClients(
+        _ urls: [String], maxTTL: Duration = .seconds(60), prefix: String = "", log: WarningLog = WarningLog(),
+        _ body: (_ mine: Redlock, _ theirs: Redlock) async throws -> Void
+    ) async throws {
+        var configuration = RedlockConfiguration(nodes: urls)
+        configuration.maxTTL = maxTTL
+        configuration.keyPrefix = prefix
+        configuration.waiting = .seconds(60)
+        let mine = try Redlock(configuration: configuration, logger: log.logger)
+        let theirs = try Redlock(configuration: configuration, logger: WarningLog().logger)
+        do {
+            try await body(mine, theirs)
+        } catch {
+            Issue.record(error)
+        }
+        await mine.shutdown(grace: .zero)
+        await theirs.shutdown(grace: .zero)
+    }
+
+    private func outage(of redlock: Redlock, says text: String) async throws {
+        try await eventually("the outage says \(text)") { redlock.outage.map { "\($0)".contains(text) } == true }
+    }
+
+    @Test(arguments: FailoverDeployment.Kind.allCases)
+    func `every kind of lock works, and a holder keeps its lock through a failover`(kind: FailoverDeployment.Kind) async throws {
+        try await FailoverDeployment.with(kind, isSecured: true) { node in
+            let log = WarningLog()
+            try await withClients([node.url], log: log) { mine, theirs in
+                try await outage(of: mine, says: "redlock admit")
+                try await node.admit()
+                try await expectAllKindsOfLocks(mine, theirs, on: node)
+
+                let lease = try await mine.acquire("r", ttl: .seconds(60), options: .extending)
+                try await node.failOver()
+                try await outage(of: theirs, says: "failed over")
+                try await eventually("the failover is logged") { log.all.contains { $0.contains("a node has failed over") } }
+                try await eventually("an extension counts again", within: .seconds(45), lookingEvery: .milliseconds(200)) {
+                    (try? await lease.extend()) != nil
+                }
+                #expect(lease.isValid)
+                let error = await #expect(throws: RedlockError.self) { try await theirs.acquire("free", waiting: .zero) }
+                #expect(error?.code == .unreachable)
+                await lease.release()
+            }
+        }
+    }
+
+    private func expectAllKindsOfLocks(_ mine: Redlock, _ theirs: Redlock, on node: FailoverDeployment) async throws {
+        let first = try await mine.acquire(["a", "b"])
+        async let waiter = theirs.acquire("a")
+        let server = try await node.primary()
+        try await eventually("the second client is in the wait queue") {
+            try await server.cli("EXISTS", "redlock.line:\(node.prefix)a") == "1"
+        }
+        await first.release()
+        let second = try await waiter
+        #expect(second.fencingToken > first.fencingToken)
+        await second.release()
+
+        let readers = [try await mine.acquire("s", .shared), try await theirs.acquire("s", .shared)]
+        #expect(try await theirs.tryAcquire("s") == nil)
+        for reader in readers { await reader.release() }
+
+        try await mine.semaphore("p", permits: 2).withPermit { _ in
+            try await theirs.semaphore("p", permits: 2).withPermit { _ in
+                let third = try await theirs.semaphore("p", permits: 2).tryAcquire()
+                #expect(third == nil)
+            }
+        }
+    }
+
+    @Test(arguments: FailoverDeployment.Kind.allCases)
+    func `after a crash that loses the lock, nobody gets it before the lease is over`(kind: FailoverDeployment.Kind) async throws {
+        try await FailoverDeployment.with(kind) { node in
+            try await withClients([node.url], maxTTL: .seconds(5)) { mine, theirs in
+                try await node.admit()
+                let lease = try await mine.acquire("r", ttl: .seconds(5))
+                // As if the lock and its counter had not been replicated.
+                _ = try await node.primary().cli("DEL", "\(node.prefix)r", "redlock.fence:\(node.prefix)r")
+                try await node.crash()
+                let next = try await theirs.acquire("r", ttl: .seconds(5))
+                #expect(!lease.isValid && next.fencingToken > lease.fencingToken)
+                await next.release()
+                await lease.release()
+            }
+        }
+    }
+
+    @Test func `locks stop while their slot moves, and come back on the new owner`() async throws {
+        try await withRedisCluster(.init(nodeTimeoutMilliseconds: 10_000)) { cluster in
+            let node = FailoverDeployment(cluster)
+            try await withClients([node.url], maxTTL: .seconds(5)) { mine, theirs in
+                try await node.admit()
+                let lease = try await mine.acquire("r", ttl: .seconds(5))
+                let migration = try await cluster.beginMoving(slot: ClusterSlots.slot(of: "redlock".utf8))
+                try await migration.move(["{redlock}r"])
+                try await outage(of: theirs, says: "moving the locks' hash slot")
+                try await migration.finish()
+                let next = try await theirs.acquire("r", ttl: .seconds(5))
+                #expect(!lease.isValid && next.fencingToken > lease.fencingToken)
+                #expect(try await migration.target.cli("EXISTS", "{redlock}r") == "1")
+                await next.release()
+                await lease.release()
+            }
+        }
+    }
+
+    @Test func `without a majority of its Sentinels, a healthy primary stops voting, and votes again without a pause`() async throws {
+        try await withSentinelGroup(.init(downAfterMilliseconds: 60_000)) { group in
+            try await withClients([group.url], maxTTL: .seconds(8)) { mine, _ in
+                try await FailoverDeployment(group).admit()
+                await group.sentinels[0].kill()
+                try await mine.withLock("r", ttl: .seconds(8)) { #expect($0.isValid) }
+                await group.sentinels[1].kill()
+                try await outage(of: mine, says: "only 1 of its 3 listed Sentinels")
+                try await group.sentinels[0].restart()
+                try await eventually("the outage is over") { mine.outage == nil }
+                let marker = TermMarker(try await group.servers[0].cli("GET", TermMarker.key(prefix: "")))
+                #expect(marker?.since == .zero)
+            }
+        }
+    }
+
+    @Test func `a first replica, which changes the replication id, causes no pause`() async throws {
+        try await withRedisFleet(2) { fleet in
+            try await withClients([fleet.urls[0] + "?failover=1s"], maxTTL: .seconds(20)) { mine, _ in
+                func marker() async throws -> TermMarker? { TermMarker(try await fleet[0].cli("GET", TermMarker.key(prefix: ""))) }
+                try await eventually("the marker has a lookup time") { try await (marker()?.lookedUp ?? .zero) > .zero }
+                let before = try #require(try await marker())
+                try await fleet[1].replicate(fleet[0])
+                try await eventually("the marker has the new id") { try await marker()?.term != before.term }
+                #expect(try await marker()?.since == before.since)
+            }
+        }
+    }
+
+    @Test func `nodes of all kinds form one quorum, and one that fails over causes no pause`() async throws {
+        try await FailoverDeployment.with(.cluster) { cluster in
+            try await withSentinelGroup(.init(downAfterMilliseconds: 60_000)) { group in
+                try await withRedisFleet(1) { plain in
+                    try await plain[0].admit()
+                    try await withClients([cluster.url, group.url, plain.urls[0]], prefix: cluster.prefix) { mine, theirs in
+                        try await cluster.admit()
+                        var sentinel = FailoverDeployment(group)
+                        sentinel.prefix = cluster.prefix
+                        try await sentinel.admit()
+                        try await mine.withLock("r") { #expect($0.isValid) }
+                        try await cluster.failOver()
+                        // The Cluster's pause lasts longer than this call waits.
+                        try await theirs.withLock("r", waiting: .seconds(30)) { #expect($0.isValid) }
+                    }
+                }
+            }
+        }
+    }
+}
