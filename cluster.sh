@@ -344,7 +344,7 @@ cmd_setup() {
     if [ "$(uname -s)" = Darwin ]; then
         have brew || fail "Homebrew is missing: https://brew.sh"
         # SQLite and openssl are part of the system.
-        packages=(hiredis z3 python)
+        packages=(hiredis z3 python flake8 mypy)
         # Homebrew refuses redis beside valkey, which has the same commands.
         { have redis-server && have redis-cli; } || packages+=(redis)
         brew list "${packages[@]}" >/dev/null 2>&1 || brew install "${packages[@]}"
@@ -356,6 +356,8 @@ cmd_setup() {
     have openssl || packages+=(openssl)
     have strace || packages+=(strace)
     [ -d /usr/lib/python3/dist-packages/z3 ] || packages+=(python3-z3)
+    have flake8 || packages+=(flake8)
+    have mypy || packages+=(mypy)
     { have ps && have pgrep; } || packages+=(procps)
     [ ${#packages[@]} -gt 0 ] || return 0
     have apt-get || fail "no apt-get here: install ${packages[*]} by hand (RPM systems say hiredis-devel and sqlite-devel)"

@@ -123,9 +123,12 @@ struct ConfigurationFileTests {
             + ["tls", "nodes"],
         ["null", "~", "", "7", "007", "2.5", "no", "2024-01-01", "[]", "[null]", "{}", "{a: b}", "{url: null}"])
     func wrongType(key: String, value: String) throws {
-        // These two values have the right type for their keys.
-        guard (key, value) != ("quarantine", "no"), (key, value) != ("tls", "{}") else { return }
-        #expect(throws: ValidationError.self) { try read("\(key): \(value)", ["7": "s3cret", "no": "s3cret"]) }
+        let hasRightType = (key, value) == ("quarantine", "no") || (key, value) == ("tls", "{}")
+        if hasRightType {
+            #expect(throws: Never.self) { try read("\(key): \(value)", ["7": "s3cret", "no": "s3cret"]) }
+        } else {
+            #expect(throws: ValidationError.self) { try read("\(key): \(value)", ["7": "s3cret", "no": "s3cret"]) }
+        }
     }
 
     @Test(

@@ -67,7 +67,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("passes on arguments byte for byte and signal dispositions unchanged, but none of its connections")
+        @Test("passes on arguments byte for byte")
         func inheritance() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
@@ -76,7 +76,15 @@ extension EndToEnd {
                 let bytes = try await program(
                     "run", "y", "--pass-nodes", "--", "sh", "-c", "{ \(script); } | od -An -tx1", Program.path)
                 #expect(bytes.output.filter { $0 != " " } == "61ff62\n", "\(bytes)")
-                guard Machine.hasProc else { return }
+            }
+        }
+
+        @Test(
+            "runs a command whose name is not UTF-8, and passes on descriptors and signal handling as a shell does",
+            .enabled(if: Machine.hasProc, "needs /proc"))
+        func inheritedState() async throws {
+            try await withRedisFleet(3) { fleet in
+                let program = Program(trusting: fleet.urls)
                 // The name of the command need not be UTF-8 either.
                 let file = "d=$(mktemp -d); f=$d/$(printf 'a\\377'); echo 'echo ran' >\"$f\"; chmod +x \"$f\""
                 let odd = try await program.shell("\(file); \(Program.path) run x -- \"$f\"; rm -r \"$d\"")

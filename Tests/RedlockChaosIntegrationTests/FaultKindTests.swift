@@ -160,7 +160,9 @@ struct FaultKindTests {
         return time[0] + time[1] / 1e6 - Date().timeIntervalSince1970
     }
 
-    @Test("Stepped clocks are off by a second and more, and right again afterwards", .enabled(if: FaultKind.step.missing == nil))
+    @Test(
+        "Stepped clocks are off by a second and more, and right again afterwards",
+        .enabled(if: FaultKind.step.missing == nil, "needs Linux and a C compiler"))
     func stepped() async throws {
         try await under(.step) { (cluster, nodes) async throws in
             for node in nodes { #expect(try await eventually { try await abs(secondsAhead(cluster, node)) > 0.5 }) }
@@ -169,7 +171,7 @@ struct FaultKindTests {
         }
     }
 
-    @Test("Fast clocks get ahead, on nodes that were emptied", .enabled(if: FaultKind.fast.missing == nil))
+    @Test("Fast clocks get ahead, on nodes that were emptied", .enabled(if: FaultKind.fast.missing == nil, "needs Linux and a C compiler"))
     func fast() async throws {
         try await under(.fast) { (cluster, nodes) async throws in
             #expect(nodes.count >= 2)

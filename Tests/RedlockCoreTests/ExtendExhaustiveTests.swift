@@ -20,10 +20,11 @@ struct ExtendExhaustiveTests {
     private static let begun = Instant.ms(2000)
     private static let deadline = Instant.ms(3000)
 
-    @Test("Every order and outcome of an extension's votes decides as the specification says", arguments: 1...5, Wish.allCases)
+    // Five nodes run with one TTL only, because the TTL plays no part in counting votes.
+    @Test(
+        "Every order and outcome of an extension's votes decides as the specification says",
+        arguments: (1...4).flatMap { nodes in Wish.allCases.map { (nodes, $0) } } + [(5, Wish.same)])
     func everyOrder(nodes: Int, wish: Wish) {
-        // Five nodes with every order once is enough: the ttl has no part in the counting.
-        guard nodes < 5 || wish == .same else { return }
         var comparison = Comparison()
         for (refusedFirst, fence) in [(false, 0), (true, 0), (false, 7)] as [(Bool, UInt64)] where nodes < 5 || !refusedFirst && fence == 0
         {

@@ -10,23 +10,23 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct SuspensionTests {
     /// A running `Holder` process.
     private final class HolderProcess {
-        private let process = Process()
+        private let process: ChildProcess
         private let file = FileManager.default.temporaryDirectory.appending(path: "holder-\(UUID().uuidString)")
 
         init(nodes: [String], shop: String, variables: [String: String] = [:]) throws {
             try Data().write(to: file)
             // Next to the test bundle, where SwiftPM puts executables.
-            process.executableURL = URL(filePath: CommandLine.arguments[0]).deletingLastPathComponent().appending(path: "Holder")
-            process.arguments = [nodes.joined(separator: ","), shop, file.path]
-            process.environment = ProcessInfo.processInfo.environment.merging(variables) { $1 }
-            try process.run()
+            let holder = URL(filePath: CommandLine.arguments[0]).deletingLastPathComponent().appending(path: "Holder")
+            process = try ChildProcess(
+                holder.path, [nodes.joined(separator: ","), shop, file.path],
+                environment: ProcessInfo.processInfo.environment.merging(variables) { $1 })
         }
 
-        func signal(_ number: Int32) { kill(process.processIdentifier, number) }
+        func signal(_ number: Int32) { process.signal(number) }
 
         func stop() {
             signal(SIGKILL)
-            process.waitUntilExit()
+            process.wait()
             try? FileManager.default.removeItem(at: file)
         }
 

@@ -1,4 +1,5 @@
 import Foundation
+import RedisServers
 import RedlockNode
 import Testing
 
@@ -6,20 +7,13 @@ import Testing
 struct LockScriptsTests {
     /// The SHA-1 of a text, as the system's own tool computes it.
     private static func sha1sum(_ text: String) throws -> String {
-        let process = Process()
+        // macOS has only shasum.
+        let script = "if command -v sha1sum >/dev/null; then sha1sum; else shasum; fi"
         let input = Pipe()
-        let output = Pipe()
-        process.executableURL = URL(fileURLWithPath: "/bin/sh")
-        // macOS has shasum instead of sha1sum.
-        process.arguments = ["-c", "if command -v sha1sum >/dev/null; then sha1sum; else shasum; fi"]
-        process.standardInput = input
-        process.standardOutput = output
-        try process.run()
-        input.fileHandleForWriting.write(Data(text.utf8))
+        let process = try CapturedProcess("/bin/sh", ["-c", script], input: .pipe(input))
+        try input.fileHandleForWriting.write(contentsOf: Data(text.utf8))
         try input.fileHandleForWriting.close()
-        let answer = output.fileHandleForReading.readDataToEndOfFile()
-        process.waitUntilExit()
-        return String(String(decoding: answer, as: UTF8.self).prefix(40))
+        return String(process.wait().output.prefix(40))
     }
 
     @Test("the digest that is written down is the SHA-1 of the script", arguments: LockScripts.all)

@@ -56,7 +56,7 @@ import Testing
     /// How many threads this process has.
     private static func threads() throws -> Int { try FileManager.default.contentsOfDirectory(atPath: "/proc/self/task").count }
 
-    @Test(.enabled(if: FileManager.default.fileExists(atPath: "/proc/self/task")))
+    @Test(.enabled(if: FileManager.default.fileExists(atPath: "/proc/self/task"), "needs /proc"))
     func `clients that end leave their threads to the next ones`() async throws {
         // In a process of its own, because other tests start threads, too.
         await #expect(processExitsWith: .success) {

@@ -1,5 +1,6 @@
 #if os(Linux)
 import Foundation
+import RedisServers
 import TestSupport
 
 /// The modules that were built for these tests.
@@ -18,15 +19,8 @@ enum BuiltModules {
             shift 4
             exec "$tool" "$@" -I "$modules" -target "$(uname -m)-unknown-linux-gnu"
             """
-        let process = Process()
-        let errors = Pipe()
-        process.executableURL = URL(filePath: "/bin/sh")
-        process.arguments = ["-c", script, "sh", checkouts.path, built.path, Repository.root.path, tool] + arguments
-        process.standardError = errors
-        try process.run()
-        let text = try errors.fileHandleForReading.readToEnd() ?? Data()
-        process.waitUntilExit()
-        return String(decoding: text, as: UTF8.self)
+        let scriptArguments = [checkouts.path, built.path, Repository.root.path, tool] + arguments
+        return try CapturedProcess.run("/bin/sh", ["-c", script, "sh"] + scriptArguments).errors
     }
 }
 #endif

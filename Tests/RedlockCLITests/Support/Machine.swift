@@ -1,4 +1,5 @@
 import Foundation
+import RedisServers
 
 /// The optional capabilities of this machine that some tests need.
 enum Machine {
@@ -13,11 +14,6 @@ enum Machine {
     static let hasPython = succeeds("python3 -c 'import ctypes'")
 
     private static func succeeds(_ script: String) -> Bool {
-        let process = Process()
-        process.executableURL = URL(filePath: "/bin/sh")
-        process.arguments = ["-c", "\(script) </dev/null >/dev/null 2>&1"]
-        guard (try? process.run()) != nil else { return false }
-        process.waitUntilExit()
-        return process.terminationStatus == 0
+        (try? CapturedProcess.run("/bin/sh", ["-c", script]))?.status == 0
     }
 }

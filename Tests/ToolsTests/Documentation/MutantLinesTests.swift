@@ -1,19 +1,13 @@
 import Foundation
+import RedisServers
 import TestSupport
 import Testing
 
 /// Each mutant quotes the source lines that it replaces. This suite finds outdated quotes without building any mutant.
 @Suite struct MutantLinesTests {
     @Test func `the lines that each mutant changes are there, and only once`() throws {
-        let process = Process()
-        let output = Pipe()
-        process.executableURL = URL(filePath: "/usr/bin/env")
-        process.arguments = ["bash", Repository.root.appending(path: "Fixtures/mutants/run").path, "check"]
-        process.standardOutput = output
-        process.standardError = output
-        try process.run()
-        let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
-        #expect(process.terminationStatus == 0, "\(text)")
+        let script = Repository.root.appending(path: "Fixtures/mutants/run").path
+        let result = try CapturedProcess.run("/usr/bin/env", ["bash", script, "check"])
+        #expect(result.status == 0, "\(result.output)\(result.errors)")
     }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import RedisServers
 import RedlockSimulation
 import TestSupport
 import Testing
@@ -25,19 +26,8 @@ enum Proof {
         let file = FileManager.default.temporaryDirectory.appending(path: "redlock-steps-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: file) }
         try results.map(\.stepLines).joined().write(to: file, atomically: true, encoding: .utf8)
-        return try await aside {
-            Result {
-                let process = Process()
-                let output = Pipe()
-                process.executableURL = Repository.root.appending(path: "Fixtures/proof/run")
-                process.arguments = ["check.py", file.path]
-                process.standardOutput = output
-                process.standardError = output
-                try process.run()
-                let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-                process.waitUntilExit()
-                return (process.terminationStatus, text)
-            }
-        }.get()
+        let script = Repository.root.appending(path: "Fixtures/proof/run").path
+        let result = try await CapturedProcess(script, ["check.py", file.path]).result
+        return (result.status, result.output + result.errors)
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandOutput
 import Foundation
+import RedisServers
 import Redlock
 import RedlockCore
 import RedlockNode
@@ -61,14 +62,9 @@ struct OnceClients {
 
     init(_ count: Int, _ arguments: [String]) throws {
         ends = try (0..<count).map { _ in
-            let process = Process()
             let input = Pipe()
             let output = Pipe()
-            process.executableURL = URL(filePath: ClientProcesses.ownPath)
-            process.arguments = ["once-client"] + arguments
-            process.standardInput = input
-            process.standardOutput = output
-            try process.run()
+            _ = try ChildProcess(ClientProcesses.ownPath, ["once-client"] + arguments, input: .pipe(input), output: .pipe(output))
             return (input.fileHandleForWriting, output.fileHandleForReading)
         }
     }
