@@ -124,6 +124,18 @@ struct TieTests {
         #expect(bench.vote(2, .restored, at: retryAt) == [.extended(requested: false)])
     }
 
+    @Test("An announced handover is no vote, and makes the lease ask again at once")
+    func announcedHandover() {
+        var bench = Bench(.usual(nodes: 1, giveUpAt: .ms(9_000), queues: true))
+        bench.handle(.queuedLocally(seed: 1), at: .ms(0))
+        bench.handle(.promotedToHead(fresh: .a), at: .ms(0))
+        bench.vote(0, .refused, at: .ms(1))
+        let effects = bench.handle(.handoverAnnounced(token: .a, fresh: .b), at: .ms(2))
+        #expect(effects.requests == [.enqueue(token: .b, ttl: .seconds(10), insteadOf: .a, fencing: false)])
+        #expect(bench.handle(.handoverAnnounced(token: .a, fresh: .c), at: .ms(2)).isEmpty)
+        #expect(bench.vote(0, at: .ms(3)) == [.granted])
+    }
+
     @Test("A node whose votes do not count is not asked for a lock")
     func voters() {
         var bench = Bench(Self.terms)

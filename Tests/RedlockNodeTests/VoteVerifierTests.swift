@@ -8,9 +8,10 @@ import Testing
 struct VoteVerifierTests {
     /// A verifier whose handshake was written at `start`, with shorthands for the calls that a connection makes.
     private struct Driver {
-        var verifier = VoteVerifier()
+        var verifier: VoteVerifier
 
-        init() {
+        init(verifiesExtensions: Bool = false) {
+            verifier = VoteVerifier(verifiesExtensions: verifiesExtensions)
             verifier.handshakeBegan(at: start)
         }
 
@@ -54,6 +55,41 @@ struct VoteVerifierTests {
     }
 
     private static func after(_ milliseconds: Int64) -> Instant { start + .milliseconds(milliseconds) }
+
+    // MARK: Nodes that fail over
+
+    @Test("no grant counts after the lookup has expired", arguments: [NodeTicket.Kind.acquire, .enqueue, .raise, .extend])
+    func expiredLookup(kind: NodeTicket.Kind) {
+        for (countsUntil, expected) in [(Self.after(1), Vote.granted()), (Self.start, Vote.unknown)] {
+            var driver = Driver(verifiesExtensions: true)
+            driver.receive(.granted(), to: kind)
+            #expect(driver.deliver() == [])
+            _ = driver.verifier.finishClockCheck(sentAt: Self.start, at: Self.start, votesFrom: Self.start, countsUntil: countsUntil)
+            #expect(driver.deliver() == [expected])
+        }
+    }
+
+    @Test("during a pause, only the extensions that were requested late enough count, and a restored key raises no doubt")
+    func extensionsDuringPause() {
+        var driver = Driver(verifiesExtensions: true)
+        driver.verifier.batchWasWritten(at: Self.start, unanswered: 1, restartQuarantineEnd: Self.after(60), extensionsFrom: Self.after(1))
+        driver.verifier.batchWasWritten(at: Self.after(1), unanswered: 4, restartQuarantineEnd: Self.after(60), extensionsFrom: Self.after(1))
+        driver.receive(.restored, to: .extend)
+        driver.receive(.restored, to: .extend)
+        driver.receive(.granted(), to: .acquire)
+        driver.receive(.refused, to: .extend)
+        #expect(driver.receiveClock(at: Self.after(2), votesFrom: Self.after(60)) == true)
+        #expect(driver.deliver() == [.ignored, .granted(), .ignored, .refused])
+    }
+
+    @Test("votes that were requested before a new term was known do not count, even if its pause is over")
+    func newTerm() {
+        var driver = Driver(verifiesExtensions: true)
+        driver.receive(.granted())
+        driver.verifier.discardOutstandingVotes(unanswered: 1)
+        driver.receive(.granted(), to: .extend)
+        #expect(driver.deliver() == [.unknown, .ignored])
+    }
 
     // MARK: Holding grants
 

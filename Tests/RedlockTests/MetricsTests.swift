@@ -4,6 +4,7 @@ import CoreMetrics
 import MetricsTestKit
 @testable import Redlock
 import RedlockCore
+import RedlockNode
 import RedlockTesting
 import Testing
 
@@ -83,10 +84,11 @@ struct MetricsTests {
     }
 
     private func expectAllNames(_ metrics: TestMetrics) throws {
-        // Second rounds are rare, so this one is told.
+        // The scenario has no second round and no failover, so these events are recorded directly.
         let nothing = MetricsReport.Levels()
-        withMetricsFactory(metrics) { MetricsRecorder(nodes: []) }?.record(
-            MetricsReport(events: [.raised], levels: nothing, before: nothing))
+        let node = try NodeEndpoint("redis://other?failover=1s")
+        withMetricsFactory(metrics) { MetricsRecorder(nodes: [node]) }?.record(
+            MetricsReport(events: [.raised, .failedOver(NodeID(0))], levels: nothing, before: nothing))
         let arrived = Set(
             metrics.timers.filter { !$0.values.isEmpty }.map(\.label) + metrics.counters.filter { $0.totalValue > 0 }.map(\.label)
                 + metrics.meters.filter { !$0.values.isEmpty }.map(\.label) + metrics.recorders.filter { !$0.values.isEmpty }.map(\.label))

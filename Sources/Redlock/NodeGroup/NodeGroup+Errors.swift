@@ -68,10 +68,10 @@ extension NodeGroup {
                 "quarantined for \(secondsLeft) s more: the clocks of \(stepped) of \(nodes.count) nodes were set forward and may have ended locks "
                 + "that are still held, so too few can vote to lock \(name); wait"
         }
-        let terms = quarantined.compactMap(\.failoverStatus?.marker)
-        if !terms.isEmpty {
+        let areFirstTerms = quarantined.compactMap { node in node.failoverStatus.map { node.isFirstTerm($0.marker) } }
+        if !areFirstTerms.isEmpty {
             let cause =
-                terms.allSatisfy(\.isFirst)
+                areFirstTerms.allSatisfy(\.self)
                 ? "are used for the first time or have lost their data, so they cannot vote to lock \(name); only if they are new, run `redlock admit`"
                 : "have failed over or restarted and may lack locks that are still held, so they cannot vote to lock \(name); wait"
             return "paused for \(secondsLeft) s more: \(quarantined.count) of \(nodes.count) nodes \(cause)"

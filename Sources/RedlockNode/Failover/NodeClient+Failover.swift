@@ -193,10 +193,13 @@ extension NodeClient {
     /// Passes the tracker's window on to the vote checks, and notifies the delegate if the node has failed over.
     private func publishWindow(after previous: TermMarker?, on connection: NodeConnection) {
         guard let tracker = failover.tracker, let location = connection.location else { return }
-        quarantine.follow(tracker.window, isFirstTerm: tracker.marker.isFirst)
+        quarantine.follow(tracker.window, isFirstTerm: isFirstTerm(tracker.marker))
         guard let previous, previous.term != tracker.marker.term, previous.since != tracker.marker.since else { return }
         delegate?.node(id, didFailOver: FailoverStatus(location: location, marker: tracker.marker, votesFrom: tracker.window.votesFrom))
     }
+
+    /// Whether a term may be the node's first use. A promoted replica is not, even if the marker never reached it.
+    package func isFirstTerm(_ marker: TermMarker) -> Bool { marker.isFirst && identity?.wasReplica != true }
 
     // MARK: Repeating the lookup
 
