@@ -30,6 +30,7 @@ import RedlockNode
 /// - ``maxTTL``
 /// - ``driftFactor``
 /// - ``quarantinesRestartedNodes``
+/// - ``failover``
 ///
 /// ### Waiting and timeouts
 ///

@@ -5,7 +5,7 @@ struct Article {
     let path: String
     /// Anchors as code hosts make them: `## What was checked` is `what-was-checked`.
     let anchors: Set<String>
-    /// The rules (C1, C2, …) and assumptions (A1, A2, …) that the article defines, by setting their names in bold.
+    /// The rules (C1, F1, …) and assumptions (A1, A2, …) that the article defines, by setting their names in bold.
     let definitions: Set<String>
 
     /// All articles by the name of their file.
@@ -14,7 +14,7 @@ struct Article {
     private init(_ file: Repository.File) {
         path = file.path
         anchors = Set(file.text.matches(of: /(?m)^#+ (.+)$/).map { Self.anchor(String($0.1)) })
-        definitions = Set(file.text.matches(of: /\*\*([AC][0-9]+[a-c]?)\*\*/).map { String($0.1) })
+        definitions = Set(file.text.matches(of: /\*\*([ACF][0-9]+[a-c]?)\*\*/).map { String($0.1) })
     }
 
     static func anchor(_ heading: String) -> String {

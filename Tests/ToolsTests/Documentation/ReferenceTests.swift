@@ -20,13 +20,13 @@ import Testing
         }
     }
 
-    /// `C5` for a rule, `A2` for an assumption.
+    /// `C5` or `F3` for a rule, `A2` for an assumption.
     @Test func rulesAndAssumptionsAreDefined() throws {
         let defined = try #require(Article.all["Protocol.md"]).definitions.union(#require(Article.all["Guarantees.md"]).definitions)
-        #expect(defined.isSuperset(of: ["A1", "C1", "C11b"]))
+        #expect(defined.isSuperset(of: ["A1", "C1", "C11b", "F1", "F4b"]))
         expectNone { file in
             // The optional first character excludes matches inside a longer word, and escaped bytes in a URL.
-            file.text.matches(of: /[A-Za-z0-9%&#_$\/{]?([AC][0-9]{1,2}[a-c]?)\b/)
+            file.text.matches(of: /[A-Za-z0-9%&#_$\/{]?([ACF][0-9]{1,2}[a-c]?)\b/)
                 .filter { $0.0 == $0.1 && !defined.contains(String($0.1)) }.map(\.0)
         }
     }
