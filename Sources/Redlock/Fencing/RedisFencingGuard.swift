@@ -1,5 +1,3 @@
-import NIOPosix
-import RedlockCore
 import RedlockNode
 
 /// Protects values in a Redis server from reads and writes of holders whose lease has ended.
@@ -13,8 +11,22 @@ import RedlockNode
 /// let stock = try await shop.get("stock", fencingToken: lease.fencingToken)
 /// try await shop.set("stock", to: "41", fencingToken: lease.fencingToken)
 /// ```
+///
+/// ## Storage that fails over
+///
+/// With `?failover=`, `redis+sentinel://` or `redis+cluster://`, the guard follows the primary, in a Cluster the primary
+/// of each key. It looks up the primary again after an error, and otherwise every 5 s while it is in use. It retries for
+/// 2 s if an access has certainly not run, and never repeats one whose outcome is unknown.
+///
+/// A failover of the storage can lose fences, because Redis replicates asynchronously. A value and its fence are
+/// replicated in one transaction, so the new primary never has a later holder's value without that holder's token.
+/// But it may lack both, and then accepts an earlier holder until a later one uses the key again. A former primary
+/// that still answers also accepts writes, which are lost, for up to 5 s plus the time in `failover=`. The guard does
+/// not pause after a failover, because no pause would bring back a lost fence. If acknowledged writes must never be
+/// lost, use storage with synchronous replication.
 public final class RedisFencingGuard: Sendable {
-    private let node: NodeClient
+    private let storage: GuardedStorage
+    private var endpoint: NodeEndpoint { storage.endpoint }
 
     /// The prefix of a *fence*: the key that stores the largest token of a guarded key. Guarded keys may not begin with
     /// it.
@@ -37,6 +49,8 @@ public final class RedisFencingGuard: Sendable {
         if ARGV[2] then redis.call('SET', KEYS[1], ARGV[2]) end
         return redis.call('GET', KEYS[1])
         """
+    /// A variant of `script` that does nothing and replies 0 if the fence does not exist.
+    private static let scriptForExistingFence = "if not redis.call('GET', KEYS[2]) then return 0 end\n" + script
 
     /// Connects to the server that stores the protected values, given its URL.
     ///
@@ -49,36 +63,20 @@ public final class RedisFencingGuard: Sendable {
 
     /// Connects to the server that stores the protected values.
     ///
+    /// In a Cluster, this connects to one primary. The others are connected and checked when a key first needs them.
+    ///
     /// - Parameter server: The server's address, login and TLS settings.
     /// - Throws: ``RedlockError`` with `invalidConfiguration` if the settings are invalid or the server may evict the
     ///   largest token, and with `unreachable` if the server cannot be reached.
     public init(_ server: RedlockConfiguration.Node) async throws(RedlockError) {
+        let endpoint: NodeEndpoint
         do {
-            node = try NodeClient(try server.endpoint.get(), on: MultiThreadedEventLoopGroup.singleton.next())
+            endpoint = try server.endpoint.get()
         } catch {
             throw RedlockError(.invalidConfiguration, "the guarded server cannot be used: \(error)")
         }
-        node.start()
-        let memory: RESPValue
-        do {
-            try await node.waitUntilUp()
-            memory = try await node.command(["INFO", "memory"])
-        } catch {
-            node.close()
-            throw RedlockError(.unreachable, "the guarded server \(node.endpoint) \(error)")
-        }
-        // Only the `allkeys` policies can evict a fence. The others evict keys with a ttl, which fences do not have.
-        let info = ServerInfo(memory.text ?? "")
-        if let policy = info["maxmemory_policy"], policy.hasPrefix("allkeys"), info["maxmemory"] != "0" {
-            node.close()
-            throw RedlockError(
-                .invalidConfiguration,
-                "the guarded server \(node.endpoint) may evict the largest fencing token (maxmemory-policy \(NodeFault.safe(policy))), and "
-                    + "would then let old holders write; set maxmemory-policy to noeviction, also in its redis.conf")
-        }
+        storage = try await GuardedStorage(endpoint)
     }
-
-    deinit { node.close() }
 
     /// Sets `key` to `value`, unless a later holder has already read or written the key.
     ///
@@ -92,7 +90,9 @@ public final class RedisFencingGuard: Sendable {
     /// - Throws: ``StaleFencingToken`` if a later holder has used the key, or if `fencingToken` is 0. ``RedlockError``
     ///   with `unreachable` if the server reports an error or does not answer within a second; the write may have
     ///   happened then. ``RedlockError`` with `invalidConfiguration` if `key` begins with `redlock.guard:` or
-    ///   `redlock.guard{`, or if another program has overwritten the largest token.
+    ///   `redlock.guard{`, or if another program has overwritten the largest token. With storage that fails over,
+    ///   also `unreachable` if no primary is found or the key's hash slot is being moved; `invalidConfiguration` if a
+    ///   new primary may evict the largest token; and `CancellationError` if the task is cancelled before a retry.
     public func set(_ key: String, to value: String, fencingToken: UInt64) async throws {
         _ = try await access(key, writing: value, token: fencingToken)
     }
@@ -112,7 +112,7 @@ public final class RedisFencingGuard: Sendable {
         let reply = try await access(key, writing: nil, token: fencingToken)
         if reply == .null { return nil }
         guard let text = reply.text else {
-            throw RedlockError(.invalidConfiguration, "the value of \"\(key)\" on \(node.endpoint) is not UTF-8 text", resource: key)
+            throw RedlockError(.invalidConfiguration, "the value of \"\(key)\" on \(endpoint) is not UTF-8 text", resource: key)
         }
         return text
     }
@@ -126,44 +126,44 @@ public final class RedisFencingGuard: Sendable {
             throw RedlockError(
                 .invalidConfiguration, "keys that begin with \(prefix) hold fencing tokens; choose another key", resource: key)
         }
-        var fenceKey = Self.fencePrefix + key
-        var reply: RESPValue
-        do {
-            reply = try await runScript(key, fenceKey: fenceKey, token: token, value: value)
-            if case .error(let text) = reply, text.hasPrefix("CROSSSLOT") {
-                // The server is a Cluster, where both keys of a script must be in one hash slot.
-                let standaloneFenceKey = fenceKey
-                fenceKey = "\(Self.clusterFencePrefix)\(key)}"
-                if let errorReply = try await copyFence(from: standaloneFenceKey, to: fenceKey) {
-                    reply = errorReply
-                } else {
-                    reply = try await runScript(key, fenceKey: fenceKey, token: token, value: value)
-                }
+        let standaloneFenceKey = Self.fencePrefix + key
+        // In a Cluster, both keys of a script must be in one hash slot. With a plain URL, only the reply reveals a Cluster.
+        let crossesSlots = endpoint.isCluster && ClusterSlots.slot(of: standaloneFenceKey.utf8) != ClusterSlots.slot(of: key.utf8)
+        if !crossesSlots {
+            let reply = try await run(Self.script, key, fenceKey: standaloneFenceKey, token: token, value: value)
+            guard case .error(let text) = reply, text.hasPrefix("CROSSSLOT") else {
+                return try storedValue(in: reply, of: key, fenceKey: standaloneFenceKey, token: token)
             }
-        } catch {
-            throw RedlockError(.unreachable, "the guarded server \(node.endpoint) \(error)", resource: key)
+        }
+        let fenceKey = "\(Self.clusterFencePrefix)\(key)}"
+        var reply = try await run(Self.scriptForExistingFence, key, fenceKey: fenceKey, token: token, value: value)
+        if reply == .integer(0) {
+            if let errorReply = try await copyFence(of: key, from: standaloneFenceKey, to: fenceKey) {
+                reply = errorReply
+            } else {
+                reply = try await run(Self.script, key, fenceKey: fenceKey, token: token, value: value)
+            }
         }
         return try storedValue(in: reply, of: key, fenceKey: fenceKey, token: token)
     }
 
-    private func runScript(
-        _ key: String, fenceKey: String, token: UInt64, value: String?
-    ) async throws(NodeFault) -> RESPValue {
-        var command = ["EVAL", Self.script, "2", key, fenceKey, "\(token)"]
+    private func run(_ script: String, _ key: String, fenceKey: String, token: UInt64, value: String?) async throws -> RESPValue {
+        var command = ["EVAL", script, "2", key, fenceKey, "\(token)"]
         if let value { command.append(value) }
-        return try await node.command(command)
+        return try await storage.send(command, toOwnerOf: key, resource: key)
     }
 
     /// Copies a fence that was migrated into a Cluster with the data, unless the new fence exists. In a Cluster, no
     /// guard can raise the fence under its old name.
     ///
     /// - Returns: The server's error reply, or nil if the fence was copied or there was nothing to copy.
-    private func copyFence(from oldKey: String, to newKey: String) async throws(NodeFault) -> RESPValue? {
-        let stored = try await node.command(["GET", oldKey])
-        // `MOVED` means that the old fence, if there is one, is on another node of the Cluster.
+    private func copyFence(of key: String, from oldKey: String, to newKey: String) async throws -> RESPValue? {
+        let stored = try await storage.send(["GET", oldKey], toOwnerOf: oldKey, resource: key)
+        // `MOVED` means that the old fence, if there is one, is on a node that only a `redis+cluster://` URL reaches.
         if case .error(let text) = stored { return text.hasPrefix("MOVED") ? nil : stored }
         guard case .bulk(let token) = stored else { return nil }
-        let copied = try await node.command(["SET", newKey, String(decoding: token, as: UTF8.self), "NX"])
+        let copy = ["SET", newKey, String(decoding: token, as: UTF8.self), "NX"]
+        let copied = try await storage.send(copy, toOwnerOf: newKey, resource: key)
         if case .error = copied { return copied }
         return nil
     }
@@ -177,7 +177,7 @@ public final class RedisFencingGuard: Sendable {
             guard let largest = values.first?.text else {
                 throw RedlockError(
                     .invalidConfiguration,
-                    "\"\(key)\" cannot be used: the key \(fenceKey) on \(node.endpoint) does not hold a fencing token; "
+                    "\"\(key)\" cannot be used: the key \(fenceKey) on \(endpoint) does not hold a fencing token; "
                         + "set it to the largest one so far",
                     resource: key)
             }
@@ -189,18 +189,18 @@ public final class RedisFencingGuard: Sendable {
         case .error(let text) where text.hasPrefix("MOVED"):
             throw RedlockError(
                 .unreachable,
-                "\"\(key)\" is on another node of the Cluster of \(node.endpoint) (\(NodeFault.safe(text))); "
-                    + "guard it with a RedisFencingGuard for that node",
+                "\"\(key)\" is on another node of the Cluster of \(endpoint) (\(NodeFault.safe(text))); "
+                    + "guard it with a RedisFencingGuard for that node, or with a redis+cluster:// URL",
                 resource: key)
         case .error(let text):
-            throw RedlockError(.unreachable, "the guarded server \(node.endpoint) \(NodeFault(errorReply: text))", resource: key)
+            throw RedlockError(.unreachable, "the guarded server \(endpoint) \(NodeFault(errorReply: text))", resource: key)
         case .status, .integer:
-            throw RedlockError(.unreachable, "the guarded server \(node.endpoint) does not answer as Redis does", resource: key)
+            throw RedlockError(.unreachable, "the guarded server \(endpoint) does not answer as Redis does", resource: key)
         }
     }
 }
 
 extension RedisFencingGuard: CustomStringConvertible {
     /// The server's URL, without password and query.
-    public var description: String { node.endpoint.description }
+    public var description: String { endpoint.description }
 }

@@ -1,0 +1,84 @@
+import NIOPosix
+import RedlockCore
+import RedlockNode
+
+/// A connection to one server of the storage behind a ``RedisFencingGuard``, whose settings have been checked.
+///
+/// The connection closes with its last reference, so replacing it does not disturb a command that is still unanswered.
+final class GuardedConnection: Sendable {
+    let client: NodeClient
+    /// The hash slots that the server owned when the connection was opened; all slots unless the URL names a Cluster.
+    let slots: [ClosedRange<Int>]
+    /// When the lookup that found this server began.
+    let lookedUpAt: Instant
+
+    /// Finds the primary of `endpoint`, in a Cluster the owner of `slot`, connects to it, and checks its settings.
+    init(to endpoint: NodeEndpoint, slot: Int) async throws(RedlockError) {
+        var options = NodeClientOptions()
+        options.tracksTerm = false
+        options.clusterSlot = slot
+        let client: NodeClient
+        do {
+            client = try NodeClient(endpoint, options: options, on: MultiThreadedEventLoopGroup.singleton.next())
+        } catch {
+            throw RedlockError(.invalidConfiguration, "the guarded server cannot be used: \(error)")
+        }
+        lookedUpAt = BootClock.now()
+        do {
+            slots = try await Self.connectAndCheck(client, slot: slot)
+        } catch {
+            client.close()
+            throw error
+        }
+        self.client = client
+    }
+
+    deinit { client.close() }
+
+    /// Sends a command once, and returns its reply, which may be an error.
+    func send(_ command: [String]) async throws(NodeFault) -> RESPValue {
+        defer { withExtendedLifetime(self) {} }
+        return try await client.command(command)
+    }
+
+    /// Connects `client`, and returns the slots of its server if that server can keep the fences of `slot`.
+    private static func connectAndCheck(_ client: NodeClient, slot: Int) async throws(RedlockError) -> [ClosedRange<Int>] {
+        let endpoint = client.endpoint
+        let memory: ServerInfo
+        var slots = [0...ClusterSlots.count - 1]
+        do throws(NodeFault) {
+            try await client.waitUntilUp()
+            memory = ServerInfo(try await client.command(["INFO", "memory"]).text ?? "")
+            if endpoint.isCluster {
+                slots = ownSlots(in: try await client.command(["CLUSTER", "NODES"]).text ?? "")
+                guard slots.contains(where: { $0.contains(slot) }) else {
+                    throw NodeFault(.notServing, "has no known owner of hash slot \(slot), because its nodes disagree")
+                }
+            }
+        } catch {
+            throw RedlockError(.unreachable, "the guarded server \(endpoint) \(error)")
+        }
+        // Only the `allkeys` policies can evict a fence. The others evict keys with a ttl, which fences do not have.
+        if let policy = memory["maxmemory_policy"], policy.hasPrefix("allkeys"), memory["maxmemory"] != "0" {
+            throw RedlockError(
+                .invalidConfiguration,
+                "the guarded server \(endpoint) may evict the largest fencing token (maxmemory-policy \(NodeFault.safe(policy))), and "
+                    + "would then let old holders write; set maxmemory-policy to noeviction, also in its redis.conf")
+        }
+        return slots
+    }
+
+    /// The slots that a Cluster node lists for itself in its reply to `CLUSTER NODES`, such as `7` or `0-5460`.
+    private static func ownSlots(in reply: String) -> [ClosedRange<Int>] {
+        let flagsField = 2
+        let firstSlotField = 8
+        let members = reply.split(whereSeparator: \.isNewline).map { $0.split(separator: " ") }
+        let myself = members.first { $0.count > firstSlotField && $0[flagsField].split(separator: ",").contains("myself") }
+        return (myself ?? []).dropFirst(firstSlotField).compactMap { field in
+            // A field that describes a migration, such as `[93->-ID]`, does not begin with a number.
+            let ends = field.split(separator: "-").map { Int($0) }
+            guard let first = ends.first ?? nil, let last = ends.last ?? nil, first <= last else { return nil }
+            return first...last
+        }
+    }
+}
