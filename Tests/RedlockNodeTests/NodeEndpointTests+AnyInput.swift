@@ -131,7 +131,7 @@ extension NodeEndpointTests {
     }
 
     /// A short text without control characters, with all that has a meaning in URLs.
-    private static func randomText(using random: inout SplitMix64) -> String {
+    static func randomText(using random: inout SplitMix64) -> String {
         let scalars = Array("/:@?#[]%&=+.-_ 09azAZ\"\\é\u{301}\u{200B}\u{212A}漢🔒".unicodeScalars)
         var text = String.UnicodeScalarView()
         for _ in 0..<Int.random(in: 1...12, using: &random) { text.append(random.pick(scalars)) }
@@ -141,7 +141,7 @@ extension NodeEndpointTests {
     }
 
     /// `text` with every byte escaped that must be, and some that need not.
-    private static func escaped(_ text: String, using random: inout SplitMix64) -> String {
+    static func escaped(_ text: String, using random: inout SplitMix64) -> String {
         text.utf8.map { byte in
             let isPlain = (0x30...0x39).contains(byte) || (0x41...0x5A).contains(byte) || (0x61...0x7A).contains(byte)
             guard !isPlain || Bool.random(using: &random) else { return String(Unicode.Scalar(byte)) }

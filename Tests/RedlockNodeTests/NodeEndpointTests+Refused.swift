@@ -30,14 +30,14 @@ extension NodeEndpointTests {
         ],
         .host: [
             "redis://", "redis:///1", "redis://:6379", "redis://:pw@", "redis://:pw@:6379", "redis://a..b", "redis://.", "redis://.a",
-            "redis://a%2Fb", "redis://a%3A1", "redis://a%20b", "redis://bücher", "redis://\u{212A}elvin", "redis://a,b",
+            "redis://a%2Fb", "redis://a%3A1", "redis://a%20b", "redis://bücher", "redis://\u{212A}elvin",
             "redis://h%D8%80.", "redis://a]", "redis://%5B::1%5D", "redis://\(String(repeating: "a", count: 64)).b",
             "redis://\(longestName)x", "redis://\(longestName)x.", "redis://10.0.0.256", "redis://10.1", "redis://10.0.0.01",
             "redis://10.0.0.1.", "redis://2130706433", "redis://0x7f.0x1", "redis://0X7F000001", "redis://h.5", "redis://::1",
             "redis://2001:db8::1:6379", "redis://h:1:2", "redis://[::1", "redis://[", "redis://[::1]6379", "redis://[::1]]",
             "redis://[]", "redis://[h]", "redis://[10.0.0.1]", "redis://[:::1]", "redis://[1::2::3]", "redis://[1:2:3:4:5:6:7:8::]",
             "redis://[1:2:3:4:5:6:7]", "redis://[12345::]", "redis://[::10.0.0.1:1]", "redis://[10.0.0.1::]", "redis://[::1%25]",
-            "redis://[::1%25a%2Fb]", "redis://[::1%25a%25b]",
+            "redis://[::1%25a%2Fb]", "redis://[::1%25a%25b]", "redis+cluster://", "redis+cluster://a,,b", "redis+sentinel://a,b,/m",
         ],
         .port: [
             "redis://h:", "redis://h:0", "redis://h:65536", "redis://h:-1", "redis://h:+1", "redis://h:1x", "redis://h:%31",
@@ -56,6 +56,31 @@ extension NodeEndpointTests {
             "redis+unix:///s?db", "redis+unix:///s?db=1&", "redis+unix:///s?DB=1", "redis+unix:///s?d%62=1", "redis://h?ca=c",
             "redis://h?cert=c&key=k", "redis://h?key=k", "valkey://h?servername=n", "rediss://h?verify=none", "rediss://h?=x",
             "rediss://h?ca=", "rediss://h?ca=a&ca=b", "redis://h?tls=1.3",
+        ],
+        .severalHosts: [
+            "redis://a,b", "rediss://a:1,b:2?failover=20s",
+        ],
+        .tooManyHosts: [
+            "redis+cluster://" + (0...16).map { "n\($0)" }.joined(separator: ",")
+        ],
+        .repeatedHost: [
+            "redis+cluster://a,b,A.:6379", "redis+sentinel://a,a:26379,b/m", "redis+cluster://[::1],[0::1],b",
+        ],
+        .sentinelName: [
+            "redis+sentinel://a,b,c", "redis+sentinel://a,b,c/", "redis+sentinel://a,b,c//1",
+        ],
+        .queryInName: [
+            "redis+sentinel://a,b,c/m&sentinel_password=pw"
+        ],
+        .sentinelLogin: [
+            "redis+sentinel://a,b,c/m?sentinel_username=u", "redis://h?sentinel_password=pw", "redis+cluster://a?sentinel_password=pw",
+        ],
+        .clusterDatabase: [
+            "redis+cluster://a,b,c/1", "redis+cluster://a,b,c/name", "redis+cluster://a,b,c/0/",
+        ],
+        .failoverDelay: [
+            "redis://h?failover=20", "redis://h?failover=s", "redis://h?failover=-1s", "redis://h?failover=1.5s", "redis://h?failover=61m",
+            "redis://h?failover=1d", "redis://h?failover=9223372036854775807h", "redis://h?failover=99999999999999999999s",
         ],
         .keyPair: [
             "rediss://h?cert=c", "rediss://h?key=k",
@@ -78,6 +103,7 @@ extension NodeEndpointTests {
     func limitsInSentences() {
         #expect("\(NodeEndpointError.tooLong)".contains("\(NodeEndpoint.longestURL)"))
         #expect("\(NodeEndpointError.path)".contains("\(NodeEndpoint.longestSocketPath)"))
+        #expect("\(NodeEndpointError.tooManyHosts)".contains("\(NodeEndpoint.Failover.mostWitnesses)"))
         #expect("\(NodeEndpointError.database)".contains("\(Int32.max)"))
     }
 }

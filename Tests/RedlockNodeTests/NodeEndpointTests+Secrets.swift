@@ -15,10 +15,17 @@ extension NodeEndpointTests {
         "unix://alice:s3cr3t@/s",
     ]
 
-    /// What a mutation puts in the place of a byte: delimiters of URLs, letters, and bytes no URL has.
-    static let replacements: [UInt8] = Array("/:@?#[]%&=+.-_0aA x\\\u{0}\n\u{7F}".utf8) + [0x80, 0xC3, 0xFF]
+    /// URLs of nodes that fail over, with secrets. `FailoverURLTests` mutates such URLs many times.
+    private static let failoverURLs = [
+        "redis+cluster://alice:s3cr3t@a:7000,[::1],c",
+        "redis+sentinel://:s3cr3t@a,b,c/locks?sentinel_password=s3cr3t",
+        "rediss+sentinel://:s3cr3t@a/m/2?sentinel_username=alice&sentinel_password=s3cr3t",
+    ]
 
-    @Test("shows no credentials", arguments: secretURLs + ["redis://s3cr3t:s3cr3t@h"])
+    /// What a mutation puts in the place of a byte: delimiters of URLs, letters, and bytes no URL has.
+    static let replacements: [UInt8] = Array("/:@?#[]%&=+,.-_0aA x\\\u{0}\n\u{7F}".utf8) + [0x80, 0xC3, 0xFF]
+
+    @Test("shows no credentials", arguments: secretURLs + failoverURLs + ["redis://s3cr3t:s3cr3t@h"])
     func hidesCredentials(url: String) throws {
         let endpoint = try NodeEndpoint(url)
         let credentials = try #require(endpoint.credentials)
@@ -30,7 +37,7 @@ extension NodeEndpointTests {
         #expect(Mirror(reflecting: credentials).children.isEmpty)
     }
 
-    @Test("does not show the secret after one byte of the URL is deleted, replaced or inserted", arguments: secretURLs)
+    @Test("does not show the secret after one byte of the URL is deleted, replaced or inserted", arguments: secretURLs + failoverURLs)
     func hidesSecretAfterOneMutation(url: String) {
         var seen = (good: 0, bad: 0)
         for mutant in Self.mutants(of: Array(url.utf8)) {

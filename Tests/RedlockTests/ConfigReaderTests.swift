@@ -1,5 +1,6 @@
 #if Services || Configuration
 import Configuration
+import RedlockCore
 import RedlockNode
 import Testing
 
@@ -22,7 +23,7 @@ import Testing
             "max-ttl": "30s", "prefix": "locks:", "drift": "0.02", "quarantine": "off", "timeout": "300ms", "attempt-timeout": "200ms",
             "waiting": "0s", "waiting-for-nodes": "1s", "wait-for-release": "false", "wait-through-shutdown": "yes", "fencing": "false",
             "scripts": "no",
-            "holder-name": "billing", "lanes": "2",
+            "holder-name": "billing", "lanes": "2", "failover": "20s",
         ]
         for setting in Setting.all { variables[Setting.variable(setting.name)] = try #require(values[setting.name] as String?) }
         let reader = ConfigReader(provider: EnvironmentVariablesProvider(environmentVariables: variables)).scoped(to: "redlock")
@@ -38,6 +39,15 @@ import Testing
             client.attemptTimeout == .milliseconds(200) && client.waiting == .zero && client.waitingForNodes == .seconds(1)
                 && !client.fencing && !client.usesScripts)
         #expect(client.holderName == "billing" && client.lanes == 2 && !client.waitsForRelease && client.waitsThroughShutdown)
+        #expect(client.failover == .seconds(20))
+    }
+
+    @Test func `the failover setting reaches the nodes, and the commas between Sentinels do not split their URL`() throws {
+        let variables = ["NODES": "redis+sentinel://s1,s2,s3/locks,redis://a, redis://b?failover=5s", "FAILOVER": "20s"]
+        let reader = ConfigReader(provider: EnvironmentVariablesProvider(environmentVariables: variables))
+        let endpoints = try ValidatedConfiguration(try RedlockConfiguration(configReader: reader)).endpoints
+        #expect(endpoints.map(\.failover?.witnesses.count) == [3, 0, 0])
+        #expect(endpoints.map(\.failover?.delay) == [nil, .seconds(20), .seconds(5)])
     }
 
     @Test(arguments: [("", "\r"), ("\"", "\""), ("'", "'"), ("\u{FEFF}", "\r\n"), (" \"", "\" \n")])
@@ -71,6 +81,7 @@ import Testing
             (["nodes": list("redis://a"), "max-ttl": 60], "max-ttl is \"60\" in the configuration; write a number and a unit"),
             (["nodes": list("redis://a"), "lanes": list("1", "2")], "lanes is \"1,2\""),
             (["nodes": list("redis://a"), "prefix": "lo\rcks:"], "it has a control character in it; remove that"),
+            (["nodes": list("redis://a"), "failover": "2h"], "0s to 1h"),
             (["nodes": list("redis://a"), "quarantine": 2], "write true or false"),
             (["nodes": list("rediss://a"), "tls.min-version": 1.1], "write 1.2 or 1.3"),
         ]

@@ -1,7 +1,7 @@
 package import RedlockNode
 
 extension RedlockConfiguration {
-    /// One Redis or Valkey server: its address, and how to log in.
+    /// One Redis or Valkey server, or one primary that fails over: its address, and how to log in.
     ///
     /// ```swift
     /// configuration.nodes = ["lock1.internal", "lock2.internal", "lock3.internal"].map { host in
@@ -22,6 +22,16 @@ extension RedlockConfiguration {
         ///   - `rediss://…` for TLS, with the optional query items `ca=FILE`, `cert=FILE&key=FILE`, `servername=NAME`,
         ///     and `tls=1.3` to allow only that version.
         ///   - `redis+unix:///path[?db=N]` for a Unix domain socket.
+        ///   - `redis://…?failover=20s` for one address whose server can change, as with a managed service. The time, in
+        ///     `ms`, `s`, `m` or `h`, is how long the address may still lead to a former primary: see
+        ///     ``RedlockConfiguration/failover``.
+        ///   - `redis+sentinel://[user:password@]host,host,host/name[/db]` for the primary that these Sentinels monitor
+        ///     as `name`. Their port is 26379 by default. The login is for the primary, and the query items
+        ///     `sentinel_username` and `sentinel_password` are for the Sentinels.
+        ///   - `redis+cluster://[user:password@]host,host,host` for a Redis Cluster.
+        ///
+        ///   `rediss+sentinel://` and `rediss+cluster://` use TLS. A majority of the listed hosts must agree on the
+        ///   primary, so list the same 3 to 16 hosts in all clients. Locks on fewer hosts need `failover=`.
         public init(url: String) {
             endpoint = Result { () throws(NodeEndpointError) in try NodeEndpoint(url) }
         }

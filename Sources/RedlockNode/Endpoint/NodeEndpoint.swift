@@ -155,8 +155,7 @@ extension NodeEndpoint: CustomStringConvertible, CustomDebugStringConvertible {
         let path = database == 0 ? "" : "/\(database)"
         switch (failover?.discovery, address) {
         case (.sentinel(let hosts, let name, _)?, _):
-            let shownName = name.split(separator: "/", omittingEmptySubsequences: false).map { Self.percentEncoded(String($0)) }
-            return "\(scheme)+sentinel://\(Self.authority(hosts))/\(shownName.joined(separator: "%2F"))\(path)"
+            return "\(scheme)+sentinel://\(Self.authority(hosts))/\(Self.percentEncoded(name, alsoEscaping: "/="))\(path)"
         case (.cluster(let hosts)?, _):
             return "\(scheme)+cluster://\(Self.authority(hosts))"
         case (_, .host):
@@ -179,8 +178,8 @@ extension NodeEndpoint: CustomStringConvertible, CustomDebugStringConvertible {
     package var debugDescription: String { description }
 
     /// Escapes URL delimiters, and everything that is not ASCII, so that no invisible character gets into a log.
-    private static func percentEncoded(_ text: String) -> String {
-        let plain = "/-._~:+,=&!$'()*;".utf8
+    private static func percentEncoded(_ text: String, alsoEscaping reserved: String = "") -> String {
+        let plain = "/-._~:+,=&!$'()*;".utf8.filter { !reserved.utf8.contains($0) }
         return text.utf8.reduce(into: "") { shown, byte in
             if byte.isASCIIAlphanumeric || plain.contains(byte) {
                 shown.unicodeScalars.append(Unicode.Scalar(byte))

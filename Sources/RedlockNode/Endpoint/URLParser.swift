@@ -68,6 +68,8 @@ private struct URLParser {
             // The path is `/name` or `/name/db`.
             let (name, database) = path.dropFirst().cut(at: "/")
             guard !name.isEmpty else { throw .sentinelName }
+            // Without its `?`, a query would become part of the name, and `sentinel_password` would be logged.
+            guard !name.contains(UInt8(ascii: "=")) else { throw .queryInName }
             discovery = .sentinel(sentinels, name: try decode(name), credentials: try sentinelCredentials(parameters))
             address = sentinels[0]
             databaseDigits = database?.isEmpty == true ? nil : database

@@ -1,0 +1,80 @@
+import Testing
+
+@testable import RedlockNode
+
+/// A lookup finds a primary only if a majority of the listed witnesses names it. Otherwise its fault names the cause.
+@Suite struct WitnessTallyTests {
+    private typealias Answer = Result<WitnessReport, NodeFault>
+
+    private let silence = Answer.failure(NodeFault(.notConnected, "did not answer"))
+
+    private func witness(_ id: String, names host: String, epoch: UInt64 = 1, nodeID: String? = nil) -> Answer {
+        .success(
+            WitnessReport(witnessID: id, location: PrimaryLocation(address: .host(host, port: 1), epoch: epoch, clusterNodeID: nodeID)))
+    }
+
+    /// A tally of `count` witnesses, of which the first ones have given these answers.
+    private func tally(of count: Int, _ noun: String, _ answers: [Answer]) -> WitnessTally {
+        var tally = WitnessTally(of: (1...count).map { .host("w\($0)", port: 2) }, noun: noun)
+        for (index, answer) in answers.enumerated() { tally.record(answer, from: index) }
+        return tally
+    }
+
+    private func fault(of tally: WitnessTally) throws -> NodeFault {
+        let outcome = try #require(tally.outcome)
+        return try #require(throws: NodeFault.self) { try outcome.get() }
+    }
+
+    @Test(arguments: [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (16, 9)])
+    func `a majority of the listed witnesses decides without the others`(count: Int, majority: Int) throws {
+        let answers = (0..<majority).map { witness("\($0)", names: "p") }
+        #expect(tally(of: count, "Sentinels", Array(answers.dropLast())).outcome == nil)
+        #expect(try tally(of: count, "Sentinels", answers).outcome?.get().address == .host("p", port: 1))
+    }
+
+    @Test func `a witness that names a former primary is outvoted`() throws {
+        let answers = [witness("a", names: "old"), witness("b", names: "new", epoch: 2), witness("c", names: "new", epoch: 2)]
+        #expect(try tally(of: 3, "Sentinels", answers).outcome?.get() == PrimaryLocation(address: .host("new", port: 1), epoch: 2))
+    }
+
+    @Test func `Sentinels that disagree about the address or the epoch are each quoted`() throws {
+        let answers = [witness("a", names: "p"), witness("b", names: "p", epoch: 2), witness("c", names: "q", epoch: 2)]
+        #expect(tally(of: 3, "Sentinels", Array(answers.prefix(2))).outcome == nil)
+        let fault = try fault(of: tally(of: 3, "Sentinels", answers))
+        #expect(fault.kind == .notConnected)
+        #expect(fault.detail.contains("its Sentinels disagree about the primary"))
+        #expect(fault.detail.contains("w1:2 names p:1 in epoch 1; w2:2 names p:1 in epoch 2; w3:2 names q:1 in epoch 2"))
+    }
+
+    @Test func `a Cluster without a majority says how many nodes answered, and why the others did not`() throws {
+        let fault = try fault(of: tally(of: 3, "Cluster nodes", [witness("a", names: "p", nodeID: "n"), silence, silence]))
+        #expect(fault.kind == .notConnected)
+        #expect(fault.detail.contains("only 1 of its 3 listed Cluster nodes name one, and 2 must agree"))
+        #expect(fault.detail.contains("w2:2 did not answer; w3:2 did not answer"))
+    }
+
+    @Test func `Cluster nodes agree by the owner's id, however they spell its address`() throws {
+        let first = witness("a", names: "p", nodeID: "n")
+        #expect(try tally(of: 3, "Cluster nodes", [first, witness("b", names: "alias", nodeID: "n")]).outcome?.get().clusterNodeID == "n")
+        #expect(tally(of: 3, "Cluster nodes", [first, witness("b", names: "p", nodeID: "other")]).outcome == nil)
+    }
+
+    @Test func `a host under two names counts once`() throws {
+        let fault = try fault(of: tally(of: 3, "Sentinels", [witness("a", names: "p"), witness("a", names: "p"), silence]))
+        #expect(fault.detail.contains("only 1 of its 3"))
+        #expect(fault.detail.contains("w2:2 is another listed host under a second name"))
+    }
+
+    @Test func `only the first result of a witness counts`() {
+        var tally = tally(of: 3, "Sentinels", [witness("a", names: "p"), silence])
+        tally.record(witness("b", names: "p"), from: 1)
+        #expect(tally.outcome == nil)
+    }
+
+    @Test(arguments: [NodeFault.Kind.denied, .tls, .unfit])
+    func `a fault that waiting cannot cure keeps its kind if it alone prevents a majority`(kind: NodeFault.Kind) throws {
+        let refusal = Answer.failure(NodeFault(kind, "refuses"))
+        #expect(try fault(of: tally(of: 3, "Sentinels", [refusal, refusal, witness("c", names: "p")])).kind == kind)
+        #expect(try fault(of: tally(of: 3, "Sentinels", [refusal, silence, witness("c", names: "p")])).kind == .notConnected)
+    }
+}

@@ -1,0 +1,48 @@
+import Foundation
+import RedlockCore
+import Testing
+
+@testable import Redlock
+
+/// Splitting a list of URLs, in which commas separate both the URLs and the hosts of a Sentinel or Cluster URL.
+@Suite struct URLListTests {
+    /// The seeds of a round. Set `FUZZ_SEEDS` to a larger count for a longer one.
+    private static let seeds = 0..<(ProcessInfo.processInfo.environment["FUZZ_SEEDS"].flatMap { UInt64($0) } ?? 2)
+
+    private func pick(_ texts: [String], _ random: inout Jitter) -> String { texts[Int(random.next() % UInt64(texts.count))] }
+
+    @Test func `only a Sentinel or Cluster URL continues after a comma`() {
+        #expect(Setting.urls(in: "redis://a,b") == ["redis://a", "b"])
+        #expect(Setting.urls(in: "redis+cluster://a, b,\nc redis://d") == ["redis+cluster://a,b,c", "redis://d"])
+    }
+
+    @Test(arguments: seeds)
+    func `a list gives back its URLs, with any separators and quotes`(seed: UInt64) {
+        let pool = [
+            "redis://a", "rediss://u:pw@b:1/2?failover=20s", "unix:///s", "redis+sentinel://s1,s2:1,[::1]/locks?sentinel_password=p,w",
+            "REDISS+SENTINEL://:p,w@s1,s2,s3/m/1", "redis+cluster://n1", "rediss+cluster://n1:7000,n2,n3?ca=/c",
+        ]
+        var random = Jitter(seed: seed)
+        for _ in 0..<100 {
+            let urls = (0..<random.next() % 6).map { _ in pick(pool, &random) }
+            var text = pick(["", " ", "\u{FEFF}"], &random)
+            for url in urls {
+                let quote = pick(["", "\"", "'"], &random)
+                text += quote + url + quote + pick([",", ", ", " ", "\n", ",\r\n"], &random)
+            }
+            #expect(Setting.urls(in: text) == urls, "\(text.debugDescription)")
+        }
+    }
+
+    @Test(arguments: seeds)
+    func `any text splits into pieces without white space, which split no further`(seed: UInt64) {
+        let fragments = ["redis://", "redis+sentinel://", "rediss+cluster:", "://", ",", ",", " ", "\n", "\"", "'", "a", "/", "é", "\0"]
+        var random = Jitter(seed: seed)
+        for _ in 0..<300 {
+            let text = (0..<random.next() % 16).map { _ in pick(fragments, &random) }.joined()
+            let urls = Setting.urls(in: text)
+            #expect(urls.allSatisfy { !$0.isEmpty && !$0.contains(where: \.isWhitespace) }, "\(text.debugDescription)")
+            #expect(Setting.urls(in: urls.joined(separator: ",")) == urls, "\(text.debugDescription)")
+        }
+    }
+}
