@@ -9,7 +9,7 @@ import Redlock
 /// contestant gives one ``Trial``. A ``Metric`` reads a number from each trial, and the report shows the median of
 /// those numbers and of their turn-by-turn ratios to a reference.
 final class Bench {
-    /// Whether the whole run is limited to about a minute, with fewer and shorter turns.
+    /// Whether the whole run is limited to about a minute and a half, with fewer and shorter turns.
     let isQuick: Bool
     /// The name of the running workload, such as `W1`.
     var workload = ""
@@ -29,6 +29,12 @@ final class Bench {
         configuration.quarantinesRestartedNodes = false
         configuration.fencing = fencing
         configuration.lanes = lanes
+        return try client(configuration)
+    }
+
+    /// Makes a client with these settings, which the next `shutdownClients()` shuts down.
+    func client(_ settings: RedlockConfiguration) throws -> Redlock {
+        var configuration = settings
         configuration.connection.clientName = "redlock-bench"
         // The client's warnings are irrelevant for servers that live for a minute.
         let logger = Logger(label: "redlock-bench") { _ in SwiftLogNoOpLogHandler() }

@@ -20,7 +20,7 @@ struct RedlockBench: AsyncParsableCommand {
             \(Workload.all.map { "  \($0.name)  \($0.title)" }.joined(separator: "\n"))
             """)
 
-    @Flag(help: "At most a minute: fewer and shorter turns, without the Python libraries.")
+    @Flag(help: "About a minute and a half: fewer and shorter turns, without the Python libraries.")
     var quick = false
 
     @Flag(help: "Print JSON instead of tables.")

@@ -20,6 +20,7 @@ struct Metric: Sendable {
     static let clientCPU = Metric("client CPU/cycle", .microseconds) { $0.perCycle($0.clientCPU) }
     static let serverCPU = Metric("servers' CPU/cycle", .microseconds) { $0.perCycle($0.serverCPU) }
     static let allocations = Metric("allocations/cycle", .count) { $0.perCycle($0.allocations.map(Double.init)) }
+    static let roundTrips = Metric("round trips/acquire", .count) { $0.perCycle($0.serverReads.map(Double.init)) }
     /// The smallest number of acquisitions among the tasks that contend for one lock.
     static let fewestHolds = Metric("fewest holds of a task", .count) { $0.holds.min().map(Double.init) ?? .nan }
     /// The largest number of acquisitions among the tasks that contend for one lock.

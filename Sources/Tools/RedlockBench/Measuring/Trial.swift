@@ -8,6 +8,8 @@ struct Trial: Sendable, Decodable {
     /// CPU of all servers, in microseconds, if it was measured.
     var serverCPU: Double?
     var allocations: Int?
+    /// How often the server read requests from a socket, if that was counted.
+    var serverReads: Int?
     /// The growth of resident memory in bytes, if it was measured.
     var memory: Int?
     /// The number of acquisitions of each task.

@@ -63,6 +63,17 @@ struct Target: Sendable {
                 Target("W4", circumstances, .share, atLeast: 0.95),
             ]
         }
+        + failover
+
+    /// The targets for each kind of node that fails over.
+    private static let failover: [Target] = ["one address", "Sentinel", "Cluster"].flatMap { kind in
+        [
+            Target("W12", "\(kind), concurrency 1", .rate, to: "plain", atLeast: 0.9),
+            Target("W12", "\(kind), concurrency 64", .rate, to: "plain", atLeast: 0.9),
+            // The margin is for the requests of replicas, Sentinels and lookups, which can only be estimated.
+            Target("W12", "\(kind), free locks", .roundTrips, atMost: 1.1),
+        ]
+    }
 
     /// A target compared with its measurement. `measured` and `isMet` are nil if the figure is missing.
     struct Verdict: Sendable, Encodable {

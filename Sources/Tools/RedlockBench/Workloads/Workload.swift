@@ -22,6 +22,9 @@ struct Workload: Sendable {
         Workload(
             name: "W11", title: "three nodes, one paused: free locks, a contended lock, permits",
             run: { bench, _ in try await bench.oneOfThreePaused() }),
+        Workload(
+            name: "W12", title: "free locks on one node that fails over: one address, Sentinel, Cluster",
+            run: { bench, _ in try await bench.failoverNodes() }),
         Workload(name: "PEERS", title: "redlock-py, pottery and redis-py's lock; not with --quick") { try await $0.peers(on: $1) },
     ]
 }

@@ -1,0 +1,107 @@
+import CommandOutput
+import RedisServers
+import Redlock
+import RedlockNode
+
+extension Bench {
+    /// One node of the comparison, and the server that has its locks.
+    private struct Deployment {
+        let name: String
+        let url: String
+        let primary: RedisServer
+    }
+
+    /// The key prefix of all contestants. A Cluster needs it, and the others use it so that all keys are equally long.
+    private static let keyPrefix = RedlockConfiguration.defaultClusterPrefix
+    /// How long a server must be silent before a failover, so that the load of the benchmark causes none.
+    private static let failureTimeoutMilliseconds = 5000
+
+    /// W12: uncontended locks on each kind of node that fails over. Reference: a plain node.
+    ///
+    /// The plain node has a replica like the other primaries, so that the ratio leaves out the cost of replication.
+    func failoverNodes() async throws {
+        show("starting replicas, Sentinels and a Cluster")
+        try await withReplicatedServers { plain in
+            try await withReplicatedServers { managed in
+                try await withSentinelGroup(.init(downAfterMilliseconds: Self.failureTimeoutMilliseconds)) { group in
+                    try await withRedisCluster(.init(nodeTimeoutMilliseconds: Self.failureTimeoutMilliseconds)) { cluster in
+                        let shard = try await cluster.owner(ofSlot: ClusterSlots.slot(of: Self.keyPrefix.utf8))
+                        let deployments = [
+                            Deployment(name: "one address", url: managed[0].url + "?failover=20s", primary: managed[0]),
+                            Deployment(name: "Sentinel", url: group.url, primary: try await group.primary()),
+                            Deployment(name: "Cluster", url: cluster.url, primary: shard),
+                        ]
+                        try await compare(deployments, with: Deployment(name: "plain", url: plain[0].url, primary: plain[0]))
+                    }
+                }
+            }
+        }
+        note("every primary has one replica, also the plain node's. Fencing and the quarantine are on, as by default.")
+    }
+
+    private func compare(_ deployments: [Deployment], with plain: Deployment) async throws {
+        try await plain.primary.admit()
+        for deployment in deployments { try await admitTerm(of: deployment) }
+        let all = [plain] + deployments
+        let clients = try all.map { try client(of: $0) }
+        for tasks in [1, 64] {
+            let contestants = zip(all, clients).map { deployment, client in
+                // Each name is part of its contestant's keys, so all are padded to one length.
+                let name = String((deployment.name + String(repeating: " ", count: 11)).prefix(11))
+                let meter = Meter(servers: [deployment.primary], countsAllocations: false)
+                return CycleContestant(client, concurrency: tasks, name: name, meter: meter)
+            }
+            let trials = try await trials(of: contestants, "concurrency \(tasks)")
+            for (deployment, own) in zip(all, trials).dropFirst() {
+                let metrics = [Metric.rate, .acquireP50, .clientCPU, .serverCPU]
+                report("\(deployment.name), concurrency \(tasks)", metrics, of: own, to: trials[0], named: plain.name)
+            }
+        }
+        for (deployment, client) in zip(all, clients) {
+            show("\(deployment.name): counting round trips")
+            report("\(deployment.name), free locks", [.roundTrips], of: [try await countRoundTrips(of: client, to: deployment.primary)])
+        }
+        await shutdownClients()
+    }
+
+    private func client(of deployment: Deployment) throws -> Redlock {
+        var configuration = RedlockConfiguration(nodes: [deployment.url])
+        configuration.keyPrefix = Self.keyPrefix
+        return try client(configuration)
+    }
+
+    /// Has a client record the node's first term, and ends that term's pause. New servers cannot have lost a lock.
+    private func admitTerm(of deployment: Deployment) async throws {
+        _ = try client(of: deployment)
+        let deadline = ContinuousClock.now + .seconds(30)
+        while .now < deadline {
+            if let marker = TermMarker(try await deployment.primary.cli("GET", TermMarker.key(prefix: Self.keyPrefix))),
+                try await deployment.primary.command(TermMarker.command(admitting: marker.term, prefix: Self.keyPrefix)) == "1"
+            {
+                await shutdownClients()
+                return
+            }
+            try await Task.sleep(for: .milliseconds(10))
+        }
+        throw ToolFailure("no client has recorded the term of \(deployment.name)")
+    }
+
+    /// Acquires free locks one after the other, and counts how often the server reads from its sockets meanwhile.
+    ///
+    /// A request that waits for the reply to another needs a read of its own, so every round trip is counted. Replicas,
+    /// Sentinels and lookups cause reads, too, so those of an equally long idle period are subtracted.
+    private func countRoundTrips(of client: Redlock, to server: RedisServer) async throws -> Trial {
+        func reads() async throws -> Int? { ServerInfo(try await server.cli("INFO", "stats"))["total_reads_processed"].flatMap { Int($0) } }
+        var leases: [Lease] = []
+        let start = ContinuousClock.now
+        let atStart = try await reads()
+        for index in 0..<2_000 { leases.append(try await client.acquire("bench/counted/\(index)", ttl: .seconds(60))) }
+        let afterLocking = try await reads()
+        try await Task.sleep(for: start.duration(to: .now))
+        let afterIdling = try await reads()
+        for lease in leases { await lease.release() }
+        var trial = Trial(cycles: leases.count)
+        if let atStart, let afterLocking, let afterIdling { trial.serverReads = (afterLocking - atStart) - (afterIdling - afterLocking) }
+        return trial
+    }
+}
