@@ -5,7 +5,7 @@ import Testing
 /// A node that forgot its locks cannot vote (Protocol.md#votes).
 @Suite(.timeLimit(.minutes(5)), .namesSeed) struct QuarantineTests {
     /// The simulator shows that this needs the quarantine: its mutant `noQuarantine` gives the lock to two.
-    @Test(arguments: [1, 3])
+    @Test(arguments: [2, 3])
     func `a majority that restarts gives the lock to nobody before the holder's lease is over`(nodes: Int) async throws {
         try await withVirtualClient(nodes: nodes, { $0.maxTTL = .seconds(3) }) { fleet, mine in
             try await withClient(of: fleet, { $0.maxTTL = .seconds(3) }) { theirs in

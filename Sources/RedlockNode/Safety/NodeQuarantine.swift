@@ -155,7 +155,7 @@ struct NodeQuarantine {
     /// A plain server's former process is dead, so they count at once. Not so on a former replica, whose primary may live.
     var extensionsFrom: Instant {
         guard isOnlyNode, restartQuarantineEnd < .distantFuture else { return .distantFuture }
-        return termWindow?.extensionsFrom ?? .distantFuture
+        return termWindow?.extensionsFrom ?? .distantPast
     }
 
     /// Until when the server's votes count without another lookup (F1); `distantFuture` for a plain node.
