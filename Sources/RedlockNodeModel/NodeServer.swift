@@ -12,6 +12,14 @@ package struct NodeServer {
     package var allowsScripts = true
     /// The seconds that INFO adds to the true uptime.
     package var overstatedUptime: Int64 = 0
+    /// Whether the server is a replica, which refuses lock commands.
+    package var isReplica = false
+    /// Whether the first term marker on this server process needs no pause, as if an operator had run `redlock admit`.
+    package var admitsFirstTerm = false
+    /// How often the server has got a new replication ID without restarting.
+    var dataSetChanges = 0
+    /// The server process that was promoted last; nil if none was.
+    var promotedRun: Int?
     /// The holder's name that followed each token on the wire. The model stores only tokens, so GET appends the name
     /// again.
     private var holderNames: [LockToken: [UInt8]] = [:]
@@ -53,10 +61,13 @@ package struct NodeServer {
         case "EXISTS":
             let count = arguments.dropFirst().count { node.entry(Self.key(String(decoding: $0, as: UTF8.self)), at: now) != nil }
             return complaint.map(Self.error) ?? Array(":\(count)\r\n".utf8)
+        case "EVAL":
+            if let reply = replyToMarkerScript(Words(arguments[...]), at: now) { return reply }
         default: break
         }
         guard let command = command(name, arguments) else { return Self.error("ERR unknown command '\(name)'") }
         if let complaint { return Self.error(complaint) }
+        if isReplica, name != "GET", name != "PTTL" { return Self.readOnlyError }
         if name.hasPrefix("EVAL"), let script = Self.scripts[String(decoding: arguments[1], as: UTF8.self)] {
             if name == "EVAL" { node.scripts.insert(script.digest) }
             guard node.scripts.contains(script.digest) else { return Self.error("NOSCRIPT No matching script. Please use EVAL.") }
@@ -70,8 +81,8 @@ package struct NodeServer {
         _ = reply(to: AdmissionMark.command(admitting: identity).map { Array($0.utf8) }, at: now)
     }
 
-    /// A run ID of 40 digits that differs between servers and between restarts. It is the replication ID too.
-    private var runID: String { "\(10_000_000 + number)000000000000000000000000\(10_000_000 + node.run)" }
+    /// A run ID of 40 digits that differs between servers and between restarts.
+    var runID: String { "\(10_000_000 + number)000000000000000000000000\(10_000_000 + node.run)" }
 
     private func info(at now: Instant) -> String {
         """
@@ -81,7 +92,10 @@ package struct NodeServer {
         """
     }
 
-    private var replicationInfo: String { "role:master\r\nmaster_replid:\(runID)\r\nconnected_slaves:0\r\n" }
+    private var replicationInfo: String {
+        let promotion = wasPromoted ? "second_repl_offset:1\r\n" : ""
+        return "role:\(isReplica ? "slave" : "master")\r\nmaster_replid:\(replicationID)\r\n\(promotion)connected_slaves:0\r\n"
+    }
 
     // MARK: Subscriptions
 
@@ -108,7 +122,7 @@ package struct NodeServer {
         return node.handovers.map { waiter, fence, time in
             let channelID = waiter.member.wireForm.prefix(16)
             let leaseID = waiter.member.wireForm.suffix(16)
-            let proof = waiter.wantsProof ? " \(time.nanoseconds / 1_000) \(runID)" : ""
+            let proof = waiter.wantsProof ? " \(time.nanoseconds / 1_000) \(replicationID)" : ""
             let text = "\(leaseID) \(fence) \(waiter.token.wireForm)\(proof)"
             let parts = ["message", "\(LockKey.inboxPrefix)\(channelID)", text].map { Self.bulk(Array($0.utf8)) }
             return (waiter.member.high, Self.array(parts))
@@ -182,7 +196,7 @@ package struct NodeServer {
     }
 
     /// Arguments of a command by position. A missing or malformed argument reads as empty, or as 0.
-    private struct Words {
+    struct Words {
         private let arguments: ArraySlice<[UInt8]>
 
         init(_ arguments: ArraySlice<[UInt8]>) { self.arguments = arguments }
@@ -231,8 +245,8 @@ package struct NodeServer {
     }
 
     private static func status(_ text: String) -> [UInt8] { Array("+\(text)\r\n".utf8) }
-    private static func error(_ text: String) -> [UInt8] { Array("-\(text)\r\n".utf8) }
+    static func error(_ text: String) -> [UInt8] { Array("-\(text)\r\n".utf8) }
     private static func bulk(_ value: Int64) -> [UInt8] { bulk(Array("\(value)".utf8)) }
-    private static func bulk(_ value: [UInt8]) -> [UInt8] { Array("$\(value.count)\r\n".utf8) + value + Array("\r\n".utf8) }
+    static func bulk(_ value: [UInt8]) -> [UInt8] { Array("$\(value.count)\r\n".utf8) + value + Array("\r\n".utf8) }
     private static func array(_ elements: [[UInt8]]) -> [UInt8] { Array("*\(elements.count)\r\n".utf8) + elements.joined() }
 }

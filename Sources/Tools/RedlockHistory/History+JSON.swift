@@ -87,7 +87,8 @@ extension Operation.What {
                 "configured", ("nodes", Int64(settings.nodes)), ("attemptTimeout", settings.attemptTimeout.count),
                 ("maxTTL", settings.maxTTL.count), ("waiting", settings.waiting.count),
                 ("waitingForNodes", settings.waitingForNodes?.count),
-                ("recovery", settings.recovery.count), ("slack", settings.slack.count))
+                ("recovery", settings.recovery.count), ("slack", settings.slack.count),
+                ("failoverOverlap", settings.failoverOverlap?.count))
         default: put("\(self)")
         }
     }
@@ -104,6 +105,7 @@ extension Operation: Decodable {
     private enum Key: String, CodingKey {
         case at, process, lease, what, resource, until, fence, reason, orderedWithin, value, cleanWithin, token, node, by, text, assumption
         case liveBy, waiting, permits, call, impairment, nodes, attemptTimeout, maxTTL, waitingForNodes, recovery, slack
+        case failoverOverlap
     }
 
     package init(from decoder: any Decoder) throws {
@@ -156,7 +158,7 @@ extension Operation: Decodable {
                     nodes: try fields.decode(Int.self, forKey: .nodes), attemptTimeout: try span(.attemptTimeout),
                     maxTTL: try span(.maxTTL),
                     waiting: try span(.waiting), waitingForNodes: try spanIfPresent(.waitingForNodes), recovery: try span(.recovery),
-                    slack: try span(.slack)))
+                    slack: try span(.slack), failoverOverlap: try spanIfPresent(.failoverOverlap)))
         default:
             guard let plain = What.plain[name] else { throw wrong("operation \"\(name)\"") }
             what = plain

@@ -12,10 +12,12 @@ package struct RunSettings: Hashable, Sendable {
     package let recovery: Nanoseconds
     /// How much later than the library's decision an event may be recorded, or reach a healthy node.
     package let slack: Nanoseconds
+    /// X, by which the pause of a node that fails over is longer than a restart quarantine; nil if all nodes are plain.
+    package let failoverOverlap: Nanoseconds?
 
     package init(
         nodes: Int, attemptTimeout: Nanoseconds, maxTTL: Nanoseconds, waiting: Nanoseconds, waitingForNodes: Nanoseconds?,
-        recovery: Nanoseconds, slack: Nanoseconds
+        recovery: Nanoseconds, slack: Nanoseconds, failoverOverlap: Nanoseconds? = nil
     ) {
         self.nodes = nodes
         self.attemptTimeout = attemptTimeout
@@ -24,6 +26,7 @@ package struct RunSettings: Hashable, Sendable {
         self.waitingForNodes = waitingForNodes
         self.recovery = recovery
         self.slack = slack
+        self.failoverOverlap = failoverOverlap
     }
 
     /// The smallest number of nodes without which there is no quorum.
@@ -40,8 +43,8 @@ package struct RunSettings: Hashable, Sendable {
     /// the node's clock may be slewed.
     var keyLifetime: Nanoseconds { .seconds(2) + maxTTL * 9 / 8 + slack }
 
-    /// The longest quarantine, with the allowances for drift, slewing and an uptime in whole seconds.
-    var quarantine: Nanoseconds { maxTTL * 9 / 8 + .seconds(2) }
+    /// The longest quarantine or pause, with the allowances for drift, slewing and an uptime in whole seconds.
+    var quarantine: Nanoseconds { (maxTTL + (failoverOverlap ?? .zero)) * 9 / 8 + .seconds(2) }
 }
 
 /// What a fault does to a node, as one client or all of them see it.
@@ -50,6 +53,6 @@ package enum Impairment: String, Hashable, Sendable {
     case down
     /// The node may be slow, or give no votes.
     case degraded
-    /// The node is degraded, and may be quarantined afterwards: it restarts, or its clock is stepped.
+    /// The node is degraded, and may be quarantined afterwards: it restarts or fails over, or its clock is stepped.
     case restarting
 }

@@ -1,3 +1,6 @@
+import RedlockCore
+import RedlockNode
+
 /// Some rules matter only if several unlikely things happen at once. For those, seeds are drawn from fewer kinds of runs. The same
 /// runs must pass without the mutant (`simulate --focus`).
 extension Mutant {
@@ -61,6 +64,22 @@ extension Mutant {
             // Clients without scripts share no locks, and those whose locks are taken away overlap.
             options.scriptless = 0
             if options.faults == [.takeAway] { options.faults = [.cut] }
+        case .pauseOfFormerTerm:
+            // These are all runs with failovers, so this focus serves to run only those.
+            options.letNodesFailOver(drawing: &random)
+        case .lookupNeverExpires, .pauseWithoutQuarantine, .failbackUnnoticed, .nameOutlastsDelay:
+            failsOverWhileHeld(&options, &random)
+        case .extensionsCountTooEarly:
+            // The holder's key expires on the former primary before the other clients have left that.
+            failsOverWhileHeld(&options, &random)
+            // The mutant has a longer `maxTTL` in place of D. From 20 s on, that leaves W as it is.
+            options.maxTTL = 20_000_000_000
+            options.shortestTTL = options.maxTTL
+            options.failoverDelay = options.maxTTL * 3
+            options.hostile = options.failoverTiming.pause.count * 4
+            options.processes = 3
+            options.cancels = 0
+            options.extendsItself = 14
         case .removalForgotten:
             options.takeLocksAway()
         default:
@@ -68,6 +87,22 @@ extension Mutant {
         }
         // There may be fewer nodes now than when the new ones were drawn.
         options.newcomers = min(options.newcomers, options.nodes)
+    }
+
+    /// The only node fails over and nothing else goes wrong, so that its lock is held most of the time.
+    private func failsOverWhileHeld(_ options: inout SimulationOptions, _ random: inout PRNG) {
+        options = SimulationOptions()
+        options.nodes = 1
+        options.failoverNodes = 1
+        options.admitsFirstTerms = true
+        options.processes = 4
+        options.fencing = .never
+        options.maxTTL = 4_000_000_000
+        options.shortestTTL = options.maxTTL
+        options.failoverDelay = random.pick([0, options.maxTTL / 8])
+        options.hostile = options.failoverTiming.pause.count * 10
+        options.overstays = 14
+        options.ignoresStop = 14
     }
 
     private func restartsOften(_ options: inout SimulationOptions, _ random: inout PRNG) {

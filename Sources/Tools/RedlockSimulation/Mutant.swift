@@ -17,6 +17,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case formerTokenCounts, validFromHandover, handoverNotQuarantined
     case lastReaderNotWaitedFor, firstReaderEndsAll, writesWhileDowngrading
     case keptLockDeleted, removalForgotten
+    case lookupNeverExpires, pauseOfFormerTerm, pauseWithoutQuarantine, failbackUnnoticed, extensionsCountTooEarly, nameOutlastsDelay
 
     /// Which rule it breaks, and how.
     package var sentence: String { facts.sentence }
@@ -66,6 +67,12 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .writesWhileDowngrading: ("C14: a writer goes on writing until the nodes let others share the lock", nil)
         case .keptLockDeleted: ("family: the release of a lock that is to stay taken deletes it", 300)
         case .removalForgotten: ("scripts: EXTEND stores a lock again that an operator took away", 40)
+        case .lookupNeverExpires: ("F1: votes count however old the last lookup is", 100)
+        case .pauseOfFormerTerm: ("F2: a new term keeps the time in the marker that it has replicated", 100)
+        case .pauseWithoutQuarantine: ("F3: a new term pauses only for X", 100)
+        case .failbackUnnoticed: ("F4: a term is identified by its run id alone", 100)
+        case .extensionsCountTooEarly: ("F5: extensions count while the name may still lead to the former primary", 400)
+        case .nameOutlastsDelay: ("B1: the name leads to a former primary for longer than `failover` says", 100)
         }
     }
 

@@ -35,9 +35,13 @@ package struct Fault: Hashable, Sendable {
         case takeAway
         /// A new server takes the place of a node that nobody has reached yet, and an operator admits it.
         case arrive
+        /// The replica of a node that fails over is promoted. `Fault.failover` says how.
+        case failOver
+        /// The primary of a node that fails over gets a new replication ID, and keeps its data.
+        case renameDataSet
 
         package static let insideTheModel: [Kind] = allCases.filter {
-            ![.stepClock, .correctClock, .flush, .takeAway, .arrive].contains($0)
+            ![.stepClock, .correctClock, .flush, .takeAway, .arrive, .failOver, .renameDataSet].contains($0)
         }
         /// Those that concern one node, and everybody who uses it.
         static let ofOneNode: [Kind] = [.isolateNode, .crash, .amnesia, .freeze, .complain, .forgetScripts]
@@ -57,6 +61,8 @@ package struct Fault: Hashable, Sendable {
     package var step: Int64 = 0
     /// By how much a clock gains that is corrected, in parts per million.
     package var gain: Int64 = 0
+    /// How a fault of the kind `failOver` happens.
+    package var failover = Failover()
 
     /// Whether it keeps what this process and this node send in this direction from arriving.
     func blocks(_ way: Direction, _ process: Int, _ node: Int) -> Bool {
@@ -98,6 +104,8 @@ extension Fault: CustomStringConvertible {
             case .flush: "flush node \(node)"
             case .takeAway: "take the locks away"
             case .arrive: "node \(node) begins and is admitted"
+            case .failOver: "fail node \(node) over, \(failover)"
+            case .renameDataSet: "node \(node) gets a new replication id"
             }
         return "\(what), \(span)"
     }
@@ -139,8 +147,10 @@ extension Fault {
             }
             // A restart within a few milliseconds forgets the most locks that are still held.
             if kind == .amnesia || kind == .powerCut, random.chance(2, in: 3) { fault.lasts = random.between(1_000_000, 20_000_000) }
+            if kind == .renameDataSet { fault.node %= max(options.failoverNodes, 1) }
             faults.append(fault)
         }
+        if options.failoverNodes > 0 { faults += failovers(options, drawing: &random) }
         if options.clocksJump { faults += stepsBack(among: faults, options, drawing: &random) }
         for node in 0..<options.newcomers {
             faults.append(Fault(kind: .arrive, at: random.between(0, options.hostile / 4), lasts: 0, process: 0, node: node))

@@ -11,7 +11,7 @@ extension SimulatedProcess: NodeTransport {
         on eventLoop: any EventLoop
     ) {
         guard case .host(let host, _) = endpoint.address, let node = Int(host.dropFirst("node".count)) else { return }
-        let wire = SimulatedConnection(connection, process: self, node: node)
+        let wire = SimulatedConnection(connection, process: self, node: node, server: simulator.resolve(node, for: index))
         connections.append(wire)
         simulator.connect(wire)
     }
@@ -25,6 +25,8 @@ final class SimulatedConnection: NodeWire {
     let client: NodeConnection
     let process: SimulatedProcess
     let node: Int
+    /// The server to which the node's name led when the connection was opened (B2).
+    let server: SimulatedServer
     private var unsent: [UInt8] = []
 
     /// The process' end.
@@ -47,8 +49,11 @@ final class SimulatedConnection: NodeWire {
     /// How many more requests reach the node; nil while the connection is whole.
     var deliverable: Int?
 
-    init(_ client: NodeConnection, process: SimulatedProcess, node: Int) {
-        (self.client, self.process, self.node) = (client, process, node)
+    init(_ client: NodeConnection, process: SimulatedProcess, node: Int, server: SimulatedServer) {
+        self.client = client
+        self.process = process
+        self.node = node
+        self.server = server
     }
 
     var isWritable: Bool { heldToNode == 0 }

@@ -1,8 +1,9 @@
 import RedlockCore
 import RedlockNodeModel
 
-/// A node, its clock, and whether it runs.
+/// One server with its clock, and whether it runs. A plain node has one, and a node that fails over has two.
 final class SimulatedServer {
+    /// The index of the server's node.
     let number: Int
     var server: NodeServer
     var clock: SimulatedClock
@@ -30,9 +31,14 @@ final class SimulatedServer {
     /// What it knew a while ago.
     var snapshot: SimulatedNode?
 
-    init(_ node: SimulatedNode, number: Int, clock: SimulatedClock) {
+    /// The true time at which the server last became a replica.
+    var demotedAt = Int64.min
+
+    /// - Parameter isReplica: whether this is the second server of its node, which needs run IDs of its own.
+    init(_ node: SimulatedNode, number: Int, clock: SimulatedClock, isReplica: Bool = false) {
         self.number = number
-        server = NodeServer(node, number: number)
+        server = NodeServer(node, number: isReplica ? NodeSet.capacity + number : number)
+        server.isReplica = isReplica
         self.clock = clock
     }
 }

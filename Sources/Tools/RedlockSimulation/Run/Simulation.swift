@@ -46,6 +46,9 @@ package struct Simulation: Hashable, Sendable {
                 }
             }
         }
+        // A stream in which no recorded seed draws a run with failovers.
+        var failovers = PRNG(seed: ~seed &+ 11128)
+        if mutant == nil, focus == nil, failovers.chance(1, in: 5) { options.letNodesFailOver(drawing: &failovers) }
         (focus ?? mutant)?.focus(&options, drawing: &random)
         // A stream that leaves the recorded seeds as they are.
         var saving = PRNG(seed: ~seed &+ 4)
@@ -112,10 +115,14 @@ package struct SimulationResult: Hashable, Sendable {
     /// What happened at nodes and clients, one JSON object for each event.
     let steps: [String]
 
-    /// The same as `Fixtures/proof/check.py` reads it. Only the seed if an operator took locks away or clocks were stepped, which the
-    /// proof excludes, or if clocks were slewed, because the true time of a key's expiry is then unknown when it is stored.
+    /// The steps as `Fixtures/proof/check.py` reads them, or only the seed for a run that it cannot compare with the proof.
+    ///
+    /// The proof excludes forced releases and clock steps. With slewed clocks, the true time of a key's expiry is unknown
+    /// when it is stored. Failovers, and extensions after a restart of the only node (F5), have a proof of their own.
     package var stepLines: String {
-        let isComparable = !simulation.options.mayLoseKeys && !simulation.options.clocksAreCorrected
+        let options = simulation.options
+        let restartsOnlyNode = options.nodes == 1 && simulation.faults.contains { [.crash, .amnesia, .powerCut].contains($0.kind) }
+        let isComparable = !options.mayLoseKeys && !options.clocksAreCorrected && options.failoverNodes == 0 && !restartsOnlyNode
         return (["{\"seed\":\(simulation.seed)}"] + (isComparable ? steps : [])).joined(separator: "\n") + "\n"
     }
 }

@@ -79,6 +79,12 @@ package struct SimulationOptions: Hashable, Sendable {
     package var clocksAreCorrected = false
     /// Whether nodes save every write, so that there is no quarantine.
     package var savesEveryWrite = false
+    /// How many nodes fail over, with two servers behind one name: the first ones.
+    package var failoverNodes = 0
+    /// D, the longest time for which such a name may lead to its former primary.
+    package var failoverDelay: Int64 = 0
+    /// Whether an operator has admitted the nodes that fail over, so that they do not pause at first use.
+    package var admitsFirstTerms = false
 
     package init() {}
 
@@ -273,7 +279,7 @@ extension SimulationOptions: CustomStringConvertible {
             + (asksAtOnce ? ", all ask at once" : "") + (clocksJump ? ", clocks jump" : "")
             + (clocksAreCorrected ? ", clocks are corrected" : "") + (savesEveryWrite ? ", no quarantine" : "")
             + (hasLongOutages ? ", long outages" : "") + (workload == .mixed ? "" : ", workload \(workload.rawValue)")
-            + (waitingForNodes.map { ", waiting \(ms($0)) for nodes" } ?? "")
+            + failoverDescription + (waitingForNodes.map { ", waiting \(ms($0)) for nodes" } ?? "")
             + ", hostile for \(ms(hostile)), \(faultCount) faults of [\(faults.map(\.rawValue).joined(separator: " "))]"
     }
 }

@@ -58,6 +58,10 @@ extension Simulator {
             start(server)
             server.server.admit(at: server.clock.reading(at: now))
             steps?.admit(fault.node, at: now)
+        case .failOver: failOver(fault)
+        case .renameDataSet:
+            // Redis also forgets a promotion when it changes the ID, but not as soon after it as a run could (B2).
+            if !server.server.wasPromoted { server.server.changeReplicationID() }
         case .takeAway: for resource in 0..<options.resources { takeAway(LockKey(SimulatedClient.resource(resource))) }
         }
     }
@@ -79,7 +83,7 @@ extension Simulator {
     }
 
     /// Plans the end of a fault. Calm ends every fault by itself.
-    private func end(_ fault: Fault, _ body: @escaping () -> Void) {
+    func end(_ fault: Fault, _ body: @escaping () -> Void) {
         queue.push(at: now + fault.lasts) {
             guard !self.isCalm else { return }
             self.say("ends: \(fault)")
@@ -88,7 +92,7 @@ extension Simulator {
     }
 
     private func correct(_ fault: Fault, by gain: Int64) {
-        for server in servers where fault.direction == .both || fault.direction == .toNode && server.number == fault.node {
+        for server in allServers where fault.direction == .both || fault.direction == .toNode && server.number == fault.node {
             server.clock.correct(by: gain, at: now)
         }
         if fault.direction == .toProcess { processes[fault.process].correctedClock.correct(by: gain, at: now) }
@@ -101,7 +105,7 @@ extension Simulator {
 
     // MARK: Nodes
 
-    private func crash(_ server: SimulatedServer, _ fault: Fault) {
+    func crash(_ server: SimulatedServer, _ fault: Fault) {
         guard server.isUp else { return }
         serverDied(server)
         (server.isUp, server.isFrozen, server.inbox) = (false, false, [])
@@ -113,7 +117,7 @@ extension Simulator {
         queue.push(at: now + fault.lasts) { self.start(server) }
     }
 
-    private func start(_ server: SimulatedServer) {
+    func start(_ server: SimulatedServer) {
         guard !server.isUp else { return }
         server.isUp = true
         if mutant == .uptimeOfOldConnection { server.server.overstatedUptime += server.node.uptime(at: server.clock.reading(at: now)) }
@@ -217,7 +221,7 @@ extension Simulator {
         isCalm = true
         record(.note("calm"))
         weather = []
-        for server in servers {
+        for server in allServers {
             server.server.complaint = nil
             server.clock.correct(by: 0, at: now)
             thaw(server)
@@ -233,7 +237,7 @@ extension Simulator {
         let settled = options.quarantine.count * 11 / 10 + options.maxTTL + options.stallTimeout + options.spike + 11_000_000_000
         // Keys live longer by every step back.
         let stepsBack = faults.filter { $0.kind == .stepClock && $0.step < 0 }.reduce(0) { $0 - $1.step }
-        queue.push(at: now + settled + stepsBack) { self.heal() }
+        queue.push(at: now + settled + stepsBack + timeToSettleFailovers) { self.heal() }
     }
 
     /// From here on, every request for a lock is granted, and released keys are deleted at once.
@@ -263,7 +267,7 @@ extension Simulator {
     }
 
     func configuration(of process: Int) -> RedlockConfiguration {
-        var configuration = RedlockConfiguration(nodes: servers.indices.map { "redis://node\($0)" })
+        var configuration = RedlockConfiguration(nodes: servers.indices.map(url(of:)))
         configuration.maxTTL = .nanoseconds(maxTTL(of: process))
         configuration.driftFactor = mutant == .noDrift ? 0 : Double(options.drift.partsPerMillion) / 1_000_000
         configuration.quarantinesRestartedNodes = !options.savesEveryWrite && mutant != .noQuarantine
@@ -278,6 +282,7 @@ extension Simulator {
         if !configuration.usesScripts { configuration.fencing = false }
         configuration.holderName = process.isMultiple(of: 3) ? HolderName("process-\(process)") : nil
         configuration.lanes = options.lanes
+        if mutant == .extensionsCountTooEarly { configuration.maxTTL += .nanoseconds(options.failoverDelay * 9 / 8) }
         return configuration
     }
 }

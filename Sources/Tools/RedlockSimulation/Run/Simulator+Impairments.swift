@@ -1,6 +1,7 @@
 import Redlock
 import RedlockCore
 import RedlockHistory
+import RedlockNode
 
 /// Tells the checkers when nodes could not vote, so that they can judge refusals and `Redlock.outage`.
 extension Simulator {
@@ -10,14 +11,18 @@ extension Simulator {
         // Timers follow the corrected clock, and the longest wait is three times `maxTTL`.
         let slewing = options.clocksAreCorrected ? options.maxTTL * 3 / 11 : 0
         // After a clock step, each of a call's last two attempts may wait two seconds for a delayed grant (C4).
-        let delayedGrants: Int64 = options.clocksJump ? 4_000_000_000 : 0
+        // To a client, the clock of a promoted server looks like a step of the former primary's.
+        let changesClocks = options.failoverNodes > 0 && (options.nodeSpread > 0 || options.gainMax > 0 || options.clocksAreCorrected)
+        let delayedGrants: Int64 = options.clocksJump || changesClocks ? 4_000_000_000 : 0
         let settings = RunSettings(
             nodes: options.nodes, attemptTimeout: Nanoseconds(options.attemptTimeout), maxTTL: Nanoseconds(options.maxTTL),
             waiting: Nanoseconds(configuration(of: 0).waiting), waitingForNodes: options.waitingForNodes.map { Nanoseconds($0) },
             recovery: .seconds(3) + Nanoseconds(options.retryCap),
-            slack: .milliseconds(5) + Nanoseconds(roundTrips + slewing + delayedGrants))
+            slack: .milliseconds(5) + Nanoseconds(roundTrips + slewing + delayedGrants),
+            failoverOverlap: options.failoverNodes > 0 ? options.failoverTiming.overlap : nil)
         record(.configured(settings))
         if !isQuick { impair(servers.indices, .degraded, until: options.hostile + options.spike + options.delayMax * 8) }
+        if !options.admitsFirstTerms { impair(0..<options.failoverNodes, .restarting, until: 0) }
         if options.hasAlias { impair([options.nodes - 1], .degraded, until: .max) }
         for fault in faults where fault.kind == .arrive { impair([fault.node], .down, until: fault.at) }
     }
@@ -38,19 +43,28 @@ extension Simulator {
             impair(servers.indices, .degraded, until: now + options.stallTimeout + backOff, for: fault.process)
         case .freeze, .complain:
             impair([fault.node], .degraded, until: end)
-            impair([fault.node], .down, until: earliestRecovery(of: fault.node))
+            if fault.node >= options.failoverNodes { impair([fault.node], .down, until: earliestRecovery(of: fault.node)) }
         case .crash, .amnesia, .powerCut:
             // Without a quarantine, or with an admission, a restarted node votes at once.
             let isQuarantined = mutant == nil && !options.savesEveryWrite && options.newcomers == 0
             for node in fault.kind == .powerCut ? Array(servers.indices) : [fault.node] {
                 impair([node], .restarting, until: end)
+                // The other server of a node that fails over may vote meanwhile.
+                if node < options.failoverNodes { continue }
                 impair([node], .down, until: earliestRecovery(of: node) + (isQuarantined ? options.maxTTL * 9 / 10 : 0))
             }
         case .stepClock:
             // Keys live longer by every step back.
             let stepsBack = faults.filter { $0.kind == .stepClock && $0.node == fault.node }.reduce(0) { $0 + max(-$1.step, 0) }
             impair([fault.node], .restarting, until: now + stepsBack)
-        case .pause, .suspend, .kill, .shutDown, .forgetScripts, .correctClock, .flush, .takeAway, .arrive: break
+        case .failOver:
+            // The name may lead a client back and forth for D, and that client may stay with the former primary for W more.
+            impair([fault.node], .restarting, until: now + Self.shortestTimeAsReplica + options.failoverTiming.overlap.count)
+        // The term goes on only if a client has looked it up within the last W (F4b).
+        case .renameDataSet: impair([fault.node], .restarting, until: now)
+        // The lookups of a process expire while it is paused.
+        case .pause, .suspend: impair(0..<options.failoverNodes, .degraded, until: end, for: fault.process)
+        case .kill, .shutDown, .forgetScripts, .correctClock, .flush, .takeAway, .arrive: break
         }
     }
 
@@ -61,7 +75,7 @@ extension Simulator {
         return ends.filter { $0 >= now }.reduce(options.hostile, min)
     }
 
-    private func impair(_ nodes: some Sequence<Int>, _ impairment: Impairment, until end: Int64, for process: Int = Operation.world) {
+    func impair(_ nodes: some Sequence<Int>, _ impairment: Impairment, until end: Int64, for process: Int = Operation.world) {
         // The second name of a server is degraded for the whole run, and never certainly down.
         for node in nodes where !(options.hasAlias && node == options.nodes - 1 && impairment == .down) {
             record(.impaired(node: node, until: Instant(nanoseconds: end), impairment), process: process)

@@ -29,8 +29,8 @@ extension Simulator {
         queue.push(at: now + delay(process.index, node)) {
             // A packet that is lost here gets no answer. The client gives up after its timeout.
             if self.isBlocked(.toNode, connection) || self.isBlocked(.toProcess, connection) { return }
-            let isUp = self.server(node).isUp
-            if isUp { connection.run = self.server(node).node.run }
+            let isUp = connection.server.isUp
+            if isUp { connection.run = connection.server.node.run }
             self.queue.push(at: self.now + self.delay(process.index, node), in: process) {
                 guard isUp else { return connection.client.couldNotConnect(NodeFault(.notConnected, "cannot be reached")) }
                 connection.client.accepted(over: connection)
@@ -82,7 +82,7 @@ extension Simulator {
     // MARK: At the node
 
     func arriveAtNode(_ connection: SimulatedConnection) {
-        let server = server(connection.node)
+        let server = connection.server
         if isBlocked(.toNode, connection) {
             connection.heldToNode += 1
             return
@@ -126,6 +126,7 @@ extension Simulator {
         if options.hasNoLine, arguments.count > 1, arguments[1].elementsEqual(LockScripts.enqueue.digest.utf8) {
             return Array("-NOPERM this user has no permissions to run the 'zadd' command\r\n".utf8)
         }
+        if index < options.failoverNodes, let reply = replyAboutTerm(to: arguments, on: server, at: wall) { return reply }
         let reply = server.server.reply(to: arguments, at: wall) { command, node in
             self.watch(command, process: connection.process.index)
             guard let (key, givenBack) = command.subject else { return node.apply(command, at: wall) }
@@ -189,7 +190,7 @@ extension Simulator {
     /// The server's end is gone, with everything it had not read.
     func serverDied(_ server: SimulatedServer) {
         for process in processes {
-            for connection in process.connections where self.server(connection.node) === server && connection.run == server.node.run {
+            for connection in process.connections where connection.server === server && connection.run == server.node.run {
                 answer(nil, over: connection)
             }
         }

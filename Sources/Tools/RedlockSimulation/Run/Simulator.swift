@@ -1,6 +1,7 @@
 import Redlock
 import RedlockCore
 import RedlockHistory
+import RedlockNode
 import RedlockNodeModel
 import VirtualTime
 
@@ -27,7 +28,10 @@ final class Simulator: @unchecked Sendable {
     /// True time: nanoseconds since the beginning.
     var now: Int64 = 0
     var queue = EventQueue()
+    /// The current primary of each node.
     var servers: [SimulatedServer] = []
+    /// The other server of each node that fails over.
+    var standbys: [Standby] = []
     var processes: [SimulatedProcess] = []
     /// Dead processes. Their tasks end when the run is over.
     var buried: [SimulatedProcess] = []
@@ -76,6 +80,7 @@ final class Simulator: @unchecked Sendable {
             if mutant == .quarantineShortByASecond { server.server.overstatedUptime = 1 }
             servers.append(server)
         }
+        for number in 0..<options.failoverNodes { addStandby(to: number, drawing: &births) }
         for fault in faults where fault.kind == .arrive { servers[fault.node].isUp = false }
     }
 
@@ -110,7 +115,7 @@ final class Simulator: @unchecked Sendable {
         let areApart = zip(forgets, forgets.dropFirst()).allSatisfy { $1 - $0 >= options.maxTTL }
         // One that is forgotten while it is made is noticed only when the time to connect is over.
         let areMade = forgets.allSatisfy { $0 >= 1_000_000_000 }
-        return isQuick && areApart && areMade && faults.allSatisfy { gentle.contains($0.kind) }
+        return options.failoverNodes == 0 && isQuick && areApart && areMade && faults.allSatisfy { gentle.contains($0.kind) }
     }()
 
     /// Whether messages are fast enough for every lease, and clocks steady enough.
@@ -118,6 +123,8 @@ final class Simulator: @unchecked Sendable {
         let shortest = min(options.attemptTimeout, options.shortestTTL)
         // With little room at the nodes, a burst of requests takes a round trip for each.
         let roundTrips: Int64 = options.inFlightLimit < 40 ? 96 : 16
+        // A lookup takes three round trips, and several must fit into its validity.
+        if options.failoverNodes > 0, options.delayMax * 32 > options.failoverTiming.lookupValidity.count { return false }
         // Noticing a connection that is forgotten, or a node that is silent, takes a while.
         return options.delayMax * roundTrips < shortest && (faults.isEmpty || shortest >= 400_000_000) && options.spikeEvery == 0
     }

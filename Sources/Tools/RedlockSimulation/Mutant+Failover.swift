@@ -1,0 +1,28 @@
+import RedlockCore
+import RedlockNode
+import RedlockNodeModel
+
+/// The mutants of the failover rules, as servers that mislead a correct client.
+extension Mutant {
+    /// The marker that this mutant stores when `marker` begins a new term; nil if it stores the right one.
+    func alter(_ marker: TermMarker, replacing old: TermMarker?, _ options: SimulationOptions) -> TermMarker? {
+        guard let old else { return nil }
+        let since: Nanoseconds
+        switch self {
+        case .pauseOfFormerTerm: since = old.since
+        case .pauseWithoutQuarantine: since = marker.since - options.quarantine
+        case .failbackUnnoticed where old.term.runID == marker.term.runID: since = old.since
+        default: return nil
+        }
+        return TermMarker(term: marker.term, since: since, lookedUp: marker.lookedUp, isFirst: false)
+    }
+
+    /// The reply with which this mutant answers a reading of the term marker; nil for the right reply, and for other commands.
+    func replyAboutTerm(to arguments: [[UInt8]], on server: inout NodeServer, at now: Instant) -> [UInt8]? {
+        guard self == .lookupNeverExpires, arguments.first == Array("GET".utf8), let marker = server.termMarker() else { return nil }
+        // Every client believes that another one has just made a lookup.
+        let lookedUp = now - Instant(nanoseconds: 0)
+        server.setTermMarker(TermMarker(term: marker.term, since: marker.since, lookedUp: lookedUp, isFirst: marker.isFirst))
+        return server.reply(to: arguments, at: now)
+    }
+}

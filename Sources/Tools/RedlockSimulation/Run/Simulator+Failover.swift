@@ -1,0 +1,134 @@
+import RedlockCore
+import RedlockHistory
+import RedlockNode
+import RedlockNodeModel
+import VirtualTime
+
+// A node that fails over is a name with two servers, each with its own clock. `Simulator.servers` has the current
+// primary, on which all faults of servers act, and `Simulator.standbys` has the other one. A failover swaps them, so
+// every second one is a failback.
+//
+// Replication is modelled only by its result: at its promotion, the replica gets the primary's current data, an older
+// snapshot, or nothing. A connection stays with its server, so a former primary that goes on serves its old clients
+// until they leave by themselves. For up to D, the name also leads new connections there.
+
+/// The server of a node that is not its current primary: a replica, or a former primary that has not stepped down.
+struct Standby {
+    let server: SimulatedServer
+    /// Until when the node's name may still lead to this server.
+    var keepsNameUntil: Int64 = 0
+    /// The process that the name always leads here until then. It leads the others here now and then.
+    var staleProcess = 0
+}
+
+extension Simulator {
+    /// How long a server is a replica at least. Clients rely on 20 ms (`VoteVerifier.roleProofLifetime`).
+    static let shortestTimeAsReplica: Int64 = 20_000_000
+
+    /// The primaries and the standbys.
+    var allServers: [SimulatedServer] { servers + standbys.map(\.server) }
+
+    /// How much longer the nodes need to vote again after the last fault if they fail over.
+    var timeToSettleFailovers: Int64 { options.failoverNodes == 0 ? 0 : options.failoverTiming.overlap.count * 9 / 4 }
+
+    /// The URL under which clients know a node.
+    func url(of node: Int) -> String {
+        guard node < options.failoverNodes else { return "redis://node\(node)" }
+        let delay = mutant == .extensionsCountTooEarly ? 0 : options.failoverDelay
+        return "redis://node\(node)?failover=\(delay / 1_000_000)ms"
+    }
+
+    /// Gives a node a replica.
+    func addStandby(to node: Int, drawing random: inout PRNG) {
+        let clock = SimulatedClock(
+            offset: Self.epoch + random.between(0, options.nodeSpread), gain: random.between(-options.gainMax, options.gainMax))
+        let replica = SimulatedNode(startedAt: servers[node].node.startedAt)
+        standbys.append(Standby(server: SimulatedServer(replica, number: node, clock: clock, isReplica: true)))
+        servers[node].server.admitsFirstTerm = options.admitsFirstTerms
+    }
+
+    /// The server to which a node's name leads a new connection of a process.
+    func resolve(_ node: Int, for process: Int) -> SimulatedServer {
+        guard node < standbys.count, now < standbys[node].keepsNameUntil else { return server(node) }
+        let isStale = process == standbys[node].staleProcess || network.chance(1, in: 8)
+        return isStale ? standbys[node].server : servers[node]
+    }
+
+    // MARK: Failing over
+
+    /// Promotes a node's standby. A former primary first becomes a replica, because the name may return only to one (B1).
+    func failOver(_ fault: Fault) {
+        guard !isCalm else { return }
+        let successor = standbys[fault.node].server
+        start(successor)
+        demote(successor)
+        let earliest = successor.demotedAt + Self.shortestTimeAsReplica
+        guard now >= earliest else {
+            queue.push(at: earliest) { self.failOver(fault) }
+            return
+        }
+        let former = servers[fault.node]
+        promote(successor, after: former, with: fault.failover.data)
+        servers[fault.node] = successor
+        let staleFor = mutant == .nameOutlastsDelay ? fault.lasts : fault.failover.staleFor
+        standbys[fault.node] = Standby(server: former, keepsNameUntil: now + staleFor, staleProcess: fault.process)
+        say("node \(fault.node) has a new primary")
+        retire(former, by: fault)
+        recordPause(of: fault.node)
+    }
+
+    private func promote(_ successor: SimulatedServer, after former: SimulatedServer, with data: Fault.Failover.ReplicatedData) {
+        switch data {
+        case .current: successor.server.promote(with: former.node)
+        case .lagging: successor.server.promote(with: former.snapshot ?? former.node)
+        case .own: successor.server.promote(with: successor.node)
+        }
+        successor.snapshot = successor.node
+    }
+
+    private func retire(_ former: SimulatedServer, by fault: Fault) {
+        switch fault.failover.formerPrimary {
+        case .crashes:
+            crash(former, fault)
+            demote(former)
+        case .stepsDown:
+            demote(former)
+        case .goesOn:
+            end(fault) { if self.standbys[fault.node].server === former { self.demote(former) } }
+        }
+    }
+
+    /// Makes a server a replica. Its connections stay open, as after `REPLICAOF`.
+    private func demote(_ server: SimulatedServer) {
+        guard !server.server.isReplica else { return }
+        server.server.isReplica = true
+        server.demotedAt = now
+    }
+
+    /// Tells the checkers that a node that has just failed over certainly grants nothing from X later until its pause ends.
+    private func recordPause(of node: Int) {
+        guard mutant == nil else { return }
+        let timing = options.failoverTiming
+        // The pause is measured by a clock that may be a twelfth too fast.
+        let end = now + timing.pause.count * 9 / 10
+        queue.push(at: now + timing.overlap.count) { self.impair([node], .down, until: end) }
+    }
+
+    // MARK: The term marker
+
+    /// Executes a command that records a term, or whose reply a mutant of the failover rules changes; nil for other commands.
+    func replyAboutTerm(to arguments: [[UInt8]], on server: SimulatedServer, at wall: Instant) -> [UInt8]? {
+        guard NodeServer.recordsTerm(arguments) else { return mutant?.replyAboutTerm(to: arguments, on: &server.server, at: wall) }
+        let before = server.server.termMarker()
+        let reply = server.server.reply(to: arguments, at: wall)
+        guard let after = server.server.termMarker(), after.term != before?.term else { return reply }
+        say("\(server === servers[server.number] ? "node" : "the former primary of node") \(server.number) records a new term")
+        if let altered = mutant?.alter(after, replacing: before, options) {
+            server.server.setTermMarker(altered)
+            return server.server.reply(to: ["GET", TermMarker.key(prefix: "")].map { Array($0.utf8) }, at: wall)
+        }
+        // A request that was under way during a change of the replication ID records a term that is over, and restarts the pause.
+        if after.term.replicationID != server.server.replicationID { impair([server.number], .restarting, until: now) }
+        return reply
+    }
+}
