@@ -118,6 +118,35 @@ public final class TestFleet: Sendable {
         await settle()
     }
 
+    /// Fails a node over, counted from 1: its connections break, and a promoted replica that lacks all locks takes its address.
+    ///
+    /// Set `failover` in the client's configuration, as for a managed Redis. The node then grants no locks for a little
+    /// longer than `failover` + `maxTTL` + W, where W is a quarter of `maxTTL` and at most 5 s. If it is the only node, a
+    /// holder keeps its lock if it can wait for `failover` + W with its next extension. A client without the setting never
+    /// counts the votes of a promoted replica.
+    ///
+    /// ```swift
+    /// try await TestFleet.inVirtualTime(nodes: 1, skipsIdleTime: true) { fleet in
+    ///     var configuration = fleet.configuration
+    ///     configuration.failover = .seconds(2)
+    ///     let redlock = try Redlock(configuration: configuration)
+    ///     try await redlock.withLock("orders/42", ttl: .seconds(30)) {
+    ///         try await fleet.failOver(node: 1)
+    ///         await fleet.advance(by: .seconds(60))
+    ///         #expect(!Task.isCancelled)
+    ///     }
+    /// }
+    /// ```
+    ///
+    /// For an outage before the promotion, call ``kill(node:)`` or ``pause(node:)`` first. Unlike a real node, a node of a
+    /// fleet does not pause at its first use.
+    public func failOver(node number: Int) async throws {
+        guard let node = await node(number) else { throw noSuchNode(number) }
+        await settle()
+        try await node.failOver()
+        await settle()
+    }
+
     /// Freezes a node, counted from 1. The node accepts connections, but executes no command until ``resume(node:)``.
     public func pause(node number: Int) async { await on(number) { $0.isPaused = true } }
 

@@ -36,6 +36,7 @@ final class InProcessNode: @unchecked Sendable {
         self.eventLoop = eventLoop
         self.clock = clock
         server = NodeServer(SimulatedNode(startedAt: clock() - Self.initialUptime), number: number)
+        server.admitsFirstTerm = true
     }
 
     /// Listens on a port of 127.0.0.1. The first call picks a free port, and restarts reuse it.
@@ -80,6 +81,7 @@ final class InProcessNode: @unchecked Sendable {
 
     func wipe() {
         takenByTest = [:]
+        server.admitsFirstTerm = false
         apply(.flush)
     }
 
@@ -155,6 +157,25 @@ final class InProcessNode: @unchecked Sendable {
         await run { node in
             node.isUp = true
             node.server.node.restart(at: node.clock(), with: nil)
+        }
+    }
+
+    /// Replaces the server, whether it is up or killed, by a promoted replica that has copied no locks.
+    func failOver() async throws {
+        if await run({ !$0.isUp && $0.listener != nil }) { try await listen() }
+        await run { node in
+            for connection in node.connections { connection.close() }
+            node.connections = []
+            node.takenByTest = [:]
+            node.isUp = true
+            node.isPaused = false
+            // The term markers are old enough to have been copied. They show clients that this is not the node's first use.
+            var copy = SimulatedNode(startedAt: node.clock())
+            copy.keys = node.server.node.keys.filter { key, _ in
+                if case .lock(let key) = key { key.name.hasPrefix("\(LockKey.admittedName):") } else { false }
+            }
+            node.server.node.restart(at: node.clock(), with: nil)
+            node.server.promote(with: copy)
         }
     }
 
