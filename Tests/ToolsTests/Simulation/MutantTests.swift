@@ -19,6 +19,15 @@ struct MutantTests {
         Issue.record("\(mutant.rawValue) (\(mutant.sentence)) survived \(bound) seeds")
     }
 
+    @Test("A name that leads to a former primary for longer than its URL says gives a lock to two holders")
+    func nameOutlastsDelay() async throws {
+        for seed in try 1...UInt64(#require(Mutant.nameOutlastsDelay.bound)) {
+            let result = await Simulation(seed: seed, mutant: .nameOutlastsDelay).runAside()
+            if result.judgement.violated?.checker == "mutual exclusion" { return }
+        }
+        Issue.record("no run had two holders")
+    }
+
     @Test("Whatever the focus, no node forgets anything in runs without a quarantine")
     func withoutQuarantine() {
         let all = Mutant.allCases.flatMap { focus in (1...300).map { Simulation(seed: $0, focus: focus).options } }

@@ -60,6 +60,14 @@ struct SeedTests {
         #expect(kinds.count == 3 * 5 * 2)
     }
 
+    @Test("A fifth of the seeds have failovers: of the only node, and of one, two or all of three, also with slewed clocks")
+    func failovers() {
+        let runs = (1...2_000).map { Simulation(seed: $0).options }.filter { $0.failoverNodes > 0 }
+        #expect((350...450).contains(runs.count))
+        #expect(Set(runs.map { [$0.failoverNodes, $0.nodes] }) == [[1, 1], [1, 3], [2, 3], [3, 3]])
+        #expect(runs.contains { $0.clocksAreCorrected && $0.usesFamily })
+    }
+
     @Test("A step of a node's clock or a flush is outside the model, whatever comes of it")
     func outside() async {
         for kind in [Fault.Kind.stepClock, .flush] {

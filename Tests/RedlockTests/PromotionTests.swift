@@ -1,0 +1,98 @@
+import Redlock
+import RedlockTesting
+import Testing
+
+/// Nodes that fail over, and holders that outlive the loss of their only node's data (Protocol.md#nodes-that-fail-over).
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct PromotionTests {
+    /// With these settings, Q is 20.2 s and W is 5 s. X is 7 s, and 7.7 s with the allowances for a fast clock.
+    @Sendable private static func failsOver(_ configuration: inout RedlockConfiguration) {
+        configuration.maxTTL = .seconds(20)
+        configuration.failover = .seconds(2)
+    }
+
+    @Test(arguments: [LockMode.exclusive, .shared])
+    func `a holder keeps its lock when its only node fails over`(mode: LockMode) async throws {
+        try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, mine in
+            try await mine.withLock("r", mode, ttl: .seconds(20)) { lease in
+                try await fleet.failOver(node: 1)
+                try await withClient(of: fleet, Self.failsOver) { theirs in
+                    let error = await #expect(throws: RedlockError.self) {
+                        try await theirs.acquire("r", ttl: .seconds(5), waiting: .seconds(60))
+                    }
+                    #expect(error?.code == .contended)
+                }
+                #expect(fleet.elapsed >= .seconds(60))
+                #expect(lease.isValid && !Task.isCancelled)
+            }
+        }
+    }
+
+    @Test func `a holder whose lease ends before the former primary's votes do loses its lock`() async throws {
+        try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, redlock in
+            let lease = try await redlock.acquire("r", ttl: .seconds(6), options: .extending)
+            try await fleet.failOver(node: 1)
+            #expect(await lease.waitForLoss() == .unreachable)
+            #expect(fleet.elapsed < .seconds(6))
+        }
+    }
+
+    @Test(arguments: [1, 3])
+    func `new locks pause for X plus Q after a failover, and then get larger fencing tokens`(nodes: Int) async throws {
+        try await withVirtualClient(nodes: nodes, Self.failsOver) { fleet, redlock in
+            let first = try await redlock.acquire("r", ttl: .seconds(5))
+            await first.release()
+            for node in 1...nodes { try await fleet.failOver(node: node) }
+            let promotedAt = fleet.elapsed
+            await fleet.advance(by: .seconds(5))
+            #expect(redlock.outage?.description.contains("failed over") == true, "\(String(describing: redlock.outage))")
+            let second = try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(60))
+            #expect((Duration.milliseconds(27_800) ... .seconds(30)).contains(fleet.elapsed - promotedAt))
+            #expect(second.fencingToken > first.fencingToken)
+            await second.release()
+        }
+    }
+
+    @Test func `one of three nodes that fails over causes no pause and no loss`() async throws {
+        try await withVirtualClient(nodes: 3, Self.failsOver) { fleet, redlock in
+            let held = try await redlock.acquire("held", ttl: .seconds(3), options: .extending)
+            await fleet.kill(node: 2)
+            try await fleet.failOver(node: 2)
+            for _ in 0..<30 {
+                let askedAt = fleet.elapsed
+                try await redlock.withLock("r", ttl: .seconds(3)) {}
+                #expect(fleet.elapsed == askedAt)
+                await fleet.advance(by: .seconds(1))
+            }
+            #expect(held.isValid)
+            #expect(await fleet.nodes(holding: "held") == 3)
+            await held.release()
+        }
+    }
+
+    @Test func `a client without the setting counts no votes of a promoted replica`() async throws {
+        try await withVirtualClient(nodes: 1, { $0.maxTTL = .seconds(3) }) { fleet, redlock in
+            let lease = try await redlock.acquire("r", ttl: .seconds(3), options: .extending)
+            try await fleet.failOver(node: 1)
+            #expect(await lease.waitForLoss() == .unreachable)
+            let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(3), waiting: .seconds(30)) }
+            #expect(error?.code == .unreachable)
+        }
+    }
+
+    @Test(arguments: [LockMode.exclusive, .shared])
+    func `a holder keeps its lock when its only node restarts empty`(mode: LockMode) async throws {
+        try await withVirtualClient(nodes: 1, { $0.maxTTL = .seconds(3) }) { fleet, mine in
+            try await mine.withLock("r", mode, ttl: .seconds(3)) { lease in
+                try await fleet.restartNow(node: 1)
+                try await withClient(of: fleet, { $0.maxTTL = .seconds(3) }) { theirs in
+                    let error = await #expect(throws: RedlockError.self) {
+                        try await theirs.acquire("r", ttl: .seconds(1), waiting: .seconds(15))
+                    }
+                    #expect(error?.code == .contended)
+                }
+                #expect(fleet.elapsed >= .seconds(15))
+                #expect(lease.isValid && !Task.isCancelled)
+            }
+        }
+    }
+}
