@@ -2,7 +2,7 @@ package import RedlockCore
 
 /// A property that every history must have.
 package struct Checker: Sendable {
-    /// A few words, unique, for tables.
+    /// The checker's unique name in reports.
     package let name: String
     /// Whether a violation is one of progress instead of safety.
     package let isLiveness: Bool
@@ -15,19 +15,20 @@ package struct Checker: Sendable {
     }
 }
 
-/// What only some histories tell. Without it, a checker would find nothing wrong in any.
+/// Events that only some histories record. A checker that needs them would find nothing wrong in the others.
 package enum Need: Sendable {
     /// Each key that a node stores or deletes.
     case keys
-    /// What happens inside a client: places in line, leases that extend themselves, beginnings of bodies, and which calls are made at once.
+    /// Events inside a client: queue entries, leases that extend themselves, starts of bodies, and which calls are made
+    /// at once.
     case steps
 }
 
-/// What a checker looks at, and what it has found.
+/// A history as the checkers read it, and the evidence that one checker has found.
 struct Search {
     let history: History
     let operations: [Operation]
-    /// In the order of the grants, and by their numbers.
+    /// The leases in the order of their grants. `byID` has them by their numbers.
     let leases: [HeldLease]
     let byID: [Int: HeldLease]
     /// Nil in a history without `Operation.What.configured`.
@@ -74,7 +75,7 @@ package struct Judgement: Hashable, Sendable {
         package let verdict: Verdict
     }
 
-    /// What the verdicts come down to.
+    /// The summary of all verdicts on a history.
     package enum Conclusion: String, Hashable, Sendable {
         case clean, unsafe, notLive, unknown
         /// The run broke an assumption, so findings are neither a pass nor a failure.

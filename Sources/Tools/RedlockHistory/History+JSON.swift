@@ -29,7 +29,7 @@ extension History {
     }
 }
 
-/// Why a line is no operation.
+/// The reason why a line of a history cannot be parsed.
 package struct JSONLineError: Error, Hashable, Sendable, CustomStringConvertible {
     fileprivate let reason: String
 
@@ -44,7 +44,7 @@ extension Operation {
 }
 
 extension Operation.What {
-    /// Its name, and the fields that belong to it.
+    /// The operation's name and fields, as a part of a JSON object.
     fileprivate var json: String {
         func put(_ name: String, _ fields: (String, Int64?)...) -> String {
             "\"\(name)\"" + fields.compactMap { key, value in value.map { ",\"\(key)\":\($0)" } }.joined()
@@ -93,7 +93,7 @@ extension Operation.What {
         }
     }
 
-    /// Those that say nothing more, by their names.
+    /// The operations without fields, by their names.
     fileprivate static let plain = Dictionary(
         uniqueKeysWithValues: [
             Self.unknown, .mustStop, .lost, .released, .keepsItself, .shares, .entered, .acted, .wrote, .turnedAway, .died, .paused,

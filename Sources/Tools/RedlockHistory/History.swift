@@ -52,7 +52,7 @@ package struct HeldLease: Hashable, Sendable {
     package let process: Int
     package let resource: String
     package let grantedAt: Instant
-    /// The last end of validity.
+    /// The end of the lease's validity, after all extensions.
     package internal(set) var validUntil: Instant
     package let fence: UInt64
     /// When the holder was first told to stop.
@@ -67,12 +67,12 @@ package struct HeldLease: Hashable, Sendable {
 
     mutating func end(at instant: Instant) { if endedAt == nil { endedAt = instant } }
 
-    /// Until when the holder may have relied on it.
+    /// Until when the holder may have relied on the lease.
     package var reliedOnUntil: Instant { min(validUntil, endedAt ?? .distantFuture) }
 
-    /// Until when the holder may have relied on having it alone.
+    /// Until when the holder may have relied on being the only one.
     package var aloneUntil: Instant { min(reliedOnUntil, sharedSince ?? .distantFuture) }
 
-    /// Whether it is the holder's alone from the beginning.
+    /// Whether the lease was granted as an exclusive one.
     package var isAlone: Bool { sharedSince != grantedAt }
 }

@@ -6,9 +6,9 @@ package import RedlockCore
 /// even if a holder uses another clock.
 package struct Operation: Hashable, Sendable {
     package var at: Instant
-    /// The process it happened in; `world` for nodes and network.
+    /// The process in which the operation happened; `world` for the nodes and the network.
     package var process: Int
-    /// The handle it is about, unique in a history; 0 for none.
+    /// The lease that the operation concerns, unique in a history; 0 for none.
     package var lease: Int
     package var what: What
 
@@ -20,20 +20,20 @@ package struct Operation: Hashable, Sendable {
 
     package enum What: Hashable, Sendable {
         // What a holder asked for and was told. An acquire ends in granted, refused or unknown, or has not ended.
-        /// A lock was asked for.
+        /// A lock was requested.
         case acquire(resource: String)
         /// How long the call waits for a holder; nil if it only tries. With `permits`, it wants any one permit of this semaphore.
         case limits(waiting: Nanoseconds?, permits: Int?)
         /// The request belongs to the call of another lease: it is one of several locks, or the permit that the call got.
         case partOf(lease: Int)
-        /// It was given, and is valid up to this instant. `fence` is 0 without fencing.
+        /// The lock was granted, and is valid until this instant. `fence` is 0 without fencing.
         case granted(validUntil: Instant, fence: UInt64)
-        /// It was definitely not given.
+        /// The lock was refused, for this reason.
         case refused(String)
-        /// Whether it was given will never be known.
+        /// Whether the lock was granted will never be known.
         case unknown
         case extended(validUntil: Instant)
-        /// The end of validity stands.
+        /// An extension failed, and the lease's validity is unchanged.
         case extensionFailed(String)
         /// The lease ends at another instant than expected, because the holder's clock drifts.
         case revalued(validUntil: Instant)
@@ -42,7 +42,8 @@ package struct Operation: Hashable, Sendable {
         case lost
         /// The holder released the lock, and does not use it after this.
         case released
-        /// The request waits in line. Whoever asks this much later gets the lock after it.
+        /// The request enters the wait queue. A request that comes more than this much later must get the lock after
+        /// it.
         case waits(orderedWithin: Nanoseconds)
         /// The lease extends itself.
         case keepsItself
@@ -82,13 +83,13 @@ package struct Operation: Hashable, Sendable {
         // Attempts and nodes.
         /// An attempt began under this token.
         case tried(token: UInt64)
-        /// Releasing this token began.
+        /// The rollback or release of this token began.
         case tookBack(token: UInt64)
         /// A node holds the key for this token now.
         case stored(node: Int, token: UInt64)
         /// A node deleted the key of `token` because `by` asked for it.
         case deleted(node: Int, token: UInt64, by: UInt64)
-        /// An operator took the lock away from the holder with this token.
+        /// An operator forced the release of the lock with this token.
         case takenAway(node: Int, token: UInt64)
         /// The key was still there at the end of the run.
         case left(node: Int, token: UInt64)
@@ -116,7 +117,7 @@ package struct Operation: Hashable, Sendable {
 package enum Assumption: String, Hashable, Sendable, CaseIterable {
     case clockStep, clockRate, foreignDelete, replicaPromoted, mismatchedMaxTTL, unquarantinedAmnesia, pauseBetweenCheckAndUse
 
-    /// What it means, for reports.
+    /// How the assumption was broken, for reports.
     package var sentence: String {
         switch self {
         case .clockStep: "the wall clock of a node stepped (A2)"

@@ -1,7 +1,7 @@
 import RedlockCore
 import RedlockNodeModel
 
-/// Scripts that are wrong, said with commands that are right.
+/// Mutants of the lock scripts, composed from the commands of the correct model.
 extension Mutant {
     static func execute(_ command: NodeCommand, under mutant: Mutant?, on node: inout SimulatedNode, at now: Instant) -> NodeReply {
         guard let mutant else { return node.apply(command, at: now) }
@@ -63,7 +63,7 @@ extension Mutant {
         }
     }
 
-    /// Answers that are read as something else.
+    /// The reply that this mutant sends instead of `reply`, so that a correct client acts as if it had misread it.
     func alter(_ reply: [UInt8], to command: [[UInt8]]) -> [UInt8] {
         let isScript = command.first == Array("EVALSHA".utf8)
         switch self {

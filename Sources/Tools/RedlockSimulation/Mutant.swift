@@ -19,7 +19,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case keptLockDeleted, removalForgotten
     case lookupNeverExpires, pauseOfFormerTerm, pauseWithoutQuarantine, failbackUnnoticed, extensionsCountTooEarly, nameOutlastsDelay
 
-    /// Which rule it breaks, and how.
+    /// The rule that the mutant breaks, and how.
     package var sentence: String { facts.sentence }
 
     /// The number of seeds until a checker must notice, several times what it took when this was written. Nil for rules that
@@ -71,11 +71,11 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .pauseOfFormerTerm: ("F2: a new term keeps the time in the marker that it has replicated", 100)
         case .pauseWithoutQuarantine: ("F3: a new term pauses only for X", 100)
         case .failbackUnnoticed: ("F4: a term is identified by its run id alone", 100)
-        case .extensionsCountTooEarly: ("F5: extensions count while the name may still lead to the former primary", 400)
+        case .extensionsCountTooEarly: ("F5: extensions count while the name may still lead to the former primary", 100)
         case .nameOutlastsDelay: ("B1: the name leads to a former primary for longer than `failover` says", 100)
         }
     }
 
-    /// Those the simulator must catch.
+    /// The mutants that the simulator must catch.
     package static var simulated: [Mutant] { allCases.filter { $0.bound != nil } }
 }

@@ -14,12 +14,12 @@ package struct PRNG: Hashable, Sendable {
     /// A separate stream, so that drawing more numbers for one purpose does not change another.
     package mutating func fork() -> PRNG { PRNG(seed: next() ^ 0xA076_1D64_78BD_642F) }
 
-    /// 0 ..< bound.
+    /// A number in `0..<bound`.
     package mutating func below(_ bound: Int) -> Int {
         bound <= 1 ? 0 : Int(next().multipliedFullWidth(by: UInt64(bound)).high)
     }
 
-    /// Both ends included.
+    /// A number in `low...high`.
     package mutating func between(_ low: Int64, _ high: Int64) -> Int64 {
         high <= low ? low : low + Int64(next().multipliedFullWidth(by: UInt64(high - low) + 1).high)
     }

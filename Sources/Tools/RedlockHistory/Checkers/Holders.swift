@@ -1,6 +1,6 @@
 package import RedlockCore
 
-/// Who holds a lock, and what its holder is told.
+/// The checkers of exclusion, fencing tokens and loss notifications.
 extension Checker {
     /// Two clients never hold the same resource at once, unless both share it. A holder's time is from the grant to the end of validity, the
     /// release or the death of its process. Nobody gets a lock that is to stay taken.
@@ -28,12 +28,12 @@ extension Checker {
         }
     }
 
-    /// Of one resource, those whose time ends last so far.
+    /// The leases of one resource that end last so far.
     private struct Latest {
         var holder: HeldLease?
-        /// Who has it alone.
+        /// The exclusive lease that ends last.
         var owner: HeldLease?
-        /// Who keeps it beyond the release.
+        /// The latest lease that keeps the lock taken after its release.
         var keeper: HeldLease?
     }
 

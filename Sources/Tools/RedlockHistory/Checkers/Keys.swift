@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// What nodes store.
+/// The checkers of the keys on the nodes.
 extension Checker {
     /// Nobody deletes a key with another client's token.
     static let foreignRelease = Checker("no foreign release", needs: [.keys]) { search in
@@ -48,7 +48,7 @@ extension Checker {
         }
     }
 
-    /// A lock that an operator took away is not stored again by an extension of its holder.
+    /// After a forced release, no extension of the former holder stores the lock again.
     static let removal = Checker("taken away for good", needs: [.keys]) { search in
         var taken: Set<StoredKey> = []
         for operation in search.operations {

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// Who gets a lock, and when.
+/// The checkers of liveness and fairness.
 extension Checker {
     /// After the faults, every lock that is requested is granted in time, and every call returns.
     static let liveness = Checker("liveness", isLiveness: true) { search in
@@ -77,7 +77,7 @@ extension Checker {
         }
     }
 
-    /// Those who wait for a lock get it in the order in which they asked, and soon after it is released.
+    /// Waiters get a lock in the order of their requests, and soon after it is released.
     static let line = Checker("served in order", isLiveness: true, needs: [.steps]) { search in
         // How long a released lock may stay free while somebody waits for it.
         let pause = Nanoseconds.seconds(1)

@@ -7,7 +7,7 @@ import Synchronization
 package final class Holding: Sendable {
     private struct State {
         var validUntil: Int64
-        /// When it was last seen to be valid.
+        /// When the lease was last seen to be valid.
         var seenAt: Int64
         var hasEnded = false
         var isRunning = true
@@ -42,7 +42,7 @@ package final class Holding: Sendable {
     /// Whether nobody has told the holder to stop.
     var isRunning: Bool { state.withLock(\.isRunning) }
 
-    /// What it writes next. No other holder ever writes the same.
+    /// The next value that this holder writes. No other holder writes the same value.
     func nextValue() -> UInt64 {
         state.withLock { state in
             state.changes += 1
@@ -64,7 +64,7 @@ package final class Holding: Sendable {
         }
     }
 
-    /// From here on nobody relies on the lease.
+    /// Records that the holder has stopped relying on the lease.
     package func end() {
         guard !hasEnded else { return }
         let word = user.unwatch(self)

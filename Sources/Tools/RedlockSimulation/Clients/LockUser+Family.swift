@@ -2,7 +2,7 @@ import Redlock
 import RedlockCore
 import RedlockHistory
 
-/// The other kinds of locks.
+/// The workloads for shared locks, several locks, leadership and permits.
 extension LockUser {
     func useFamily() async {
         switch draw({ $0.below(9) }) {
@@ -54,7 +54,7 @@ extension LockUser {
         } catch {}
     }
 
-    /// Leads for some terms, until it has had enough.
+    /// Stands for leader until its task is cancelled at a random moment.
     private func lead() async {
         let (resource, ttl) = (resource, ttl)
         // The requests of a candidate are hidden in the library.

@@ -4,13 +4,14 @@ package import RedlockHistory
 
 /// A client that uses locks in every way through the public API, and writes down what it sees.
 ///
-/// It does the same in virtual time and in real processes. These are its surroundings, which differ. All times are in nanoseconds.
+/// The workload is the same in virtual time and in real processes. The requirements are what differs between them. All
+/// times are in nanoseconds.
 package protocol LockUser: Sendable {
-    /// Nil when its process has ended.
+    /// The client; nil once its process has ended.
     var redlock: Redlock? { get }
-    /// The number of its process.
+    /// The number of the client's process.
     var index: Int { get }
-    /// How long things take, and how often they happen.
+    /// The durations and chances of the workload.
     var options: SimulationOptions { get }
     var hasFencing: Bool { get }
 
@@ -18,10 +19,10 @@ package protocol LockUser: Sendable {
     var now: Int64 { get }
     /// When all work must have ended.
     var workEnds: Int64 { get }
-    /// Whether nobody may use a lock for longer than he must.
+    /// Whether the hostile phase is over, so that holders must release their locks promptly.
     var isCalm: Bool { get }
     var isShutDown: Bool { get }
-    /// Sleeps also in a cancelled task.
+    /// Sleeps for `span`, even in a cancelled task.
     func sleep(_ span: Int64) async
     func after(_ span: Int64, _ body: @escaping @Sendable () -> Void)
 
@@ -29,22 +30,22 @@ package protocol LockUser: Sendable {
     /// The ttl of the next lock, and how long the work under it takes.
     var ttl: Duration { get }
     var span: Int64 { get }
-    /// How long it thinks before it reads or writes the protected storage.
+    /// The delay before each read or write of the protected storage.
     var thinking: Int64 { get }
 
     /// A number that no other lease has.
     func newLease() -> Int
     func note(_ what: Operation.What, _ lease: Int, at time: Int64)
-    /// By how much the order of those who wait may differ from the time at which they asked. Nil if no order is promised.
+    /// How far apart two requests must be for the wait queue to serve them in order; nil if no order is promised.
     var orderTolerance: Nanoseconds? { get }
 
-    /// Calls `look` of a new holding again and again.
+    /// Begins to call `Holding.look` repeatedly, so that extensions are recorded.
     func watch(_ holding: Holding)
-    /// Stops that, and says how it ended.
+    /// Stops watching a holding, and returns the operation that records its end.
     func unwatch(_ holding: Holding) -> Operation.What
     /// When the lease ends, or `old` if that has not changed.
     func validUntil(_ lease: Lease, unless old: Int64?) -> Int64
-    /// Extends it by hand. False if it does not last as long as it was asked for.
+    /// Extends a lease explicitly, and returns whether its new validity is as long as requested.
     func extend(_ lease: Lease) async throws(RedlockError) -> Bool
 
     /// Reads the protected storage; nil if it rejects the fencing token.
@@ -95,7 +96,7 @@ extension LockUser {
         }
     }
 
-    /// The same with `withLock`. The body only reacts to being told.
+    /// Acquires, works and releases with `withLock`. The body stops only when it is notified.
     private func scoped() async {
         await withLock(resource, standsInLine: true) { holding in
             note(.keepsItself, holding.id)
@@ -150,7 +151,8 @@ extension LockUser {
         } catch {}
     }
 
-    /// More requests at once than a node has room for, on different names. All must be granted if nothing fails.
+    /// Requests more locks at once than a node has capacity for, under different names. All must be granted if nothing
+    /// fails.
     private func burst() async {
         await withTaskGroup { group in
             for number in 0..<draw({ $0.pick([3, 10, 40]) }) {
@@ -169,7 +171,7 @@ extension LockUser {
         }
     }
 
-    /// Somebody loses patience with whatever it is.
+    /// Uses a lock in a task that is cancelled at a random moment.
     private func cancelled() async {
         let task = Task { chance(8) ? await scoped() : await hold(resource, waiting: patience, for: span) }
         after(draw { $0.between(0, options.maxTTL) }) { task.cancel() }
@@ -217,7 +219,7 @@ extension LockUser {
 
     // MARK: Choices
 
-    /// In so many of 16 cases.
+    /// Returns true in `count` of 16 cases.
     func chance(_ count: Int) -> Bool { draw { $0.chance(count, in: 16) } }
 
     package static func resource(_ number: Int) -> String { "\u{E9}\(number)" }
@@ -253,12 +255,13 @@ extension LockUser {
         return id
     }
 
-    /// The request waits in line if it is refused.
+    /// Records that a request enters the wait queue if it is refused, in runs that promise an order.
     private func wait(_ id: Int) {
         if let orderTolerance { note(.waits(orderedWithin: orderTolerance), id) }
     }
 
-    /// No node is to blame if requests of the same client took up the whole waiting time.
+    /// Records a refusal. It is `busy`, and no node's fault, if requests of the same client took up the whole waiting
+    /// time.
     func refuse(_ id: Int, because error: RedlockError) {
         note(.refused(error.message.contains("not asked for in time") ? "busy" : "\(error.code)"), id)
     }

@@ -9,13 +9,13 @@ package struct Fault: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable, CaseIterable {
         /// Processes and nodes that cannot reach each other, in one direction or in both.
         case cut, isolateNode, isolateProcess
-        /// Data on its way may still arrive.
+        /// One connection of a process breaks, or all of them. Data in flight may still arrive.
         case breakConnection, breakAll
         /// The network forgets the connections of a process: it drops their packets, but lets new ones work.
         case forget
         /// A node restarts with all its data, or with what it knew some time ago or nothing. Or every node loses all at once.
         case crash, amnesia, powerCut
-        /// A node stands still (SIGSTOP) while its clock runs.
+        /// A node is frozen (SIGSTOP) while its clock runs.
         case freeze
         /// A node answers every command with an error: loading, busy, full, read-only.
         case complain
@@ -43,7 +43,7 @@ package struct Fault: Hashable, Sendable {
         package static let insideTheModel: [Kind] = allCases.filter {
             ![.stepClock, .correctClock, .flush, .takeAway, .arrive, .failOver, .renameDataSet].contains($0)
         }
-        /// Those that concern one node, and everybody who uses it.
+        /// The kinds of faults that affect one node, for all of its clients.
         static let ofOneNode: [Kind] = [.isolateNode, .crash, .amnesia, .freeze, .complain, .forgetScripts]
     }
 
@@ -57,14 +57,14 @@ package struct Fault: Hashable, Sendable {
     package var direction: Direction = .both
     /// Whether a crashed node comes back with older data instead of none.
     package var keepsSnapshot = false
-    /// Of a clock that steps.
+    /// How far a fault of the kind `stepClock` moves the clock.
     package var step: Int64 = 0
-    /// By how much a clock gains that is corrected, in parts per million.
+    /// How much a slewed clock gains, in parts per million.
     package var gain: Int64 = 0
     /// How a fault of the kind `failOver` happens.
     package var failover = Failover()
 
-    /// Whether it keeps what this process and this node send in this direction from arriving.
+    /// Whether this fault blocks the packets between this process and this node in this direction.
     func blocks(_ way: Direction, _ process: Int, _ node: Int) -> Bool {
         guard direction == .both || direction == way else { return false }
         return switch kind {
@@ -191,7 +191,8 @@ extension Fault {
         return faults
     }
 
-    /// The next fault begins when the node of the last one votes again, and holders had a second to store their keys there.
+    /// Faults of one node after the other. Each begins when the previous node votes again, and holders have had a
+    /// second to restore their keys there.
     private static func inTurn(_ options: SimulationOptions, drawing random: inout PRNG) -> [Fault] {
         var faults: [Fault] = []
         var at = options.maxTTL

@@ -26,7 +26,7 @@ struct SimulatedClient: LockUser {
         }
     }
 
-    /// After the healing: every lock that is asked for must be given, and kept.
+    /// The final liveness test: after the healing, every lock that is requested must be granted and kept.
     func prove() async {
         let patience = Duration.nanoseconds(options.patienceAtEnd)
         await hold("kept/\(simulator.leaseCount)", waiting: patience, for: options.maxTTL * 2, extending: true)
@@ -45,7 +45,8 @@ struct SimulatedClient: LockUser {
         }
     }
 
-    /// Like a job that a timer starts on every machine at the same time. It lasts until all others have given up.
+    /// Requests a lock like a job that a timer starts on every machine at once, and holds it until all others have
+    /// given up.
     private func askAtOnce() async {
         let period = options.attemptTimeout * 4
         await sleep(period - now % period + draw { $0.between(0, options.delayMax) })
@@ -103,11 +104,11 @@ struct SimulatedClient: LockUser {
         return simulator.leaseCount
     }
 
-    /// Nothing is written down late in virtual time.
+    /// Records an operation at the current time, because in virtual time no event is observed late.
     func note(_ what: Operation.What, _ lease: Int, at time: Int64) { simulator.record(what, process: index, lease: lease) }
     var orderTolerance: Nanoseconds? { simulator.orderTolerance }
 
-    /// The process calls `look` after everything that happens in it.
+    /// Registers a holding, whose validity the process then checks after each of its events.
     func watch(_ holding: Holding) { process.holdings.append(holding) }
 
     func unwatch(_ holding: Holding) -> Operation.What {

@@ -4,11 +4,11 @@ package import RedlockCore
 ///
 /// True time is virtual time: nanoseconds since the run began.
 package struct SimulatedClock: Hashable, Sendable {
-    /// What it shows at true time 0.
+    /// The clock's reading at true time 0.
     package var offset: Int64
-    /// By how much it gains, in parts per million; negative if it loses.
+    /// How much the clock gains, in parts per million; negative if it loses.
     package var gain: Int64
-    /// What is added to that while somebody corrects it.
+    /// The additional gain while the clock is slewed.
     private var correction: Int64 = 0
 
     package init(offset: Int64 = 0, gain: Int64 = 0) {
@@ -16,19 +16,19 @@ package struct SimulatedClock: Hashable, Sendable {
         self.gain = gain
     }
 
-    /// What it shows at a true time.
+    /// The clock's reading at a true time.
     package func reading(at time: Int64) -> Instant {
         Instant(nanoseconds: offset + time + Self.floor(time * (gain + correction), 1_000_000))
     }
 
-    /// Runs faster from this true time on, or slower, and does not jump.
+    /// Slews the clock from this true time on, without a step.
     mutating func correct(by partsPerMillion: Int64, at time: Int64) {
         let shown = reading(at: time)
         correction = partsPerMillion
         offset += (shown - reading(at: time)).count
     }
 
-    /// The first true time at which it shows `reading` or more.
+    /// The first true time at which the clock shows at least `reading`.
     package func time(of reading: Instant) -> Int64 {
         let (shown, overflow) = reading.nanoseconds.subtractingReportingOverflow(offset)
         // Farther away than any run is long.
@@ -39,7 +39,7 @@ package struct SimulatedClock: Hashable, Sendable {
         return time
     }
 
-    /// About two hours, so that no product overflows.
+    /// The largest span that `time(of:)` converts: about two hours, so that no product overflows.
     private static let horizon: Int64 = 8_000_000_000_000
 
     private static func floor(_ a: Int64, _ b: Int64) -> Int64 {

@@ -29,17 +29,17 @@ final class SimulatedConnection: NodeWire {
     let server: SimulatedServer
     private var unsent: [UInt8] = []
 
-    /// The process' end.
+    /// Whether the client's end of the connection is open.
     var isOpen = true
-    /// The network drops its packets and tells nobody.
+    /// Whether the network silently drops this connection's packets.
     var isForgotten = false
-    /// The identity of the server's run that accepted it.
+    /// The number of the server process that accepted the connection.
     var run: Int?
-    /// What it subscribed to.
+    /// The ID of the handover channel to which the connection has subscribed, if any.
     var inbox: UInt64?
     var reader = CommandReader()
     var requests = Deque<[UInt8]>()
-    /// The last one is nil if the node's end of the connection is gone.
+    /// The replies in flight. A nil element means that the server has closed the connection.
     var answers = Deque<[UInt8]?>()
     var lastArrivalAtNode: Int64 = 0
     var lastArrivalAtProcess: Int64 = 0
@@ -67,7 +67,7 @@ final class SimulatedConnection: NodeWire {
         unsent = []
     }
 
-    /// The node may still read a part of what was on its way.
+    /// Closes the client's end. The server may still read some of the requests in flight.
     func close() {
         guard isOpen else { return }
         isOpen = false

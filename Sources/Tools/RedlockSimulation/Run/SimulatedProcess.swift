@@ -8,31 +8,31 @@ import VirtualTime
 /// One client process: the library, its clocks, and the clients that use it.
 final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
     unowned let simulator: Simulator
-    /// The number of this process. Its successor has the same.
+    /// The number of this process, which its successor inherits.
     let index: Int
     let clock: SimulatedClock
-    /// The same, but somebody may correct it.
+    /// A copy of `clock` that faults may slew, and that timers follow.
     var correctedClock: SimulatedClock
-    /// What its wall clock shows more than true time.
+    /// How far the process's wall clock is ahead of true time.
     private let wallOffset: Int64
     private var entropy: PRNG
     private(set) var redlock: Redlock?
 
     var isAlive = true
     var isShutDown = false
-    /// Its shutdown has returned.
+    /// Whether the client's shutdown has returned.
     var isClosed = false
-    /// Another process replaces it when it has.
+    /// Whether a new process replaces this one as soon as the shutdown returns.
     var hasHeir = false
-    /// Nothing happens in it until then.
+    /// When the process was paused; nil while it runs.
     var pausedSince: Int64?
     /// How long the machine was suspended so far. Timers do not count that time.
     var suspended: Int64 = 0
     /// When the client notices the last suspension. Its timers are late, but it checks every second what is due.
     var noticesAt: Int64 = 0
-    /// Until when keys of its ended leases stay on purpose.
+    /// Until when keys of the process's released leases stay because of `atLeast`.
     var keepsUntil: Int64 = 0
-    /// What came for it while it did not run.
+    /// The events that arrived while the process was paused or dead.
     var deferred: [() -> Void] = []
     var connections: [SimulatedConnection] = []
     /// Whether `Redlock.outage` was set at the last look; nil before the first.
@@ -52,7 +52,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
         entropy = random.fork()
     }
 
-    /// Makes its client.
+    /// Creates the process's `Redlock` client.
     func start() {
         let environment = ClientEnvironment(
             now: { self.now }, wallClock: { (self.simulator.now + self.wallOffset) / 1_000 },
@@ -73,7 +73,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
         }
     }
 
-    /// Lets go of everything, so that nothing stays in memory.
+    /// Drops the client and all pending work, so that nothing stays in memory.
     func end() {
         (redlock, deferred, connections, holdings) = (nil, [], [], [])
     }
@@ -91,12 +91,12 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
         return simulator.mutant == .clockStopsInSuspend && time != .max ? time + suspended : time
     }
 
-    /// Plans something that happens in this process.
+    /// Schedules an event in this process.
     func plan(in wait: Int64 = 0, _ body: @escaping () -> Void) {
         simulator.queue.push(at: simulator.now + wait, in: self, body)
     }
 
-    /// Plans a timer. None is early, and most are a little late.
+    /// Schedules a timer. No timer fires early, and most fire a little late.
     func planTimer(at deadline: Int64, _ body: @escaping () -> Void) {
         let time = correctedClock.time(of: Instant(nanoseconds: deadline + suspended))
         guard time != .max else { return }
@@ -106,7 +106,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
         }
     }
 
-    /// Runs something at once, or when the process continues.
+    /// Runs an event now, or when the process resumes.
     func happen(_ body: @escaping () -> Void) {
         guard isAlive, pausedSince == nil else { return deferred.append(body) }
         body()

@@ -9,17 +9,17 @@ final class SimulatedServer {
     var clock: SimulatedClock
     var isUp = true
     var isFrozen = false
-    /// Connections whose next request came while the node stood still, in order.
+    /// The connections whose next request arrived while the server was frozen, in order of arrival.
     var inbox: [SimulatedConnection] = []
     var node: SimulatedNode {
         _read { yield server.node }
         _modify { yield &server.node }
     }
 
-    /// Connections that subscribed to an inbox.
+    /// The connections that have subscribed to a handover channel.
     private(set) var listeners: [SimulatedConnection] = []
 
-    /// Forgets who has gone, and notes a new one.
+    /// Removes the subscribers whose connections have ended, and adds `connection` as a new one.
     func updateListeners(adding connection: SimulatedConnection? = nil) {
         let hasGone = { (listener: SimulatedConnection) in !listener.isOpen || listener.run != self.node.run }
         guard connection != nil || listeners.contains(where: hasGone) else { return }
@@ -28,7 +28,7 @@ final class SimulatedServer {
         node.inboxes = Set(listeners.compactMap(\.inbox))
     }
 
-    /// What it knew a while ago.
+    /// The server's data of up to half a `maxTTL` ago, for a restart from an old snapshot or a replica that lags.
     var snapshot: SimulatedNode?
 
     /// The true time at which the server last became a replica.

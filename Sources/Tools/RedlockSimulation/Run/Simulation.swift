@@ -66,7 +66,7 @@ package struct Simulation: Hashable, Sendable {
         self.faults = faults ?? Fault.all(for: options, drawing: &random)
     }
 
-    /// Runs it and checks what happened.
+    /// Runs the simulation and checks its history.
     ///
     /// - Parameter notingSteps: whether to write down what the proof is compared with.
     package func run(traced: Bool = false, notingSteps: Bool = false) -> SimulationResult {
@@ -77,7 +77,8 @@ package struct Simulation: Hashable, Sendable {
             digest: simulator.digest, trace: simulator.trace ?? [], steps: simulator.steps?.lines ?? [])
     }
 
-    /// The same run with as few faults as still cause the violation. It leaves out halves first, then single faults, in `limit` runs at most.
+    /// This simulation with as few faults as still cause its violation. Halves are left out first, then single faults,
+    /// in at most `limit` runs.
     package func shrunk(limit: Int = 400) -> Simulation {
         guard let property = run().judgement.violated?.checker else { return self }
         var best = self
@@ -103,13 +104,13 @@ package struct Simulation: Hashable, Sendable {
     }
 }
 
-/// What came of a run.
+/// The history, verdicts and statistics of a run.
 package struct SimulationResult: Hashable, Sendable {
     package let simulation: Simulation
     package let history: History
     package let judgement: Judgement
     package let statistics: SimulationStatistics
-    /// Equal for runs that were the same, event by event.
+    /// A digest that is equal for runs with the same events.
     package let digest: UInt64
     package let trace: [String]
     /// What happened at nodes and clients, one JSON object for each event.

@@ -16,20 +16,20 @@ package struct SimulationOptions: Hashable, Sendable {
     package var resources = 1
     package var fencing = Fencing.always
 
-    /// The ttls to choose from. The longest is often `maxTTL`.
+    /// The shortest ttl that clients request. The longest is `maxTTL`.
     package var shortestTTL: Int64 = 100_000_000
     package var maxTTL: Int64 = 1_000_000_000
     package var attemptTimeout: Int64 = 500_000_000
-    /// The clients' setting of this name.
+    /// The clients' `waitingForNodes`.
     package var waitingForNodes: Int64?
     package var retryCap: Int64 = 200_000_000
     package let drift = DriftBound()
     package var stallTimeout: Int64 = 5_000_000_000
     package var inFlightLimit = 4096
     package var lanes = 1
-    /// The last node is the first server under another name.
+    /// Whether the last node is the first server under another name.
     package var hasAlias = false
-    /// Whether clients lack a right to stand in line, and so try again and again.
+    /// Whether clients lack the ACL permission for the wait queue, and so retry with backoff.
     package var hasNoLine = false
     /// How many processes may run no scripts: the first ones. They have no fencing tokens, and cannot share locks.
     package var scriptless = 0
@@ -46,10 +46,10 @@ package struct SimulationOptions: Hashable, Sendable {
     package var nodeSpread: Int64 = 0
     /// How wrong the wall clocks of the processes are. They give the hint for fencing tokens.
     package var hintSpread: Int64 = 0
-    /// Nodes whose keys expire a millisecond early.
+    /// Whether some nodes expire their keys a millisecond early.
     package var earlyExpiry = false
 
-    /// Chances out of 16.
+    /// The chance that a lease extends itself. This and the following chances are out of 16.
     package var extendsItself = 4
     package var extendsByHand = 4
     package var cancels = 2
@@ -88,14 +88,15 @@ package struct SimulationOptions: Hashable, Sendable {
 
     package init() {}
 
-    /// How long requests wait after the healing. Clients that cannot stand in line try again after random waits, and may come in vain many times.
+    /// How long requests wait after the healing. Clients without a wait queue retry after random backoffs, and may fail
+    /// many times.
     var patienceAtEnd: Int64 { 5_000_000_000 + (hasNoLine || scriptless > 0 ? retryCap * 16 : 0) }
 
-    /// Whether somebody else may get a lock that is held, which its holder is then told.
+    /// Whether a holder may rightly lose its lock to another client, after a clock step or a forced release.
     var mayLoseKeys: Bool { clocksJump || faults.contains(.takeAway) }
 
-    /// A smaller step may pass for slewing since the last reading, which is two seconds old, or as old as a restart took. Or it hides in
-    /// the round trips of the two readings.
+    /// The smallest clock step that clients must detect. A smaller one may pass for slewing since the last reading,
+    /// which is two seconds old or as old as a restart took, or hide in the round trips of the two readings.
     var smallestDetectedStep: Int64 { 300_000_000 + delayMax * 4 + (savesEveryWrite ? maxTTL / 8 + 200_000_000 : 0) }
 
     /// Q, the time a restarted node's votes do not count.
@@ -171,7 +172,8 @@ extension SimulationOptions {
         inFlightLimit = 4096
     }
 
-    /// Lets nodes restart and stand still one after the other, each when the last one votes again. Nobody may lose a lock.
+    /// Lets nodes restart and freeze one after the other, each when the previous one votes again. No holder may lose a
+    /// lock.
     mutating func failInTurn(drawing random: inout PRNG) {
         guard nodes >= 3, !hasAlias else { return }
         spareMajority()
@@ -251,18 +253,18 @@ extension SimulationOptions {
         delayMax = min(delayMax, max(min(shortestTTL, attemptTimeout) / 200, delayMin))
     }
 
-    /// Lets operators take locks away from the only client there is.
+    /// Lets an operator force the release of the only client's locks.
     mutating func takeLocksAway() {
         (processes, clients, usesFamily, scriptless) = (1, 1, false, 0)
         (faults, faultCount) = ([.takeAway], max(faultCount, 6))
-        // What is on its way for longer than two ttls may arrive after the mark of the removed lock.
+        // What is on its way for longer than two ttls may arrive after the marker of the forced release has expired.
         (spikeEvery, spike) = (0, 0)
         extendsItself = 12
     }
 }
 
 extension SimulationOptions: CustomStringConvertible {
-    /// One line, for reports.
+    /// The options as one line of a report.
     package var description: String {
         func ms(_ time: Int64) -> String { "\(Double(time / 1_000) / 1_000) ms" }
         return

@@ -4,7 +4,7 @@ import RedlockHistory
 import RedlockNodeModel
 import VirtualTime
 
-/// What goes wrong, and how all becomes well in the end.
+/// The injection of faults, and the healing at the end of a run.
 extension Simulator {
     func begin(_ fault: Fault) {
         guard !isCalm else { return }
@@ -66,7 +66,7 @@ extension Simulator {
         }
     }
 
-    /// What `redlock release --force` does: deletes the lock, and marks its value, so that the holder does not store it again.
+    /// What `redlock release --force` does: deletes the lock, and stores a marker key for its value, so that the holder does not store it again.
     private func takeAway(_ key: LockKey) {
         let seen = servers.flatMap { $0.isUp ? $0.node.holders(of: key, at: $0.clock.reading(at: now)) : [] }
         guard let holder = seen.max(by: { a, b in seen.count { $0 == a } < seen.count { $0 == b } }) else { return }
@@ -77,12 +77,12 @@ extension Simulator {
             guard found == nil || found == .token(holder) else { continue }
             _ = server.node.apply(.set(.broken(key, .token(holder)), .text("1"), ttl: options.maxTTL / 500_000), at: wall)
             _ = server.node.apply(.delete(.lock(key)), at: wall)
-            // Elsewhere, the first request for the lock may still arrive. With a quorum of these, the lock lives longer than the marks.
+            // Elsewhere, the first request for the lock may still arrive. With a quorum of these, the lock lives longer than the markers.
             if found != nil, isHeld { record(.takenAway(node: index, token: holder.low)) }
         }
     }
 
-    /// Plans the end of a fault. Calm ends every fault by itself.
+    /// Schedules the end of a fault. `body` does not run after `calmDown`, which ends all faults.
     func end(_ fault: Fault, _ body: @escaping () -> Void) {
         queue.push(at: now + fault.lasts) {
             guard !self.isCalm else { return }
@@ -123,14 +123,14 @@ extension Simulator {
         if mutant == .uptimeOfOldConnection { server.server.overstatedUptime += server.node.uptime(at: server.clock.reading(at: now)) }
         let wall = server.clock.reading(at: now)
         server.node.restart(at: wall, with: server.snapshot)
-        // The mark came back from disk.
+        // The admission marker came back from disk.
         if mutant == .markOutlivesRestart, server.node.entry(.lock(LockKey("\(LockKey.admittedName)")), at: wall) != nil {
             server.server.admit(at: wall)
         }
         steps?.restart(server, at: now)
     }
 
-    /// What a node has after a crash that loses the latest writes.
+    /// Takes a snapshot of each primary twice per `maxTTL`, for crashes that lose the latest writes.
     func takeSnapshots() {
         guard !isCalm else { return }
         for server in servers where server.isUp { server.snapshot = server.node }
@@ -182,7 +182,7 @@ extension Simulator {
         steps?.look(at: process, now: now)
     }
 
-    /// Another process replaces one that died or shut its client down.
+    /// Starts a new process in place of one that died or shut its client down.
     private func replace(_ process: SimulatedProcess) {
         guard processes[process.index] === process, !process.isAlive || process.isShutDown else { return }
         guard !process.isAlive || process.isClosed else {
@@ -240,7 +240,8 @@ extension Simulator {
         queue.push(at: now + settled + stepsBack + timeToSettleFailovers) { self.heal() }
     }
 
-    /// From here on, every request for a lock is granted, and released keys are deleted at once.
+    /// Begins the final phase, in which every request for a lock must be granted, and released keys must be deleted at
+    /// once.
     private func heal() {
         isHealed = true
         let patience = options.patienceAtEnd + options.maxTTL * 3
@@ -261,7 +262,7 @@ extension Simulator {
 
     // MARK: The clients
 
-    /// The longest ttl of a client. It is the same for all, unless the mutant changes that.
+    /// The `maxTTL` of a process's client, which is the same for all unless a mutant changes it.
     func maxTTL(of process: Int) -> Int64 {
         mutant == .quarantineOfOwnTTL && !process.isMultiple(of: 2) ? options.shortestTTL : options.maxTTL
     }

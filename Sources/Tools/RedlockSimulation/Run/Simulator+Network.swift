@@ -6,7 +6,7 @@ import RedlockNode
 import RedlockNodeModel
 import VirtualTime
 
-/// What is on its way between processes and nodes.
+/// The simulated network, and the execution of commands at the servers.
 extension Simulator {
     private func delay(_ process: Int, _ node: Int) -> Int64 {
         if isCalm { return network.between(20_000, 1_000_000) }
@@ -19,7 +19,7 @@ extension Simulator {
         weather.contains { $0.blocks(way, connection.process.index, connection.node) }
     }
 
-    /// With a second name for the first server, the last node is that server.
+    /// The current primary of a node. In a run with an alias, the last node is a second name for the first server.
     func server(_ node: Int) -> SimulatedServer { servers[serverIndex(node)] }
     private func serverIndex(_ node: Int) -> Int { options.hasAlias && node == servers.count - 1 ? 0 : node }
 
@@ -105,7 +105,7 @@ extension Simulator {
         if !replies.isEmpty { answer(replies, over: connection) }
     }
 
-    /// Sends what the node has to say to those who listen.
+    /// Sends a server's pending handover messages to their subscribers.
     private func deliver(from server: SimulatedServer) {
         for message in server.server.takeMessages() {
             for listener in server.listeners where listener.inbox == message.inbox { answer(message.bytes, over: listener) }
@@ -153,7 +153,7 @@ extension Simulator {
         return mutant?.alter(reply, to: arguments) ?? reply
     }
 
-    /// Records the end of a key that nobody deletes, because its lock was to stay taken until then.
+    /// Records the expiry of a key whose release was delayed by `atLeast`, because no command deletes it.
     private func noteExpiry(of token: LockToken, for key: LockKey, in rest: Int64, on server: SimulatedServer, number: Int) {
         let end = server.clock.time(of: server.clock.reading(at: now) + .milliseconds(rest + 2))
         queue.push(at: max(end, now)) {
@@ -187,7 +187,7 @@ extension Simulator {
 
     // MARK: Breaking
 
-    /// The server's end is gone, with everything it had not read.
+    /// Breaks all connections of a server that has crashed. Requests that it had not read are lost.
     func serverDied(_ server: SimulatedServer) {
         for process in processes {
             for connection in process.connections where connection.server === server && connection.run == server.node.run {
@@ -196,7 +196,7 @@ extension Simulator {
         }
     }
 
-    /// Lets go what a partition held up.
+    /// Delivers the packets of a process that a partition has held up, if that partition is over.
     func releaseHeld(_ process: SimulatedProcess) {
         for connection in servers.indices.flatMap({ node in process.connections.filter { $0.node == node } }) {
             if !isBlocked(.toNode, connection) {
@@ -212,7 +212,7 @@ extension Simulator {
 }
 
 extension NodeCommand {
-    /// The token that a release gives back, and for how many milliseconds its key stays; nil deletes it.
+    /// The token that this command releases, and for how many milliseconds its key stays; a nil time deletes the key.
     fileprivate var release: (token: LockToken, rest: Int64?)? {
         switch self {
         case .release(_, let token, _, let rest), .releaseShared(_, let token, _, let rest): (token, rest)

@@ -5,8 +5,8 @@ import RedlockNode
 import RedlockNodeModel
 import VirtualTime
 
-/// One run: simulated nodes, processes that use the library as it ships, and faults between them. Everything is in virtual time and
-/// follows from one seed.
+/// One run: simulated nodes, processes that use the library as it ships, and faults between them. Everything is in
+/// virtual time and follows from one seed.
 ///
 /// First there are faults. Then they end, leases are released and quarantines pass. After that, every request for a lock must be
 /// granted. Nothing depends on this machine's clock or threads, or on the order of a set. So the same seed gives the same run
@@ -18,9 +18,9 @@ final class Simulator: @unchecked Sendable {
 
     private(set) var history = History()
     var statistics = SimulationStatistics()
-    /// Every event as text; nil if nobody needs it.
+    /// Every event as text; nil unless the run is traced.
     private(set) var trace: [String]?
-    /// What the proof is compared with; nil if it is not.
+    /// The steps that are compared with the proof; nil unless they were requested.
     var steps: StepTrace?
     /// A digest of all events. Two runs with the same digest were the same run.
     private(set) var digest: UInt64 = 0xCBF2_9CE4_8422_2325
@@ -33,32 +33,32 @@ final class Simulator: @unchecked Sendable {
     /// The other server of each node that fails over.
     var standbys: [Standby] = []
     var processes: [SimulatedProcess] = []
-    /// Dead processes. Their tasks end when the run is over.
+    /// The dead processes, whose tasks end when the run is over.
     var buried: [SimulatedProcess] = []
-    /// The faults of the network at the moment. They can overlap.
+    /// The network faults that are active, which may overlap.
     var weather: [Fault] = []
     var network: PRNG
     var work: PRNG
     private var births: PRNG
     var leaseCount = 0
     var taskCount = 0
-    /// Tokens that were tried, and those whose deletion has begun.
+    /// The tokens that attempts have used. `tookBack` has those whose rollback or release has begun.
     var tried: Set<UInt64> = []
     var tookBack: Set<UInt64> = []
-    /// What locks protect: a value for each.
+    /// The protected storage: one value for each lock.
     var storage: [String: UInt64] = [:]
     let guardian = FencingGuard()
-    /// No faults and no new work, until the healing.
+    /// Whether the hostile phase is over. No faults and no new work begin until the healing.
     var isCalm = false
     var isHealed = false
-    /// Clients that still prove that all has healed, and how many of them share a lock with all others.
+    /// How many clients have yet to pass the final liveness test. `together` counts those that hold its shared lock.
     var provers = 0
     var together = 0
     private(set) var isOver = false
 
     let tasks = CapturedTasks()
 
-    /// What all wall clocks show at the beginning.
+    /// The reading of a correct wall clock at the start of a run, in nanoseconds since 1970.
     static let epoch: Int64 = 1_763_700_000_000_000_000
 
     init(_ simulation: Simulation, traced: Bool, notingSteps: Bool) {
@@ -86,7 +86,7 @@ final class Simulator: @unchecked Sendable {
 
     // MARK: The loop
 
-    /// Runs to the end.
+    /// Processes events until the run is over.
     func run() {
         tasks.capture {
             for index in 0..<options.processes { processes.append(startProcess(index)) }
@@ -121,7 +121,7 @@ final class Simulator: @unchecked Sendable {
     /// Whether messages are fast enough for every lease, and clocks steady enough.
     var isQuick: Bool {
         let shortest = min(options.attemptTimeout, options.shortestTTL)
-        // With little room at the nodes, a burst of requests takes a round trip for each.
+        // With little capacity at the nodes, a burst of requests takes a round trip for each.
         let roundTrips: Int64 = options.inFlightLimit < 40 ? 96 : 16
         // A lookup takes three round trips, and several must fit into its validity.
         if options.failoverNodes > 0, options.delayMax * 32 > options.failoverTiming.lookupValidity.count { return false }
@@ -136,9 +136,9 @@ final class Simulator: @unchecked Sendable {
         return isQuick && faults.allSatisfy { Fault.Kind.ofOneNode.contains($0.kind) && $0.node < faulty }
     }
 
-    /// By how much the order of those who wait may differ from the time at which they asked. Nil if no order is promised.
+    /// How far apart two requests must be for the wait queue to serve them in order; nil if no order is promised.
     var orderTolerance: Nanoseconds? {
-        // Clients that still connect ask the nodes late. Of several tasks of one client, only the first one is in line.
+        // Clients that still connect ask the nodes late. Of several tasks of one client, only the first one is in the wait queue.
         let isOneLine = options.clients == 1 && !options.hasNoLine && !options.usesFamily && options.scriptless == 0
         let isOrderly = isOneLine && isQuiet && now > 1_000_000_000
         // Clients know the nodes' clocks to within a round trip, and their requests need one. An exact reading is kept for long, while the clocks
@@ -226,13 +226,13 @@ final class Simulator: @unchecked Sendable {
 }
 
 extension EventQueue {
-    /// Plans something that happens in a process, when it runs.
+    /// Schedules an event in a process. The event is deferred while that process is paused.
     mutating func push(at time: Int64, in process: SimulatedProcess, _ body: @escaping () -> Void) {
         push(at: time, in: process.index) { process.happen(body) }
     }
 }
 
-/// What a run consisted of.
+/// Counts of the events and operations of a run.
 package struct SimulationStatistics: Hashable, Sendable {
     package var events = 0
     package var acquires = 0

@@ -7,10 +7,10 @@ import RedlockNodeModel
 /// All times are true time in nanoseconds, and so are fencing tokens.
 struct StepTrace {
     private(set) var lines: [String] = []
-    /// The locks that were used so far, and what each client takes for its own.
+    /// The locks that were used so far. `held` has those that each process believes it holds.
     private var keys: [LockKey] = []
     private var held: [Int: [LockToken: HeldLock]] = [:]
-    /// The tokens that a node has met.
+    /// The tokens whose requests have reached a node.
     private var asked: Set<LockToken> = []
 
     init(_ options: SimulationOptions) {
@@ -42,7 +42,7 @@ struct StepTrace {
 
     private static func trueTime(of fence: UInt64) -> Int64 { fence == 0 ? 0 : Int64(clamping: fence) * 1_000 - Simulator.epoch }
 
-    /// A request for a lock has reached its first node.
+    /// Records a request for a lock when it reaches its first node.
     private mutating func ask(_ token: LockToken, _ key: LockKey, isFenced: Bool, isShared: Bool = false, at now: Int64) {
         guard asked.insert(token).inserted else { return }
         lines.append("{\"at\":\(now),\"lock\":\"\(key.name)\",\"ask\":\(token.low),\"fenced\":\(isFenced),\"shares\":\(isShared)}")
@@ -65,7 +65,7 @@ struct StepTrace {
         lines.append("{\"at\":\(now),\"lock\":\"\(key.name)\",\"node\":\(node),\(what)\(after)}")
     }
 
-    /// A node has begun again, with what it remembers.
+    /// Records the restart of a node, and the keys that it has kept.
     mutating func restart(_ server: SimulatedServer, at now: Int64) {
         let (node, wall) = (server.number, server.clock.reading(at: now))
         lines.append("{\"at\":\(now),\"node\":\(node),\"restart\":true}")
@@ -75,10 +75,10 @@ struct StepTrace {
         }
     }
 
-    /// An operator has admitted a new node.
+    /// Records that an operator has admitted a new node.
     mutating func admit(_ node: Int, at now: Int64) { lines.append("{\"at\":\(now),\"node\":\(node),\"admitted\":true}") }
 
-    /// Something has happened in a process. Notes which locks it has won, extended and given up.
+    /// Records which locks a process has acquired, extended and given up since its previous event.
     mutating func look(at process: SimulatedProcess, now: Int64) {
         let locks = process.isAlive ? process.redlock?.heldLocks ?? [] : []
         let before = held[process.index, default: [:]]
