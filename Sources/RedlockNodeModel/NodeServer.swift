@@ -77,6 +77,9 @@ package struct NodeServer {
 
     /// Stores the admission marker, as `redlock admit` does, which ends the server's restart quarantine.
     package mutating func admit(at now: Instant) {
+        // An operator would try again until the server accepts the write.
+        let suspendedComplaint = complaint.take()
+        defer { complaint = suspendedComplaint }
         guard let identity = try? ServerIdentity(ServerInfo(info(at: now)), readAt: now) else { return }
         _ = reply(to: AdmissionMark.command(admitting: identity).map { Array($0.utf8) }, at: now)
     }
