@@ -4,19 +4,19 @@
 # Runs in bash 3.2, which macOS has: no associative arrays, and an array that may be empty is ${name[@]+"${name[@]}"}.
 #
 # A state directory has settings (the cluster exists while this file does), password, tls/, and for each node node-I/
-# with redis.conf, pid, log and data/.
+# with redis.conf, pid, log and data/. A Cluster node also has nodes.conf there, so that `wipe` leaves it its identity.
 
 set -euo pipefail
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # Without this trap, bash continues after Ctrl-C if the interrupted command exits successfully.
 trap 'exit 130' HUP INT TERM
-NODES=5 PORT=7101 APPENDONLY=no TLS=no PASSWORD=''
+KIND=plain NODES=5 PORT=7101 APPENDONLY=no TLS=no PASSWORD=''
 
 usage() {
     cat <<'EOF'
 usage: ./cluster.sh [--dir DIR] VERB [...]
 
-A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1.
+A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1, a Sentinel group or a Redis Cluster.
 
   setup             install hiredis, redis-server, Z3, sqlite, openssl and strace, if they are missing (apt-get or brew)
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
@@ -28,6 +28,10 @@ A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1.
       --password PW         the nodes ask for this password; `-` reads it from standard input, which keeps it out
                             of the command line of `up` too
       --tls                 TLS only, with a throw-away CA made for this cluster
+      --sentinel            instead of independent nodes: a primary (node 1), a replica (2) and three Sentinels (3 to 5)
+      --cluster             instead of independent nodes: a Redis Cluster of three primaries and three replicas
+                            Both need Redis 7 or Valkey. Locks pause for about a minute after a failover, and at first
+                            use with a key prefix of your own
   down              stop every node and delete the cluster's state. End its clients first: the nodes of the next `up` know
                     nothing of their locks
   status            a table of the nodes
@@ -53,6 +57,7 @@ ports differ. Everything after `--` is passed to FlashSale or `swift test`.
 examples:
   ./cluster.sh up && eval "$(./cluster.sh env)"
   ./cluster.sh kill 2; ./cluster.sh status; ./cluster.sh start 2
+  ./cluster.sh up --sentinel && ./cluster.sh kill 1 && sleep 5 && ./cluster.sh status
   ./cluster.sh --dir /tmp/secure up --port 7201 --nodes 3 --tls --password 's3cret'
   ./cluster.sh test --filter RedlockCoreTests
   ./cluster.sh demo -- --help
@@ -80,6 +85,10 @@ settings_error() {
         echo "--port '$PORT': the ports of all $NODES nodes must be within 1..65535"
     elif [[ " no everysec always " != *" $APPENDONLY "* ]]; then
         echo "--appendonly is no, everysec or always, not '$APPENDONLY'"
+    elif [[ " plain sentinel cluster " != *" $KIND "* ]]; then
+        echo "the kind is plain, sentinel or cluster, not '$KIND'"
+    elif [ "$KIND" = cluster ] && [ $((PORT + NODES - 1 + 10000)) -gt 65535 ]; then
+        echo "--port '$PORT': a Cluster node also needs the port 10000 above its own, within 1..65535"
     fi
 }
 
@@ -92,10 +101,12 @@ check_directory() {
 
 load() {
     local key value
+    KIND=plain # Settings files of independent nodes may lack this key.
     [ -f "$DIR/settings" ] || fail "no cluster in $DIR; first run: $ME up"
     check_directory
     while IFS='=' read -r key value; do
         case $key in
+            kind) KIND=$value ;;
             nodes) NODES=$value ;;
             port) PORT=$value ;;
             appendonly) APPENDONLY=$value ;;
@@ -110,7 +121,16 @@ load() {
 
 port() { echo $((PORT + $1 - 1)); }
 node_numbers() { seq 1 "$NODES"; }
-described() { echo "$NODES node(s) on 127.0.0.1, from port $PORT on"; }
+is_sentinel() { [ "$KIND" = sentinel ] && [ "$1" -ge 3 ]; }
+is_before_redis_7() { [[ $(redis-server --version) = *v=[2-6].* ]]; }
+
+described() {
+    case $KIND in
+        sentinel) printf 'a Sentinel group of ' ;;
+        cluster) printf 'a Redis Cluster of ' ;;
+    esac
+    echo "$NODES node(s) on 127.0.0.1, from port $PORT on"
+}
 
 # Prints a node's state: up, paused or dead. A reused pid is recognized by its process title, which lacks our address.
 state() {
@@ -163,10 +183,11 @@ configure() {
         [ "$APPENDONLY" = no ] || printf '%s\n' "appendonly yes" "appendfsync $APPENDONLY"
         if [ -n "$PASSWORD" ]; then
             echo "requirepass \"$(escaped '\x' "$PASSWORD")\""
-        elif [[ $(redis-server --version) = *v=[2-6].* ]]; then
+        elif is_before_redis_7; then
             # Before Redis 7, any local user could make this server overwrite our files or load a module.
             echo "user default on nopass ~* +@all -acl +acl|whoami -config +config|get -module -debug -replicaof -slaveof"
         fi
+        [ "$KIND" = plain ] || group_configuration "$1"
     } >"$home/redis.conf"
 }
 
@@ -181,16 +202,19 @@ cli() {
 
 # Each start of a server adds one of these lines to its log. The log is used instead of a PING, because another program
 # may own the port.
-starts() { grep -E 'Ready to accept connections|Address already in use' "$DIR/node-$1/log" 2>/dev/null || true; }
+starts() { grep -E 'Ready to accept connections|Sentinel ID is|Address already in use' "$DIR/node-$1/log" 2>/dev/null || true; }
 has_started() { [ "$(starts "$1")" != "$2" ]; }
 
 # Starts a node as a daemon, which Ctrl-C does not reach. Redis 7.2 and later need a locale that exists.
 launch() {
-    local before port
+    local before port mode=()
     before=$(starts "$1") port=$(port "$1")
-    LC_ALL=C redis-server "$DIR/node-$1/redis.conf" >/dev/null
+    ! is_sentinel "$1" || mode=(--sentinel)
+    LC_ALL=C redis-server "$DIR/node-$1/redis.conf" ${mode[@]+"${mode[@]}"} >/dev/null
     wait_until has_started "$1" "$before" ||
         fail "node $1 does not start; its log ends with: $(tail -n 20 "$DIR/node-$1/log")"
+    # A Cluster node listens on a second port, for the Cluster bus.
+    [[ $(starts "$1" | tail -n 1) != *":$((port + 10000)):"* ]] || port=$((port + 10000))
     [[ $(starts "$1" | tail -n 1) != *'in use'* ]] ||
         fail "port $port is taken (by whom: lsof -nP -iTCP:$port -sTCP:LISTEN); stop that program, or: $ME up --port PORT"
 }
@@ -207,35 +231,144 @@ stop_all() {
     rmdir "$DIR" 2>/dev/null || true
 }
 
+# Writes the admission marker, as `redlock admit` does, so that the node's votes count at once. The marker names the
+# server's run ID and replication ID, so a restart invalidates it. It expires after two days.
+admit() {
+    [ "$(cli "$1" EVAL "local info = redis.call('INFO')
+        local mark = info:match('run_id:(%x+)') .. ' ' .. info:match('master_replid:(%x+)') .. ' 172800000'
+        return redis.call('SET', KEYS[1], mark, 'EX', 172800)" 1 redlock.admitted)" = OK ] || fail "node $1 could not be admitted"
+}
+
+# --- Sentinel groups and Clusters ------------------------------------------------------------------------------------
+
+# Prints the lines of redis.conf that make a node part of its group.
+group_configuration() {
+    local password
+    password=$(escaped '\x' "$PASSWORD")
+    [ "$TLS" = no ] || printf '%s\n' "tls-replication yes" "tls-cluster yes"
+    if is_sentinel "$1"; then
+        printf 'sentinel %s\n' "monitor redlock 127.0.0.1 $PORT 2" "down-after-milliseconds redlock 2000" "failover-timeout redlock 10000"
+        [ -z "$PASSWORD" ] || echo "sentinel auth-pass redlock \"$password\""
+        return
+    fi
+    echo "repl-diskless-sync-delay 0"
+    [ -z "$PASSWORD" ] || echo "masterauth \"$password\""
+    if [ "$KIND" = cluster ]; then
+        printf '%s\n' "cluster-enabled yes" "cluster-node-timeout 2000" "cluster-config-file \"$DIR/node-$1/nodes.conf\""
+    elif [ "$1" = 2 ]; then
+        echo "replicaof 127.0.0.1 $PORT"
+    fi
+}
+
+# answers NODE TEXT COMMAND...: whether the node's reply to the command contains TEXT, with spaces for line breaks.
+answers() { [[ $(cli "$1" "${@:3}" | tr -s '\r\n' ' ') = *"$2"* ]]; }
+
+# Whether a node is ready for a failover. A primary is ready once it has a replica.
+is_ready() {
+    if is_sentinel "$1"; then
+        answers "$1" 'num-slaves 1 num-other-sentinels 2' SENTINEL MASTER redlock
+    else
+        { answers "$1" state=online INFO replication || answers "$1" master_link_status:up INFO replication; } &&
+            { [ "$KIND" = sentinel ] || answers "$1" cluster_state:ok CLUSTER INFO; }
+    fi
+}
+
+# admit_term NODE PREFIX EPOCH: writes the term marker for a key prefix, as `redlock admit` does, so that the first
+# primary's votes count at once. Fails on a replica, and on a Cluster node that does not own the prefix's hash slot.
+admit_term() {
+    [ "$(cli "$1" EVAL "local info = redis.call('INFO')
+        local term = info:match('run_id:(%x+)') .. ' ' .. info:match('master_replid:(%x+)') .. ' ' .. ARGV[1]
+        return redis.call('SET', KEYS[1], term .. ' 0 0 first')" 1 "redlock.admitted:$2" "$3")" = OK ]
+}
+
+# Joins the running nodes to a group, and admits its primary for the default key prefix. That comes last, because a
+# primary's replication ID changes when its first replica attaches.
+form_group() {
+    local i output addresses=()
+    if [ "$KIND" = cluster ]; then
+        for i in $(node_numbers); do addresses+=("127.0.0.1:$(port "$i")"); done
+        output=$(cli 1 --cluster create "${addresses[@]}" --cluster-replicas 1 --cluster-yes) || fail "the Cluster cannot be formed: $output"
+    fi
+    for i in $(node_numbers); do
+        wait_until is_ready "$i" || fail "node $i does not join the group; its log ends with: $(tail -n 20 "$DIR/node-$i/log")"
+    done
+    if [ "$KIND" = sentinel ]; then
+        ! admit_term 1 '' 0 || return 0
+    else
+        for i in $(node_numbers); do
+            ! admit_term "$i" '{redlock}' "$(cli "$i" CLUSTER INFO | tr -d '\r' | sed -n 's/^cluster_my_epoch://p')" || return 0
+        done
+    fi
+    fail "the primary could not be admitted"
+}
+
+# group_url PASSWORD: prints the URL for clients, with this escaped password. It lists the Sentinels, or three Cluster nodes.
+group_url() {
+    local i hosts='' scheme=redis path='' query='' listed=(1 2 3)
+    if [ "$KIND" = sentinel ]; then
+        listed=(3 4 5) path=/redlock query=${1:+&sentinel_password=$1}
+    fi
+    for i in "${listed[@]}"; do hosts+=",127.0.0.1:$(port "$i")"; done
+    [ "$TLS" = no ] || scheme=rediss query+="&ca=$(escaped % "$DIR/tls/ca.crt")"
+    echo "$scheme+$KIND://${1:+:$1@}${hosts#,}$path${query:+?${query#&}}"
+}
+
+# Prints what a node is in its group. In a Cluster, it also marks the primary that has the locks of the default key prefix.
+role() {
+    if ! has_state "$1" up; then
+        echo -
+    elif is_sentinel "$1"; then
+        echo sentinel
+    elif ! answers "$1" role:master INFO replication; then
+        echo replica
+    elif [ "$KIND" = cluster ] && [ "$(cli "$1" EXISTS '{redlock}')" = 0 ]; then
+        echo 'primary of {redlock}'
+    else
+        echo primary
+    fi
+}
+
 # --- verbs -----------------------------------------------------------------------------------------------------------
 
 cmd_up() {
-    local i wanted
+    local i wanted has_count=no
     while [ $# -gt 0 ]; do
-        [ "$1" = --tls ] || [ $# -ge 2 ] || usage_error "up: there is no option $1, or it needs a value"
         case $1 in
             --tls) TLS=yes ;;
-            --nodes) NODES=$2 ;;
-            --port) PORT=$2 ;;
-            --appendonly) APPENDONLY=$2 ;;
-            --password) PASSWORD=$2 ;;
-            *) usage_error "up: unknown option '$1'" ;;
+            --sentinel | --cluster)
+                [ "$KIND" = plain ] || usage_error "up: write only one of --sentinel and --cluster"
+                KIND=${1#--}
+                ;;
+            *)
+                [ $# -ge 2 ] || usage_error "up: there is no option $1, or it needs a value"
+                case $1 in
+                    --nodes) NODES=$2 has_count=yes ;;
+                    --port) PORT=$2 ;;
+                    --appendonly) APPENDONLY=$2 ;;
+                    --password) PASSWORD=$2 ;;
+                    *) usage_error "up: unknown option '$1'" ;;
+                esac
+                shift
+                ;;
         esac
-        [ "$1" = --tls ] || shift
         shift
     done
+    [ "$KIND" = plain ] || [ "$has_count" = no ] || usage_error "up: --$KIND has a fixed number of nodes; leave out --nodes"
+    [ "$KIND" != cluster ] || NODES=6
     [ "$PASSWORD" != - ] || IFS= read -r PASSWORD || true
     [ -z "$(settings_error)" ] || usage_error "up: $(settings_error)"
     need redis-server && need redis-cli && need ps
     [ "$TLS" = no ] || need openssl
+    # Older servers cannot allow replication and also keep other local users from overwriting our files.
+    [ "$KIND" = plain ] || ! is_before_redis_7 || fail "--$KIND needs Redis 7 or Valkey"
 
     umask 077
     mkdir -p "$DIR"
     check_directory
     if [ -f "$DIR/settings" ]; then
-        wanted="$NODES $PORT $APPENDONLY $TLS $PASSWORD"
+        wanted="$KIND $NODES $PORT $APPENDONLY $TLS $PASSWORD"
         load
-        [ "$wanted" = "$NODES $PORT $APPENDONLY $TLS $PASSWORD" ] ||
+        [ "$wanted" = "$KIND $NODES $PORT $APPENDONLY $TLS $PASSWORD" ] ||
             fail "there is a cluster with other options in $DIR; first run: $ME down"
         for i in $(node_numbers); do
             wait_until has_state "$i" up || fail "the cluster is up, but node $i is $(state "$i"); see: $ME help"
@@ -245,7 +378,7 @@ cmd_up() {
     fi
     [ -z "$(ls -d "$DIR"/{node-*,tls,password} 2>/dev/null)" ] || fail "$DIR has files of another program; choose another --dir"
 
-    printf 'nodes=%s\nport=%s\nappendonly=%s\ntls=%s\n' "$NODES" "$PORT" "$APPENDONLY" "$TLS" >"$DIR/settings"
+    printf 'kind=%s\nnodes=%s\nport=%s\nappendonly=%s\ntls=%s\n' "$KIND" "$NODES" "$PORT" "$APPENDONLY" "$TLS" >"$DIR/settings"
     # Removes a half-started cluster after an error or Ctrl-C. A server needs a moment to write its pid file.
     trap 'sleep 0.3; stop_all' EXIT
     [ -z "$PASSWORD" ] || printf %s "$PASSWORD" >"$DIR/password"
@@ -258,14 +391,12 @@ cmd_up() {
     for i in $(node_numbers); do
         configure "$i"
         launch "$i"
-        # Writes the admission marker, as `redlock admit` does, so that the node's votes count at once. The marker names
-        # the server's run ID and replication ID, so a restart invalidates it. It expires after two days.
-        [ "$(cli "$i" EVAL "local info = redis.call('INFO')
-            local mark = info:match('run_id:(%x+)') .. ' ' .. info:match('master_replid:(%x+)') .. ' 172800000'
-            return redis.call('SET', KEYS[1], mark, 'EX', 172800)" 1 redlock.admitted)" = OK ] || fail "node $i could not be admitted"
+        [ "$KIND" != plain ] || admit "$i"
     done
+    [ "$KIND" = plain ] || form_group
     trap - EXIT
     echo "up: $(described), state in $DIR"
+    [ "$KIND" = plain ] || echo "URL: $(group_url "${PASSWORD:+PASSWORD}")"
 }
 
 cmd_down() {
@@ -274,22 +405,34 @@ cmd_down() {
     echo "down: $(described)"
 }
 
-row() { printf '%4s  %5s  %7s  %-6s  %s\n' "$@"; }
+# Prints a row of `status`. Its last column, the role, is left out for independent nodes.
+row() {
+    if [ "$KIND" = plain ]; then
+        printf '%4s  %5s  %7s  %-6s  %s\n' "${@:1:5}"
+    else
+        printf '%4s  %5s  %7s  %-6s  %11s  %s\n' "$@"
+    fi
+}
 
 cmd_status() {
     local i pid
     load
-    row node port pid state uptime
+    row node port pid state uptime role
     for i in $(node_numbers); do
         pid=-
         has_state "$i" dead || pid=$(cat "$DIR/node-$i/pid")
-        row "$i" "$(port "$i")" "$pid" "$(state "$i")" "$(ps -o etime= -p "$pid" 2>/dev/null || echo -)"
+        row "$i" "$(port "$i")" "$pid" "$(state "$i")" "$(ps -o etime= -p "$pid" 2>/dev/null || echo -)" \
+            "$([ "$KIND" = plain ] || role "$i")"
     done
 }
 
 cmd_env() {
     local i urls='' user=''
     load
+    if [ "$KIND" != plain ]; then
+        echo "export REDLOCK_NODES='$(group_url "$(escaped % "$PASSWORD")")'"
+        return
+    fi
     [ -z "$PASSWORD" ] || user=":$(escaped % "$PASSWORD")@"
     for i in $(node_numbers); do
         if [ "$TLS" = yes ]; then

@@ -41,6 +41,21 @@ struct FaultProxyTests {
         }
     }
 
+    @Test("After a change of address, an old connection stays with its server and a new one reaches the other")
+    func newAddress() async throws {
+        try await withLink { server, old, link in
+            let other = try await RedisServer.start()
+            await link.forwardNewConnections(to: other.port)
+            let new = try await RecipeConnection(to: "redis://127.0.0.1:\(link.port)", Conduct())
+            try await old.run("SET", "key", "old")
+            try await new.run("SET", "key", "new")
+            #expect(try await server.cli("GET", "key") == "old")
+            #expect(try await other.cli("GET", "key") == "new")
+            new.close()
+            await other.stop()
+        }
+    }
+
     @Test("Requests that are held back reach the node when the link heals, and no other fault lets them through")
     func heldRequests() async throws {
         try await withLink { server, client, link in

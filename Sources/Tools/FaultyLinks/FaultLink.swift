@@ -50,6 +50,9 @@ package final class FaultLink: @unchecked Sendable {
         }
     }
 
+    /// Forwards new connections to another port and leaves the current ones alone, as a changed DNS record does.
+    package func forwardNewConnections(to port: Int) async { await change { $0.nodePort = port } }
+
     private func change(_ change: @escaping @Sendable (FaultLink) -> Void) async {
         // `submit` fails only if the proxy has been stopped.
         try? await eventLoop.submit {
@@ -73,8 +76,9 @@ package final class FaultLink: @unchecked Sendable {
 
     /// Connects to the node for a new client connection, with one stream for each direction.
     private func accept(_ client: any Channel) throws {
-        let requests = LinkStream(on: self, heldBy: \.holdsRequests)
-        let replies = LinkStream(on: self, heldBy: \.holdsReplies)
+        let opening = ConnectionOpening()
+        let requests = LinkStream(on: self, heldBy: \.holdsRequests, opening: opening)
+        let replies = LinkStream(on: self, heldBy: \.holdsReplies, opening: opening)
         for stream in [requests, replies] { streams[ObjectIdentifier(stream)] = stream }
         replies.connect(to: client)
         try client.pipeline.syncOperations.addHandler(requests)

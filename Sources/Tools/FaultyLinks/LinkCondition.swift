@@ -14,6 +14,14 @@ package struct LinkCondition: Sendable, Hashable {
     var holdsReplies = false
     /// Whether the Pub/Sub messages of the node are dropped.
     var losesMessages = false
+    /// Texts that select connections by their client's first bytes. Those connections are held back in both directions.
+    var heldOpenings: [[UInt8]] = []
+
+    /// A partition, which holds back the bytes of both directions.
+    package static let partitioned = LinkCondition(holdsRequests: true, holdsReplies: true)
+
+    /// A partition of only the connections whose client has `text` in its first bytes, where several clients share a link.
+    package init(holdingConnectionsThatOpenWith text: String) { heldOpenings = [Array(text.utf8)] }
 
     package init(
         delay: TimeAmount = .zero, jitter: TimeAmount = .zero, slice: Int? = nil, holdsRequests: Bool = false, holdsReplies: Bool = false,
@@ -29,9 +37,11 @@ package struct LinkCondition: Sendable, Hashable {
 
     /// The effect of two faults at once: delays add up, and the smaller slice applies.
     func combined(with other: LinkCondition) -> LinkCondition {
-        LinkCondition(
+        var combined = LinkCondition(
             delay: delay + other.delay, jitter: jitter + other.jitter, slice: [slice, other.slice].compactMap(\.self).min(),
             holdsRequests: holdsRequests || other.holdsRequests, holdsReplies: holdsReplies || other.holdsReplies,
             losesMessages: losesMessages || other.losesMessages)
+        combined.heldOpenings = heldOpenings + other.heldOpenings
+        return combined
     }
 }

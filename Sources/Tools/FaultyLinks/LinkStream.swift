@@ -11,6 +11,7 @@ final class LinkStream: ChannelInboundHandler {
 
     private let link: FaultLink
     private let isHeld: KeyPath<LinkCondition, Bool>
+    private let opening: ConnectionOpening
     private var queue: CircularBuffer<(bytes: ByteBuffer, due: NIODeadline)> = []
     private var target: (any Channel)?
     private var isSenderClosed = false
@@ -23,8 +24,9 @@ final class LinkStream: ChannelInboundHandler {
     /// The pause between two slices, so that the receiver reads them separately.
     private static let sliceInterval = TimeAmount.microseconds(500)
 
-    init(on link: FaultLink, heldBy isHeld: KeyPath<LinkCondition, Bool>) {
+    init(on link: FaultLink, heldBy isHeld: KeyPath<LinkCondition, Bool>, opening: ConnectionOpening) {
         self.link = link
+        self.opening = opening
         self.isHeld = isHeld
     }
 
@@ -49,6 +51,7 @@ final class LinkStream: ChannelInboundHandler {
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !dropsEverything else { return }
         let bytes = unwrapInboundIn(data)
+        opening.record(bytes)
         let condition = link.condition
         if condition.losesMessages, bytes.readableBytesView.starts(with: Self.messagePrefix) {
             link.countLostMessage()
@@ -76,6 +79,7 @@ final class LinkStream: ChannelInboundHandler {
     /// Writes the bytes that are due, and schedules the next delivery. Also called when the link's faults change.
     func deliverDueBytes() {
         guard let target, !link.condition[keyPath: isHeld], !isDeliveryScheduled else { return }
+        guard !link.condition.heldOpenings.contains(where: opening.contains) else { return }
         var isWritten = false
         while let next = queue.first {
             if next.due > .now() {
@@ -96,4 +100,17 @@ final class LinkStream: ChannelInboundHandler {
         // them.
         target.writeAndFlush(ByteBuffer()).whenComplete { _ in target.close(promise: nil) }
     }
+}
+
+/// The start of the first read on a proxied connection, which both of its streams share. In Redis's protocols, the client
+/// speaks first.
+final class ConnectionOpening {
+    private static let length = 128
+    private var bytes: [UInt8] = []
+
+    func record(_ read: ByteBuffer) {
+        if bytes.isEmpty { bytes = Array(read.readableBytesView.prefix(Self.length)) }
+    }
+
+    func contains(_ text: [UInt8]) -> Bool { bytes.firstRange(of: text) != nil }
 }

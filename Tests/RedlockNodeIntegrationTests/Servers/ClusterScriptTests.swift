@@ -1,4 +1,6 @@
 import Foundation
+import RedlockCore
+import RedlockNode
 import TestSupport
 import Testing
 
@@ -28,9 +30,17 @@ struct ClusterScriptTests {
         } catch { return "\(error)" }
     }
 
+    /// The first of some adjacent free ports, outside the range that other tests use.
+    private func freePorts(_ count: Int, from range: ClosedRange<Int> = 27_000...31_000) throws -> Int {
+        try #require(
+            (0..<50).lazy.map { _ in Int.random(in: range) }.first { first in
+                (first..<first + count).allSatisfy { (try? HeldPort($0)) != nil }
+            })
+    }
+
     private static let good = "nodes=1\nport=7101\nappendonly=no\ntls=no\n"
 
-    @Test("settings are validated before any arithmetic uses them", arguments: ["nodes=TRAP", "port=TRAP", "appendonly=x"])
+    @Test("settings are validated before any arithmetic uses them", arguments: ["nodes=TRAP", "port=TRAP", "appendonly=x", "kind=x"])
     func settings(line: String) async throws {
         #expect(try await statusError(settings: Self.good) == nil)
         #expect(try await statusError(settings: Self.good + line + "\n")?.contains("settings is damaged") == true)
@@ -50,11 +60,7 @@ struct ClusterScriptTests {
     func life(scheme: String) async throws {
         let bash = try Program("bash")
         let directory = FileManager.default.temporaryDirectory.appendingPathComponent("redlock cluster \(UUID().uuidString)").path
-        // Two adjacent free ports, above the range that other tests use.
-        let port = try #require(
-            (0..<50).lazy.map { _ in Int.random(in: 27_000...31_000) }.first { port in
-                (try? HeldPort(port)) != nil && (try? HeldPort(port + 1)) != nil
-            })
+        let port = try freePorts(2)
         func cluster(_ arguments: String...) async throws -> String {
             try await bash.run([Self.script, "--dir", directory] + arguments, seconds: 300)
         }
@@ -94,5 +100,48 @@ struct ClusterScriptTests {
         _ = try await cluster("down")
         #expect(!FileManager.default.fileExists(atPath: directory))
         #expect(try !ProcessTable.mentions("redis-server 127.0.0.1:\(port)"))
+    }
+
+    @Test("a Sentinel group and a Cluster start admitted, and replace a killed primary", arguments: ["sentinel", "cluster"])
+    func group(kind: String) async throws {
+        let bash = try Program("bash")
+        let directory = FileManager.default.temporaryDirectory.appendingPathComponent("redlock-\(UUID().uuidString)").path
+        // A Cluster's bus ports are 10000 higher, and must be below the ephemeral range too.
+        let port = try freePorts(6, from: 7_200...7_900)
+        func cluster(_ arguments: String...) async throws -> String {
+            try await bash.run([Self.script, "--dir", directory] + arguments, seconds: 300)
+        }
+        let role = kind == "cluster" ? "primary of {redlock}" : "primary"
+        /// The number of the node that `status` shows as the locks' primary.
+        func primary() async throws -> Int? {
+            let row = try await cluster("status").split(separator: "\n").first { $0.hasSuffix(role) }
+            return row?.split(separator: " ").first.flatMap { Int($0) }
+        }
+
+        let output = try await cluster("up", "--\(kind)", "--port", "\(port)")
+        do {
+            let listed = kind == "cluster" ? 0..<3 : 2..<5
+            let hosts = listed.map { "127.0.0.1:\(port + $0)" }.joined(separator: ",")
+            let url = "redis+\(kind)://\(hosts)" + (kind == "cluster" ? "" : "/redlock")
+            #expect(output.hasSuffix("URL: \(url)"))
+            #expect(try await cluster("env") == "export REDLOCK_NODES='\(url)'")
+
+            let first = try #require(try await primary())
+            let redis = try Program("redis-cli")
+            let address = ["-p", "\(port + first - 1)"]
+            let key = TermMarker.key(prefix: kind == "cluster" ? "{redlock}" : "")
+            let markerText = try await redis.run(address + ["GET", key])
+            let marker = try #require(TermMarker(markerText))
+            let info = try await redis.run(address + ["INFO"])
+            #expect(marker.since.count == 0)
+            #expect(info.contains("run_id:\(marker.term.runID)") && info.contains("master_replid:\(marker.term.replicationID)"))
+
+            _ = try await cluster("kill", "\(first)")
+            try await waitFor("a new primary") { try await primary() != nil }
+            #expect(try await primary() != first)
+        } catch { Issue.record(error) }
+        _ = try await cluster("down")
+        #expect(!FileManager.default.fileExists(atPath: directory))
+        for node in 0..<6 { #expect(try !ProcessTable.mentions("redis-server 127.0.0.1:\(port + node)")) }
     }
 }

@@ -56,16 +56,17 @@ struct BaselineMatrix: Sendable {
         return BaselineMatrix(recipes: recipes, cells: cells)
     }
 
-    /// The exit code and the closing line of the output. A failure of the redlock recipe takes precedence over all
+    /// The exit code and the closing line of the output. A failure of a redlock recipe takes precedence over all
     /// others.
     var conclusion: (exitCode: Int32, text: String) {
-        if cells.contains(where: { $0.recipe == Recipe.redlock.name && !$0.asExpected && !$0.hasFailed }) { return (1, "REDLOCK BROKE") }
+        let ours = recipes.filter(\.isRedlock).map(\.name)
+        if cells.contains(where: { ours.contains($0.recipe) && !$0.asExpected && !$0.hasFailed }) { return (1, "REDLOCK BROKE") }
         if cells.contains(where: \.hasFailed) { return (2, "the harness failed, so this run proves nothing") }
         guard cells.allSatisfy(\.asExpected) else {
             return (3, "not as expected: a harness that does not see what is known to break cannot be believed either")
         }
         let known = cells.count { $0.verdict ?? .held != .held }
-        let redlock = recipes.contains { $0.name == Recipe.redlock.name } ? ", redlock held" : ""
+        let redlock = ours.isEmpty ? "" : ", redlock held"
         return (0, "as expected: \(known) known failures were seen" + redlock)
     }
 

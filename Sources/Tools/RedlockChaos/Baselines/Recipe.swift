@@ -11,6 +11,8 @@ struct Recipe: Sendable {
     var deployment = Deployment.one
     /// Whether the recipe's release takes two commands, so that a client can be interrupted between them.
     var releasesInTwoSteps = false
+    /// Whether the recipe is this library, whose leases extend themselves and carry fencing tokens.
+    var isRedlock = false
     /// The expected verdict for every fault that applies to this recipe.
     let expected: [BaselineFault: BaselineVerdict]
     let connect: @Sendable (_ urls: [String], Conduct) async throws -> RecipeClient

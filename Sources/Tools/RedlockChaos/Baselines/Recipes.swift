@@ -5,6 +5,7 @@ extension Recipe {
     /// All recipes, in the order in which tutorials introduce them.
     static let all: [Recipe] = [
         .none, .incr, .setnxExpire, .setnxExpireRepair, .setNXDel, .getThenDel, .watchMulti, .setNXLua, .setNXLuaFailover, .redlock,
+        .redlockFailover,
     ]
 
     /// The control, which takes no lock. Shows that concurrent buyers do oversell if nothing stops them.
@@ -125,16 +126,35 @@ extension Recipe {
     /// all, a majority of servers replaced by replicas that have not copied the lock.
     static let redlock = Recipe(
         name: "redlock", summary: "this library: a majority of five, extending leases, quarantine, fencing tokens", deployment: .five,
-        expected: Dictionary(uniqueKeysWithValues: BaselineFault.allCases.map { ($0, .held) })
+        isRedlock: true, expected: Dictionary(uniqueKeysWithValues: BaselineFault.allCases.map { ($0, .held) })
     ) { urls, conduct in
+        try redlockClient(RedlockConfiguration(nodes: urls), conduct)
+    }
+
+    /// This library on the servers of `setNXLuaFailover`. The promoted replica lacks the lock here too, but it grants
+    /// nothing until every lease of the former primary is over.
+    static let redlockFailover = Recipe(
+        name: "redlock-failover", summary: "this library on one primary with a replica, with the setting failover",
+        deployment: .oneWithReplica, isRedlock: true,
+        expected: [.clientDies: .held, .outlives: .held, .buyers: .held, .instanceDies: .held, .failsOver: .held]
+    ) { urls, conduct in
+        var configuration = RedlockConfiguration(nodes: urls)
+        // The stage's address changes for all clients at once.
+        configuration.failover = .zero
+        // The pause after a failover is a little longer than this.
+        configuration.maxTTL = FailoverPlan.smallestMaxTTL
+        return try redlockClient(configuration, conduct)
+    }
+
+    private static func redlockClient(_ configuration: RedlockConfiguration, _ conduct: Conduct) throws -> RecipeClient {
         // The library warns about servers without persistence or with replicas. These servers are like that on purpose.
-        let redlock = try Redlock(configuration: RedlockConfiguration(nodes: urls), logger: .silent)
+        let redlock = try Redlock(configuration: configuration, logger: .silent)
         // Extend automatically, as `withLock` does, unless the scenario simulates a paused process.
         let options = conduct.isPaused ? LeaseOptions.manual : .extending
         return RecipeClient(
             acquire: { key, ttl, waiting in
                 do {
-                    let lease = try await redlock.acquire(key, ttl: ttl, waiting: waiting, options: options)
+                    let lease = try await redlock.acquire(key, ttl: min(ttl, configuration.maxTTL), waiting: waiting, options: options)
                     return Hold(fencingToken: lease.fencingToken, isValid: { lease.isValid }) {
                         try await conduct.betweenSteps()
                         await lease.release()

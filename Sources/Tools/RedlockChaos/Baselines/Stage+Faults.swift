@@ -50,7 +50,7 @@ extension Stage {
 
     /// Lets the TTL end while the holder still works, and also between the steps of its release if it has two.
     func letWorkOutliveTTL() async throws -> [Observation] {
-        if recipe.deployment == .five {
+        if recipe.isRedlock {
             // A lease that extends itself is kept while its process runs. A frozen process cannot extend it.
             let kept = try await observe("the lease was extended", from: .milliseconds(450)) { !$0.nextGotInEarly }
             return try await kept + observe("a late write was refused", isPaused: true) { $0.staleWrites > 0 }

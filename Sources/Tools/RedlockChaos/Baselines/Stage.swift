@@ -35,6 +35,8 @@ final class Stage: Sendable {
             try await withRedisFleet(failover || recipe.deployment == .oneWithReplica ? 1 : 0) { replicas in
                 for server in fleet.servers { try await server.admit() }
                 for replica in replicas.servers { try await replica.copy(fleet[0]) }
+                // A server's term is admitted only now, because its first replica changes its replication ID.
+                if recipe.isRedlock, recipe.deployment == .oneWithReplica { try await fleet[0].admitFirstTerm() }
                 let stage = try Stage(recipe, fleet.servers, replicas.servers.first)
                 return try await ending(with: { for client in stage.clients.withLock(\.self) { await client.close() } }) {
                     try await body(stage)

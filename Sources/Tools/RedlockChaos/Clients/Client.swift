@@ -28,7 +28,7 @@ final class Client: Sendable {
         options.maxTTL = Nanoseconds(plan.ttl).count
         self.options = options
         var configuration = RedlockConfiguration(nodes: plan.nodes)
-        configuration.keyPrefix = ClientPlan.keyPrefix
+        configuration.keyPrefix = plan.keyPrefix
         configuration.maxTTL = plan.maxTTL
         configuration.attemptTimeout = ClientPlan.attemptTimeout
         configuration.waiting = ClientPlan.waiting
@@ -38,7 +38,7 @@ final class Client: Sendable {
         configuration.lanes = plan.settings.lanes
         configuration.connection.requestLimit = plan.settings.inFlightLimit
         configuration.connection.longestSilence = .milliseconds(1500)
-        configuration.connection.clientName = "chaos-\(plan.process)"
+        configuration.connection.clientName = ClientPlan.connectionName(ofProcess: plan.process)
         var logger = Logger(label: "redlock", factory: { StreamLogHandler.standardError(label: $0) })
         // Says why a node is down.
         logger.logLevel = .debug
@@ -71,6 +71,8 @@ final class Client: Sendable {
             case .pounce:
                 await snatch(sharedWithNeighbour, ttl: plan.ttl, for: 30_000_000)
                 await sleep(1_000_000)
+            case .hoard: await hoard()
+            case .probe: await probe()
             case .burst:
                 if done != phase { file.note(.note(phase.rawValue)) }
                 await snatch(Self.resource(0), ttl: plan.maxTTL)
@@ -116,6 +118,32 @@ final class Client: Sendable {
         await sleep(min(span, holding.validUntil - now))
         holding.end()
         await lease.release()
+    }
+
+    /// How many locks a hoarding client takes within `maxTTL`.
+    private static let hoardSize: Int64 = 20
+
+    private var hoardInterval: Int64 { Nanoseconds(plan.maxTTL).count / Self.hoardSize }
+
+    /// The name of the lock that is hoarded at this time. All processes share the clock, so the prober knows it too.
+    private func hoardedLock(at time: Int64) -> String { "hoard/\(time / hoardInterval)" }
+
+    /// Takes one new lock after the other until the phase ends, and holds each to the end of its validity.
+    private func hoard() async {
+        await withDiscardingTaskGroup { group in
+            while phase.withLock({ $0 == .hoard }) {
+                group.addTask { await self.snatch(self.hoardedLock(at: self.now), ttl: self.plan.maxTTL, for: .max) }
+                await sleep(hoardInterval)
+            }
+        }
+    }
+
+    /// Takes a lock that nobody else wants, and tries one of the locks that were hoarded within the last `maxTTL`.
+    private func probe() async {
+        await snatch("probe", ttl: plan.ttl)
+        let age = hoardInterval * draw { $0.between(1, Self.hoardSize) }
+        await snatch(hoardedLock(at: now - age), ttl: plan.ttl, for: 1_000_000)
+        await sleep(20_000_000)
     }
 
     /// Many short attempts beside each other.

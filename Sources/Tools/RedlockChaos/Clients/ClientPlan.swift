@@ -19,6 +19,7 @@ struct ClientPlan: Codable, Sendable {
     var settings: ClientSettings
     /// The file to which it appends what happens.
     var history: String
+    var keyPrefix = ClientPlan.keyPrefix
 
     /// The clients' settings of these names, which are the library's defaults.
     static let attemptTimeout = Duration.milliseconds(500)
@@ -29,6 +30,9 @@ struct ClientPlan: Codable, Sendable {
 
     /// The key of a lock on the nodes is this followed by the resource.
     static let keyPrefix = "chaos:"
+
+    /// The `clientName` of a client process, by which the harness recognizes its connections.
+    static func connectionName(ofProcess process: Int) -> String { "chaos-\(process)" }
 
     static func key(_ index: Int) -> LockKey { LockKey(keyPrefix + Client.resource(index)) }
 
@@ -45,15 +49,15 @@ struct ClientPlan: Codable, Sendable {
 /// Settings that all clients of a run share. The seed draws them, so that many runs try many combinations.
 struct ClientSettings: Codable, Sendable, CustomStringConvertible {
     /// Without fencing tokens nothing protects the storage, so the clients leave it alone.
-    let fencing: Bool
+    var fencing: Bool
     let lanes: Int
     /// With little room at the nodes, clients must wait for it.
     let inFlightLimit: Int
     let hasLongNames: Bool
     /// Whether the clients use every kind of lock, and not only plain ones.
-    let usesFamily: Bool
+    var usesFamily: Bool
     /// Whether connections are encrypted, where the faults allow it.
-    let usesTLS: Bool
+    var usesTLS: Bool
 
     init(seed: UInt64) {
         var random = PRNG(seed: ~seed)
@@ -83,6 +87,10 @@ enum ClientPhase: String, Sendable {
     case pounce
     /// All clients want the same lock, and none waits. Most attempts fail, and must leave nothing behind.
     case burst
+    /// Take a new lock several times a second, and hold each for the longest time, so that any failover loses some.
+    case hoard
+    /// Try a free lock all the time, which measures pauses, and the hoarded locks, which finds a second holder.
+    case probe
     /// Take every lock once. All faults are over, so each must be granted.
     case settle
     /// Do nothing and say so.

@@ -6,7 +6,7 @@ struct Baseline: AsyncParsableCommand {
         abstract: "Test common ways to lock with Redis, and print where each one breaks.",
         discussion: """
             Every cell of the matrix is decided by what happened on real redis-servers, which are started and stopped for it. \
-            Each recipe but redlock must show its known failures: a harness that does not see them proves nothing about \
+            Each recipe but redlock and redlock-failover must show its known failures: a harness that does not see them proves nothing about \
             redlock either.
 
             Recipes: \(Recipe.all.map { $0.name }.joined(separator: ", ")).

@@ -1,6 +1,5 @@
 import ArgumentParser
 import CommandOutput
-import Foundation
 
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -58,25 +57,12 @@ struct Run: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let folder = options.folder
-        var plan = try options.plan(nemesis, duration, seed: seed ?? .random(in: 1...999_999), folder: folder)
+        var plan = try options.plan(nemesis, duration, seed: seed ?? .random(in: 1...999_999), folder: options.output.folder)
         plan.nodes = nodes
         plan.clients = clients
         plan.resources = resources
         plan.quarantine = !noQuarantine
         plan.stopsAtViolation = stopAtViolation
-        let screen = RunScreen()
-        let result: RunResult
-        do {
-            result = try await ChaosRun(plan, screen: screen).run()
-        } catch {
-            screen.finish()
-            let rest = FileManager.default.fileExists(atPath: folder) ? "what there is lies in \(folder)\n" : ""
-            try? Terminal.error.write("redlock-chaos: \(error)\n" + rest)
-            throw ExitCode(RunResult.Word.harnessFailure.exitCode)
-        }
-        screen.finish()
-        print(options.json ? VerdictFile(result).json(isPretty: true) : result.summary)
-        try options.end(folder, result.word.exitCode, "report: \(folder)/report.html")
+        try await options.output.runAndReport(plan)
     }
 }

@@ -1,6 +1,5 @@
 import ArgumentParser
 import CommandOutput
-import Foundation
 
 /// The command-line options that `run` and `suite` share.
 struct RunOptions: ParsableArguments {
@@ -12,21 +11,11 @@ struct RunOptions: ParsableArguments {
         valueName: "duration")
     var maxTTL = Duration.milliseconds(2_500)
 
-    @Option(help: "The folder for reports; a new one under the temporary directory if not given.")
-    var report: String?
-
-    @Flag(help: "Keep the folder also when every promise was kept and no --report was given.")
-    var keep = false
-
-    @Flag(help: "Print JSON instead of text: an object for each run.")
-    var json = false
+    @OptionGroup var output: ReportOptions
 
     func validate() throws {
         if maxTTL < ttl { throw ValidationError("--max-ttl must be at least the ttl") }
     }
-
-    /// The folder for reports. Without `--report`, every access returns a new temporary path.
-    var folder: String { report ?? FileManager.default.temporaryDirectory.appending(path: "redlock-chaos-\(UUID())").path }
 
     func plan(_ faults: String, _ duration: Duration, seed: UInt64, folder: String) throws(ToolFailure) -> RunPlan {
         var plan = RunPlan(folder: folder)
@@ -37,16 +26,5 @@ struct RunOptions: ParsableArguments {
         plan.ttl = ttl
         plan.maxTTL = maxTTL
         return plan
-    }
-
-    /// Prints where the reports are, or deletes them after a clean run unless the user wants them. Throws a nonzero
-    /// exit code.
-    func end(_ folder: String, _ exitCode: Int32, _ reports: String) throws {
-        if exitCode == 0, report == nil, !keep {
-            try? FileManager.default.removeItem(atPath: folder)
-        } else if !json {
-            print(reports)
-        }
-        if exitCode != 0 { throw ExitCode(exitCode) }
     }
 }

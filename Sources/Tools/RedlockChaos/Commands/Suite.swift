@@ -7,7 +7,8 @@ struct Suite: AsyncParsableCommand {
         abstract: "Do many runs, and print a table of the results.",
         discussion: """
             quick: one mix of all faults within the promise, those of the line, one outside the promise, and one that watches a holder; about a minute.
-            full: every fault alone, eleven mixes, and a quarter of an hour of all within the promise; about 45 minutes.
+            full: every fault alone, eleven mixes, a quarter of an hour of all within the promise, and the failovers of each kind of \
+            node; about 55 minutes.
 
             Ctrl-C, a termination or a closed terminal ends it with the table so far.
 
@@ -29,20 +30,32 @@ struct Suite: AsyncParsableCommand {
     @OptionGroup var options: RunOptions
 
     func run() async throws {
-        let folder = options.folder
+        let output = options.output
+        let folder = output.folder
         var rows: [SuiteRow] = []
         for (index, part) in parts.enumerated() where !Interruption.hasCome {
             let name = String(format: "%02d", index + 1) + "-" + part.name.replacing(" ", with: "-")
-            let plan = try options.plan(
-                part.faults, duration ?? .seconds(part.seconds), seed: seed + UInt64(index), folder: "\(folder)/\(name)")
-            let row = await row(part.name, plan)
-            if index == 0, !options.json { print(SuiteRow.titles) }
-            print(options.json ? row.json() : row.text)
+            let row = await row(part.name, try plan(part, seed: seed + UInt64(index), folder: "\(folder)/\(name)"))
+            if index == 0, !output.json { print(SuiteRow.titles) }
+            print(output.json ? row.json() : row.text)
             fflush(nil)
             rows.append(row)
         }
-        if Interruption.hasCome, !options.json { print("interrupted") }
-        try options.end(folder, SuiteRow.exitCode(rows, isInterrupted: Interruption.hasCome), "reports: \(folder)")
+        if Interruption.hasCome, !output.json { print("interrupted") }
+        try output.end(folder, SuiteRow.exitCode(rows, isInterrupted: Interruption.hasCome), "reports: \(folder)")
+    }
+
+    private func plan(_ part: Part, seed: UInt64, folder: String) throws -> RunPlan {
+        let duration = duration ?? .seconds(part.seconds)
+        guard let kind = FailoverPlan.Kind(rawValue: part.faults) else {
+            return try options.plan(part.faults, duration, seed: seed, folder: folder)
+        }
+        var plan = RunPlan(FailoverPlan(kind), folder: folder)
+        plan.seed = seed
+        plan.duration = duration
+        plan.ttl = options.ttl
+        plan.maxTTL = max(options.maxTTL, FailoverPlan.smallestMaxTTL)
+        return plan
     }
 
     private func row(_ name: String, _ plan: RunPlan) async -> SuiteRow {
@@ -51,13 +64,14 @@ struct Suite: AsyncParsableCommand {
         screen.say("\(name): \(plan.command)")
         defer { screen.finish() }
         do {
-            let result = try await ChaosRun(plan, screen: screen).run()
+            let result = try await plan.run(screen: screen)
             return SuiteRow(name, result, .now - start)
         } catch {
             return SuiteRow(name, .harnessFailure, "\(error)", seed: plan.seed, .now - start)
         }
     }
 
+    /// One run of a suite. Its `faults` are a value of `run --nemesis`, or of `failover --kind`.
     private typealias Part = (name: String, faults: String, seconds: Int64)
 
     private var parts: [Part] {
@@ -71,7 +85,8 @@ struct Suite: AsyncParsableCommand {
             let alone: [Part] = (FaultKind.all + FaultKind.watched).map { ($0.name, $0.name, 30) }
             let mixes: [Part] = (1...10).map { ("mix \($0)", $0 % 5 == 0 ? "all" : "within", 30) }
             let rude = "kill,majority,partition,client-pause,client-kill,reset"
-            return alone + mixes + [("rude", rude, 30), ("soak", "within", 900)]
+            let failovers: [Part] = FailoverPlan.Kind.allCases.map { ($0.rawValue, $0.rawValue, 120) }
+            return alone + mixes + [("rude", rude, 30), ("soak", "within", 900)] + failovers
         }
     }
 }

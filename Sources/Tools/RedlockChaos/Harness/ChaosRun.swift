@@ -32,7 +32,7 @@ final class ChaosRun: Sendable {
 
     func run() async throws -> RunResult {
         Interruption.watch()
-        try prepareFolder()
+        try plan.prepareFolder()
         screen.say("starting \(plan.nodes) nodes and \(plan.clients) clients, seed \(plan.seed): \(plan.settings)")
         let arena = try await ChaosCluster.start(plan, log: log)
         do {
@@ -65,20 +65,6 @@ final class ChaosRun: Sendable {
                     + result.reason)
         }
         return result
-    }
-
-    /// Removes what an earlier run left in the same folder.
-    private func prepareFolder() throws {
-        let files = FileManager.default
-        let clients = "\(plan.folder)/clients"
-        do {
-            try files.createDirectory(atPath: clients, withIntermediateDirectories: true)
-            for name in try files.contentsOfDirectory(atPath: clients) where name.hasPrefix("client-") {
-                try files.removeItem(atPath: "\(clients)/\(name)")
-            }
-        } catch {
-            throw ToolFailure("the folder \(clients) cannot be used: \(error.localizedDescription); choose another with --report")
-        }
     }
 
     private func judge(_ crashes: [ClientProcesses.Crash], isComplete: Bool) -> RunResult {

@@ -10,6 +10,8 @@ struct ClientFiles: Sendable {
     private(set) var operations = 0, granted = 0, refused = 0
     /// How often a client has said that it is in this phase, or has done what it asks for.
     private(set) var said: [ClientPhase: Int] = [:]
+    /// When each process was last granted a lock.
+    private(set) var lastGrant: [Int: Instant] = [:]
     private var offsets: [String: UInt64] = [:]
 
     /// What is new in a file. A line that is not whole is left for the next time.
@@ -22,7 +24,7 @@ struct ClientFiles: Sendable {
         offsets[file, default: 0] += UInt64(complete.count)
         do {
             let new = try History(jsonLines: String(decoding: complete, as: UTF8.self)).operations
-            for operation in new { count(operation.what) }
+            for operation in new { count(operation) }
             return new
         } catch {
             unreadable.append("\(file): \(error)")
@@ -30,10 +32,12 @@ struct ClientFiles: Sendable {
         }
     }
 
-    private mutating func count(_ what: RedlockHistory.Operation.What) {
+    private mutating func count(_ operation: RedlockHistory.Operation) {
         operations += 1
-        switch what {
-        case .granted: granted += 1
+        switch operation.what {
+        case .granted:
+            granted += 1
+            lastGrant[operation.process] = operation.at
         case .refused: refused += 1
         case .note(let text): if let phase = ClientPhase(rawValue: text) { said[phase, default: 0] += 1 }
         default: break

@@ -46,11 +46,14 @@ import Synchronization
     }
 
     /// A fault begins; answers its number.
-    func begin(_ kind: FaultKind) -> Int {
+    func begin(_ kind: FaultKind) -> Int { begin(named: kind.name, breaking: kind.breaks) }
+
+    /// Records the start of a fault, and returns its number.
+    func begin(named name: String, breaking assumption: Assumption? = nil) -> Int {
         let now = BootClock.now()
-        if let assumption = kind.breaks { note(.outside(assumption), at: now) }
+        if let assumption { note(.outside(assumption), at: now) }
         return content.withLock { content in
-            content.faults.append(FaultRecord(kind: kind.name, breaks: kind.breaks, from: now))
+            content.faults.append(FaultRecord(kind: name, breaks: assumption, from: now))
             return content.faults.count - 1
         }
     }
@@ -67,6 +70,8 @@ import Synchronization
         let now = BootClock.now()
         content.withLock { $0.faults[fault].inForce = start...now }
     }
+
+    func notePause(_ pause: Nanoseconds, of fault: Int) { content.withLock { $0.faults[fault].pause = pause } }
 
     func end(_ fault: Int) {
         let now = BootClock.now()
@@ -85,6 +90,8 @@ struct FaultRecord: Sendable {
     var detail = ""
     var nodes: [Int] = []
     var clients: [Int] = []
+    /// For a failover: the longest time in which the prober got no lock.
+    var pause: Nanoseconds?
 }
 
 extension History {

@@ -1,3 +1,6 @@
+import CommandOutput
+import Foundation
+
 /// Everything that decides a run, but for the machine.
 struct RunPlan: Sendable {
     var nodes = 5
@@ -20,15 +23,51 @@ struct RunPlan: Sendable {
     /// Whether to end as soon as a promise is seen broken.
     var stopsAtViolation = false
     var folder: String
+    /// The node and the faults of a run on one node that fails over; nil for a run on plain nodes.
+    var failover: FailoverPlan?
 
-    var settings: ClientSettings { ClientSettings(seed: seed) }
+    var settings: ClientSettings {
+        var settings = ClientSettings(seed: seed)
+        if failover != nil {
+            // Every failover run checks fencing tokens and all kinds of locks.
+            settings.fencing = true
+            settings.usesFamily = true
+            settings.usesTLS = false
+        }
+        return settings
+    }
 
     /// How long a node must be up before its votes count, in whole seconds (Protocol.md#votes).
     var quarantineSeconds: Double { quarantine ? (maxTTL / .seconds(1) * 1.01 + 0.002).rounded(.up) + 1.2 : 0 }
 
     var command: String {
+        if let failover {
+            let delay = failover.kind == .address ? " --delay \(failover.delay.argument)" : ""
+            return "redlock-chaos failover --kind \(failover.kind.rawValue) --faults \(faultText) --clients \(workers.count)"
+                + " --duration \(duration.argument) --max-ttl \(maxTTL.argument)\(delay) --seed \(seed)"
+        }
         let times = [("duration", duration), ("ttl", ttl), ("max-ttl", maxTTL)].map { " --\($0) \($1.defaultValueDescription)" }.joined()
         return "redlock-chaos run --nodes \(nodes) --clients \(clients) --resources \(resources)\(times)"
             + " --nemesis \(faultText) --seed \(seed)" + (quarantine ? "" : " --no-quarantine")
+    }
+
+    /// Runs this plan on real servers, and saves the report.
+    func run(screen: RunScreen) async throws -> RunResult {
+        if let failover { return try await FailoverRun.run(self, failover, screen: screen) }
+        return try await ChaosRun(self, screen: screen).run()
+    }
+
+    /// Creates the report folder, and removes the clients' files that an earlier run left there.
+    func prepareFolder() throws {
+        let files = FileManager.default
+        let clients = "\(folder)/clients"
+        do {
+            try files.createDirectory(atPath: clients, withIntermediateDirectories: true)
+            for name in try files.contentsOfDirectory(atPath: clients) where name.hasPrefix("client-") {
+                try files.removeItem(atPath: "\(clients)/\(name)")
+            }
+        } catch {
+            throw ToolFailure("the folder \(clients) cannot be used: \(error.localizedDescription); choose another with --report")
+        }
     }
 }

@@ -19,15 +19,19 @@ extension RunResult {
                 "  \($0.checker) at \(seconds($0.evidence.at)) s, because \($0.excuse?.sentence ?? ""): \($0.evidence.sentence)"
             }
         }
+        lines += file.failover?.lines(faults) ?? latencyTable
+        if let after = firstViolationAfter { lines.append("first seen after \(after.count / 1_000_000_000) s") }
+        return (lines + ["clients: \(plan.settings)", "again: \(plan.command)"]).joined(separator: "\n")
+    }
+
+    private var latencyTable: [String] {
         var table = Table(
             "TIME TO A LOCK", .right("GRANTED"), .right("REFUSED"), .right("MEDIAN"), .right("90 %"), .right("99 %"), .right("LONGEST"))
         for waits in Waits.forLocks(history, faults) + Waits.afterFaults(history, faults) {
             let times = [waits.quantile(0.5), waits.quantile(0.9), waits.quantile(0.99), waits.times.last]
             table.add([waits.when, "\(waits.times.count)", "\(waits.inVain)"] + times.map { $0?.latency ?? "–" })
         }
-        lines += table.lines()
-        if let after = firstViolationAfter { lines.append("first seen after \(after.count / 1_000_000_000) s") }
-        return (lines + ["clients: \(plan.settings)", "again: \(plan.command)"]).joined(separator: "\n")
+        return table.lines()
     }
 
     /// Writes the history, the HTML report and the verdict to the run's folder, next to the logs of servers and

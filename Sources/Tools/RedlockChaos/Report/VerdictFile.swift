@@ -8,6 +8,8 @@ struct VerdictFile: Encodable {
         let from: Double
         let until: Double?
         let breaks: String?
+        /// For a failover: the longest time without a grant, in seconds.
+        let pause: Double?
     }
     struct Violation: Encodable {
         let checker, sentence: String
@@ -29,6 +31,7 @@ struct VerdictFile: Encodable {
     let violations: [Violation]
     let faults: [Fault]
     let firstViolationSeenAfter: Double?
+    let failover: FailoverReport?
 
     init(_ run: RunResult) {
         verdict = run.word
@@ -45,8 +48,9 @@ struct VerdictFile: Encodable {
         faults = run.faults.map {
             Fault(
                 nemesis: $0.kind, detail: $0.detail, from: run.seconds($0.from), until: $0.until.map(run.seconds),
-                breaks: $0.breaks?.rawValue)
+                breaks: $0.breaks?.rawValue, pause: $0.pause?.fractionalSeconds)
         }
+        failover = FailoverReport(run)
         firstViolationSeenAfter = run.firstViolationAfter.map { Double($0.wholeMilliseconds) / 1_000 }
         for operation in run.history.operations {
             switch operation.what {

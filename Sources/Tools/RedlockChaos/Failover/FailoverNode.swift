@@ -1,0 +1,83 @@
+import CommandOutput
+import FaultyLinks
+import RedisServers
+
+/// The real servers behind one node that fails over, with the steps from which each `FailoverFault` is composed.
+protocol FailoverNode: Sendable {
+    typealias Heal = @Sendable () async throws -> Void
+
+    var servers: [RedisServer] { get }
+
+    /// The URL for one client. It leads through that client's own links, so that a partition can tell clients apart.
+    func url(for client: Int) -> String
+
+    func primary() async throws -> RedisServer
+    func replica(of primary: RedisServer) async throws -> RedisServer
+
+    /// Waits until the node's name leads to the replica of a primary that is dead or frozen.
+    func replace(_ primary: RedisServer) async throws
+
+    /// Cuts the primary off together with some clients, and waits until it has been replaced for the others. The
+    /// former primary goes on accepting writes until the partition is healed.
+    func partition(_ primary: RedisServer, with stranded: [Int]) async throws -> Heal
+
+    /// Makes a planned failover, as an operator would.
+    func changeRoles() async throws
+
+    /// Waits until every former primary is a replica again, and in sync. All servers must be running.
+    func settle() async throws
+
+    func stop() async
+}
+
+extension FailoverPlan {
+    /// Starts the servers of this plan's kind, and the links for this many clients.
+    func startNode(clients: Int) async throws -> any FailoverNode {
+        switch kind {
+        case .address: try await AddressNode(clients: clients, delay: delay)
+        case .sentinel: try await SentinelNode(clients: clients)
+        case .cluster: try await ClusterNode(clients: clients)
+        }
+    }
+}
+
+extension FaultProxy {
+    /// The ID of a partition on a link. Partitions of a failover run never overlap.
+    static let partitionID = 1
+
+    /// A client's links as the list of hosts in a URL.
+    func hosts(for client: Int) -> String { ports(of: client).map { "127.0.0.1:\($0)" }.joined(separator: ",") }
+
+    /// Holds back all bytes on the links of these clients, until ``heal()``.
+    func cutOff(_ clients: [Int]) async {
+        for link in clients.flatMap({ links[$0] }) { await link.begin(Self.partitionID, .partitioned) }
+    }
+
+    func heal() async {
+        for link in links.joined() { await link.end(Self.partitionID) }
+    }
+}
+
+extension RedisServer {
+    /// Sets a configuration parameter, and throws if the server refuses.
+    func configure(_ parameter: String, _ value: String) async throws {
+        let reply = try await cli("CONFIG", "SET", parameter, value)
+        if reply != "OK" { throw ToolFailure("CONFIG SET \(parameter) was answered with \(reply); this fault needs Redis 7 or Valkey") }
+    }
+
+    /// Refuses new TCP connections, and closes all but those of these clients, until ``listenAgain()``.
+    ///
+    /// Sentinels and Cluster nodes tell clients the server's own port, so no proxy can stand in between.
+    func serveOnly(_ clients: [Int]) async throws {
+        try await configure("bind", "")
+        // In a connection's name, the client's settings follow the semicolon.
+        let names = clients.map { " name=\(ClientPlan.connectionName(ofProcess: $0 + 1));" }
+        // The harness's own connections use the Unix socket.
+        let kept = names + [unixSocketPath]
+        for line in try await cli("CLIENT", "LIST").split(whereSeparator: \.isNewline) where !kept.contains(where: { line.contains($0) }) {
+            await operate("CLIENT", "KILL", "ID", String(line.trimmingPrefix("id=").prefix(while: \.isNumber)))
+        }
+    }
+
+    func listenAgain() async throws { try await configure("bind", "127.0.0.1") }
+}

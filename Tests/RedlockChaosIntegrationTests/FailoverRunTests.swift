@@ -1,0 +1,55 @@
+import Foundation
+import Testing
+
+/// `redlock-chaos failover` on real servers. `suite full` makes all faults on each kind of node.
+@Suite(.serialized, .timeLimit(.minutes(5)))
+struct FailoverRunTests {
+    private struct Report: Decodable {
+        struct Fault: Decodable {
+            let nemesis: String
+            let pause: Double?
+        }
+        struct Failover: Decodable {
+            let kind: String
+            let requiredPause: Double
+            let exclusiveGrants: Int
+        }
+        struct Violation: Decodable { let checker: String }
+
+        let reason: String
+        let faults: [Fault]
+        let failover: Failover
+        let violations: [Violation]
+    }
+
+    /// Makes one fault on a node of this kind.
+    private func run(_ fault: String, on kind: String) async throws -> (status: Int32?, report: Report) {
+        let arguments = ["--kind", kind, "--faults", fault, "--duration", "1ms", "--clients", "2", "--seed", "1", "--json"]
+        let result = try await ChaosProgram.run(["failover"] + arguments)
+        // Progress comes before the JSON, and has no line that begins with a brace.
+        let start = try #require(result.output.firstRange(of: "\n{"), "\(result.output)")
+        return (result.status, try JSONDecoder().decode(Report.self, from: Data(result.output[start.lowerBound...].utf8)))
+    }
+
+    @Test("A primary that is cut off with some clients makes no second holder, and locks come back after the pause")
+    func partition() async throws {
+        let (status, report) = try await run("partition", on: "cluster")
+        #expect(status == 0, "\(report.reason)")
+        #expect(report.faults.map(\.nemesis) == ["partition"])
+        #expect(try #require(report.faults.first?.pause) >= report.failover.requiredPause)
+        #expect(report.failover.kind == "cluster" && report.failover.exclusiveGrants > 0)
+    }
+
+    @Test("If an address leads to the former primary for longer than the stated delay, the run finds two holders")
+    func staleAddress() async throws {
+        let (status, report) = try await run("stale-address", on: "address")
+        #expect(status == 1, "\(report.reason)")
+        #expect(report.violations.contains { $0.checker == "mutual exclusion" }, "\(report.reason)")
+    }
+
+    @Test("A fault that the kind of node cannot have is refused, and the error lists those that it can")
+    func wrongFault() async throws {
+        let result = try await ChaosProgram.run("failover", "--kind", "sentinel", "--faults", "migration")
+        #expect(result.status == 64 && result.output.contains("kill, partition, freeze, planned, failback, restart"), "\(result.output)")
+    }
+}
