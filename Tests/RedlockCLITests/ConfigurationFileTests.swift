@@ -23,6 +23,22 @@ struct ConfigurationFileTests {
         return settings
     }
 
+    @Test("nodes that fail over are the same from a file and from variables")
+    func failover() throws {
+        let urls = ["redis+sentinel://a,b:26380,c/locks", "redis://d", "redis://e?failover=5s"]
+        let file = try read("nodes: ['\(urls.joined(separator: "', '"))']\nfailover: 20s")
+        let variables = try read(environment: ["REDLOCK_NODES": urls.joined(separator: ","), "REDLOCK_FAILOVER": "20s"])
+        for deployment in try [file.deployment(), variables.deployment()] {
+            #expect(deployment.endpoints.map { $0.failover?.witnesses.count } == [3, 0, 0])
+            #expect(deployment.endpoints.map { $0.failover?.delay?.wholeMilliseconds } == [nil, 20_000, 5000])
+        }
+        #expect(try read("nodes:\n  - redis+cluster://a,b,c").deployment().prefix == "{redlock}")
+        let split = #expect(throws: ValidationError.self) { try read("nodes: [redis+cluster://a,b,c]") }
+        #expect(split?.message.contains("write the URL in quotes") == true)
+        let untagged = #expect(throws: ValidationError.self) { try read("nodes: ['redis+cluster://a,b,c']\nprefix: x").deployment() }
+        #expect(untagged?.message.contains("hash tag") == true)
+    }
+
     @Test("YAML and JSON give the same settings, with passwords from the environment")
     func bothForms() throws {
         let yaml = """

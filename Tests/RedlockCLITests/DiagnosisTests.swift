@@ -9,6 +9,9 @@ import Testing
 /// Tests how ``Diagnosis`` turns facts into findings, without a server.
 @Suite("The doctor's diagnosis")
 struct DiagnosisTests {
+    /// The checks that apply if no node fails over.
+    private static let plainChecks = Finding.Check.allCases.filter { $0 != .failover }
+
     private static func healthy(_ number: Int) -> NodeFacts {
         var facts = NodeFacts(name: "redis://10.0.0.\(number):6379")
         let info = ServerInfo(
@@ -56,7 +59,7 @@ struct DiagnosisTests {
     @Test("a healthy deployment has a finding for each check, and none is bad", arguments: [1, 3, 5, 7])
     func healthy(nodes: Int) {
         let findings = diagnosis(nodes: nodes).findings
-        #expect(findings.map(\.check) == Finding.Check.allCases)
+        #expect(findings.map(\.check) == Self.plainChecks)
         #expect(findings.filter { $0.level > .ok }.map(\.check) == (nodes == 1 ? [.nodes] : []))
     }
 
@@ -72,7 +75,7 @@ struct DiagnosisTests {
         let judged = findings.filter { $0.level == .ok && ![.nodes, .persistence].contains($0.check) }
         // If only two of five nodes answer, a passed check proves nothing.
         #expect(judged.allSatisfy { $0.detail.hasPrefix("not known") } == (count > 2), "\(judged)")
-        #expect(Set(findings.map(\.check)) == Set(Finding.Check.allCases))
+        #expect(Set(findings.map(\.check)) == Set(Self.plainChecks))
     }
 
     /// One mistake in a healthy deployment, and the only finding it leads to.
@@ -129,6 +132,15 @@ struct DiagnosisTests {
             Mistake(check: .role, level: .error, nodes: [2], says: "stop the former primary", change: server(2) { $0.wasReplica = true }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "Cluster", change: server(0) { $0.mode = "cluster" }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "Sentinel", change: server(0) { $0.mode = "sentinel" }),
+            Mistake(check: .role, level: .warning, nodes: [2], says: "add ?failover=20s", change: server(2) { $0.replicas = 1 }),
+            Mistake(check: .role, level: .error, nodes: [2], says: "with ?failover=20s", change: server(2) { $0.wasReplica = true }),
+            Mistake(check: .mode, level: .error, nodes: [0], says: "redis+sentinel://", change: server(0) { $0.mode = "sentinel" }),
+            Mistake(
+                check: .mode, level: .error, nodes: [0], says: "redis+cluster://",
+                change: server(0) {
+                    $0.mode = "cluster"
+                    $0.replicas = 1
+                }),
             Mistake(check: .version, level: .error, nodes: [1], says: "Redis 6.2", change: server(1) { $0.version = "4.0.14" }),
             Mistake(check: .version, level: .error, nodes: [1], says: "Redis 6.2", change: server(1) { $0.version = "6.0.16" }),
             Mistake(check: .memory, level: .error, nodes: [0], says: "`CONFIG SET maxmemory-policy", change: memory("allkeys-lru", 1, 100)),
@@ -163,6 +175,56 @@ struct DiagnosisTests {
         let found = problems(nodes: mistake.count, mistake.change, settings: mistake.settings)
         let finding = only(found, mistake.check, mistake.level, mistake.nodes)
         #expect("\(finding?.detail ?? "") \(finding?.remedy ?? "")".contains(mistake.says), "\(found)")
+    }
+
+    /// The diagnosis of one node that fails over, whose primary was promoted a moment ago and has a replica.
+    private func diagnosis(of url: String, _ change: (inout NodeFacts) -> Void = { _ in }) throws -> Diagnosis {
+        let endpoint = try NodeEndpoint(url)
+        return diagnosis(nodes: 1) { all in
+            all[0].failover = NodeFacts(of: endpoint).failover
+            all[0].failover?.backlogTTL = 3600
+            all[0].server?.failsOver = true
+            all[0].server?.replicas = 1
+            all[0].server?.wasReplica = true
+            all[0].server?.uptimeSeconds = 1
+            if endpoint.isCluster {
+                all[0].server?.mode = "cluster"
+                all[0].server?.clusterNodes = .null
+            }
+            change(&all[0])
+        }
+    }
+
+    @Test(
+        "a node that fails over may have replicas, have been one, and be in a Cluster",
+        arguments: ["redis://a?failover=20s", "redis+sentinel://a,b,c/locks", "redis+cluster://a,b,c"])
+    func failover(url: String) throws {
+        func problems(_ change: (inout NodeFacts) -> Void) throws -> [Finding] {
+            try diagnosis(of: url, change).findings.filter { $0.level > .ok }
+        }
+        let findings = try diagnosis(of: url).findings
+        #expect(findings.map(\.check) == Finding.Check.allCases && findings.allSatisfy { $0.level == .ok }, "\(findings)")
+        #expect(findings.contains { $0.detail.contains("cannot be checked") } == url.hasSuffix("20s"))
+
+        for seconds: Int64? in [0, 10, nil] { #expect(try problems { $0.failover?.backlogTTL = seconds }.isEmpty) }
+        let backlog = try only(problems { $0.failover?.backlogTTL = 9 }, .failover, .error, [0])
+        #expect(backlog?.remedy?.contains("`CONFIG SET repl-backlog-ttl 3600`") == true)
+        #expect(try only(problems { $0.server?.replicas = 0 }, .failover, .warning, [0])?.detail.contains("no replica") == true)
+        let eviction = try only(problems { $0.server?.maxmemoryPolicy = "volatile-lru" }, .memory, .warning, [0])
+        #expect(eviction?.remedy?.contains("on the replicas too") == true)
+        let replica = try problems { $0.server?.role = "slave" }
+        #expect(replica.map(\.check) == [.quorum, .role] && replica[1].remedy?.contains("REPLICAOF") == false, "\(replica)")
+    }
+
+    @Test("a node that fails over cannot vote without the permissions for its marker and its lookups")
+    func failoverPermissions() {
+        let probe = ACLProbe(prefix: "{a}", database: 0, discovery: .cluster([]))
+        func neededForLocks(_ refusal: String) -> Set<String> {
+            let missing = probe.read(probe.attempts.map { _ in RESPValue.error(refusal) }).missing
+            return Set(missing.filter { $0.purposes.contains(.locks) }.map(\.grant))
+        }
+        #expect(neededForLocks("NOPERM No permissions to access a key").contains("~redlock.admitted:*"))
+        #expect(neededForLocks("NOPERM no permissions to run the 'x' command").isSuperset(of: ["+eval", "+time", "+cluster|nodes"]))
     }
 
     @Test("acceptable versions, memory use and certificates cause no warning")

@@ -1,10 +1,10 @@
 import CommandOutput
 import Foundation
 import RedlockCore
-import RedlockNode
 import Testing
 
 @testable import RedlockCLI
+@testable import RedlockNode
 
 @Suite("The output of the subcommands")
 struct OutputTests {
@@ -140,6 +140,23 @@ struct OutputTests {
             #expect(try Golden.text("release-\(name).txt", is: report.lines(width: 80)) == nil)
             #expect(try Golden.text("release-\(name).json", is: [report.json(isPretty: true, snakeCase: true)]) == nil)
         }
+    }
+
+    @Test("status names the primary and the pause of a node that fails over")
+    func failoverStatus() throws {
+        let info = "run_id:3fa94c01d2e84b7c\nrole:master\nredis_version:7.0.15\nuptime_in_seconds:1047600"
+        let server = try ServerIdentity(ServerInfo(info), readAt: Instant(nanoseconds: 0))
+        let term = Term(runID: server.runID, replicationID: "1", epoch: 2)
+        let failover = FailoverStatus(
+            location: PrimaryLocation(address: .host("10.0.0.5", port: 6379), epoch: term.epoch),
+            marker: TermMarker(term: term, since: .seconds(1), lookedUp: .zero, isFirst: false), votesFrom: .distantFuture)
+        let pause = Duration.milliseconds(58_300)
+        let votingStatus = NodeVotingStatus(identity: server, quarantine: pause, failover: failover, pause: pause)
+        let status = StatusReport(
+            ["redis+sentinel://s1:26379,s2:26379,s3:26379/locks"],
+            [NodeResponse(votingStatus: votingStatus, answer: .success(.init(roundTripUs: 218)))])
+        #expect(try Golden.text("status-failover.txt", is: status.lines(width: 80)) == nil)
+        #expect(try Golden.text("status-failover.json", is: [status.json(isPretty: true, snakeCase: true)]) == nil)
     }
 
     @Test("the output of status matches the golden files")

@@ -46,6 +46,21 @@ import Testing
         #expect(silent.first?.description.contains("maxmemory-policy unknown") == true)
     }
 
+    @Test func `a replicated server behind a plain URL is told the URL to write`() throws {
+        #expect(try Preflight.refusal(of: server { $0.role = "slave" })?.detail.contains("?failover=20s") == true)
+        #expect(try Preflight.refusal(of: server { $0.mode = "sentinel" })?.detail.contains("redis+sentinel://") == true)
+        for role in ["master", "slave"] {
+            var member = try server { $0.mode = "cluster" }
+            member.role = role
+            #expect(Preflight.refusal(of: member)?.detail.contains("redis+cluster://") == true)
+        }
+        var primary = try server { $0.replicas = 1 }
+        let warning = try #require(Preflight.warnings(about: primary, isQuarantined: true).first)
+        #expect(warning.contains("?failover=20s") && warning.contains("all clients together"))
+        primary.failsOver = true
+        #expect(Preflight.warnings(about: primary, isQuarantined: true).isEmpty)
+    }
+
     @Test func `each warning names its remedy`() throws {
         func texts(quarantined: Bool = true, _ change: (inout ServerIdentity) -> Void) throws -> [String] {
             try Preflight.warnings(about: server(change), isQuarantined: quarantined).map(\.description)

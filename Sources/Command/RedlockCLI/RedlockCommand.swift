@@ -7,12 +7,15 @@ import Redlock
 struct RedlockCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "redlock",
-        abstract: "Distributed locks over independent Redis or Valkey servers (Redlock).",
+        abstract: "Distributed locks over Redis or Valkey servers (Redlock).",
         discussion: """
             Name the nodes with --node URL, once for each, or in REDLOCK_NODES, separated by commas \
             or spaces. A URL is redis://[[user]:password@]host[:port][/db], rediss://… for TLS, or \
             redis+unix:///path. A file for --config can have the nodes and all other settings. Every \
             setting also has a variable, such as REDLOCK_MAX_TTL for --max-ttl.
+
+            A node may also be a primary that fails over: redis://host?failover=20s for one managed \
+            address, redis+sentinel://host1,host2,host3/name, or redis+cluster://host1,host2,host3.
 
             Other users of this machine can see a command line. So don't write passwords there: use \
             REDLOCK_USER and REDLOCK_PASSWORD, or user and password-file in the file for --config.

@@ -4,6 +4,25 @@ extension NodeFault {
     ///
     /// The former primary keeps extending the locks of clients that are still connected to it. Those locks end within
     /// `maxTTL` after it has stopped. The restart quarantine would cover that time, but it may be turned off.
+    ///
+    /// The failover rules bind only the clients that apply them (B3), so none may keep the plain URL.
     package static let formerReplicaAdvice =
-        "stop the former primary for good if this node took its place, wait for maxTTL, and only then restart this node"
+        "stop the former primary for good if this node took its place, wait for maxTTL, and only then restart this node; "
+        + "or, if its address follows the primary, stop all clients, and then start them with ?failover=20s in its URL"
+
+    /// The advice for a primary with replicas behind a plain URL.
+    package static let replicatedAdvice =
+        "if its address follows the primary, add ?failover=20s to its URL; under Sentinel, write \(sentinelURL); "
+        + "change all clients together"
+
+    /// The advice for a URL that names a Sentinel as if it stored keys.
+    package static let sentinelAdvice = "write \(sentinelURL) with three Sentinels and the name of their primary"
+
+    /// The advice for a URL that names one node of a Cluster as if it were a standalone server.
+    package static let clusterAdvice = "write redis+cluster://HOST1,HOST2,HOST3 as one node, in all clients together"
+
+    /// The advice for a URL that leads to a replica.
+    static let replicaAdvice = "use the primary's URL, with ?failover=20s if that address follows the primary"
+
+    private static let sentinelURL = "redis+sentinel://HOST1,HOST2,HOST3/NAME"
 }

@@ -95,8 +95,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         let shown = Self.safe(text)
         switch Self.code(of: text) {
         case "LOADING": self.init(.notServing, "is still loading its data (\(shown)); it votes when that is done")
-        case "READONLY": self.init(.notServing, "is a read-only replica (\(shown)); use the URL of an independent server")
-        case "MASTERDOWN": self.init(.notServing, "is a replica without its master (\(shown)); use the URL of an independent server")
+        case "READONLY": self.init(.notServing, "is a read-only replica (\(shown)); \(Self.replicaAdvice)")
+        case "MASTERDOWN": self.init(.notServing, "is a replica without its master (\(shown)); \(Self.replicaAdvice)")
         case "OOM": self.init(.notServing, "is out of memory (\(shown)); raise maxmemory, with maxmemory-policy noeviction")
         case "MISCONF": self.init(.notServing, "refuses writes because it cannot save (\(shown)); check its disk and its log")
         case "NOREPLICAS":
@@ -125,8 +125,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "CROSSSLOT":
             self.init(
                 .notServing,
-                "runs in Cluster mode, which cannot keep a lock beside its fencing counter (\(shown)); set cluster-enabled to no, or lock "
-                    + "without fencing tokens")
+                "runs in Cluster mode, which cannot keep a lock beside its fencing counter (\(shown)); "
+                    + "\(Self.clusterAdvice), or set cluster-enabled to no, or lock without fencing tokens")
         case "MOVED":
             self.init(.notServing, "does not own the locks' hash slot (\(shown)); a redis+cluster:// URL follows the slot")
         case "ASK", "TRYAGAIN":

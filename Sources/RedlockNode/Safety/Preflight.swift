@@ -5,14 +5,20 @@ package enum Preflight {
     /// Why `server` is unfit to be a node, such as being a replica or a Sentinel; nil if it is fit.
     package static func refusal(of server: ServerIdentity) -> NodeFault? {
         if server.mode == "sentinel" {
-            return NodeFault(.unfit, "is a Sentinel, which stores no keys; use the URLs of independent servers")
+            return NodeFault(.unfit, "is a Sentinel, which stores no keys; \(NodeFault.sentinelAdvice)")
         }
         if server.flavour == "garnet" {
             return NodeFault(
                 .unfit, "is Garnet, which may run two scripts at once and so give one lock to two clients; use Redis or Valkey")
         }
+        if server.role == "slave", server.failsOver {
+            return NodeFault(.unfit, "leads to a replica: a failover is under way, or this is the address for readers")
+        }
+        if server.role == "slave", server.mode == "cluster" {
+            return NodeFault(.unfit, "is a replica in a Redis Cluster; \(NodeFault.clusterAdvice)")
+        }
         if server.role == "slave" {
-            return NodeFault(.unfit, "is a replica, which may lose locks; use the URL of an independent server")
+            return NodeFault(.unfit, "is a replica, which may lose locks; \(NodeFault.replicaAdvice)")
         }
         // KeyDB's active replicas copy each other's keys, so a rollback would delete the holder's key on other nodes.
         if server.role != "master" {
@@ -25,7 +31,7 @@ package enum Preflight {
             let served = server.servedSlots.map { "serves \($0) of \(ClusterSlots.count) slots" } ?? "does not say which slots it serves"
             return NodeFault(
                 .unfit,
-                "is a node of a Redis Cluster and \(served): another node would answer for some locks; use independent servers"
+                "is a node of a Redis Cluster and \(served): another node would answer for some locks; \(NodeFault.clusterAdvice)"
             )
         }
         return nil
@@ -48,7 +54,8 @@ package enum Preflight {
                     + "CONFIG SET maxmemory-policy noeviction, and write the same to redis.conf")
         }
         if server.replicas > 0, !server.failsOver {
-            warnings.append("has \(server.replicas) replicas; if one is promoted, the newest locks are lost; turn off automatic failover")
+            let advice = server.mode == "cluster" ? NodeFault.clusterAdvice : NodeFault.replicatedAdvice
+            warnings.append("has \(server.replicas) replicas, and the newest locks are lost if one is promoted; \(advice)")
         }
         if !isQuarantined && !server.keepsAppendOnlyFile {
             warnings.append(
@@ -58,7 +65,7 @@ package enum Preflight {
         if server.mode == "cluster", server.clusterNodes == nil {
             warnings.append(
                 "runs in Cluster mode, where slots and masters move and a lock's key and its fencing counter must share a slot; "
-                    + "Redlock needs independent standalone servers")
+                    + "use a standalone server, or \(NodeFault.clusterAdvice)")
         }
         return warnings
     }

@@ -29,7 +29,7 @@ struct CommandTests {
         let names = ["nodes", "user", "password"] + Setting.all.map(\.name) + Setting.tlsNames.map { "tls.\($0)" }
         let promised = """
             NODES USER PASSWORD MAX_TTL PREFIX DRIFT QUARANTINE TIMEOUT ATTEMPT_TIMEOUT WAITING FENCING SCRIPTS HOLDER_NAME LANES TLS_CA \
-            TLS_CERT TLS_KEY TLS_SERVER_NAME TLS_MIN_VERSION
+            TLS_CERT TLS_KEY TLS_SERVER_NAME TLS_MIN_VERSION FAILOVER
             """
         let missing = Set(promised.split(separator: " ").map { "REDLOCK_\($0)" }).subtracting(names.map(Setting.variable))
         #expect(missing.isEmpty)

@@ -40,6 +40,24 @@ extension EndToEnd {
             #expect(file.lines == ["32"])
         }
 
+        /// A client that ignored `?failover=` would lock without the pause that the other clients rely on (B3).
+        @Test("a version either refuses the URL of a node that fails over, or keeps its pause")
+        func failoverURLs() async throws {
+            let old = try #require(Program.old)
+            let knowsFailover = try await Program().start(["run", "--help"], old).end.output.contains("--failover")
+            try await withRedisFleet(3) { fleet in
+                for server in fleet.servers { _ = try await Program(nodes: [server.url])("admit", "--yes") }
+                let hosts = fleet.servers.map { "127.0.0.1:\($0.port)" }.joined(separator: ",")
+                for url in ["\(fleet[0].url)?failover=20s", "redis+sentinel://\(hosts)/locks", "redis+cluster://\(hosts)"] {
+                    for (nodes, options) in [([url], []), ([], ["--node", url])] {
+                        let arguments = ["run", "x", "--wait", "1s"] + options + ["--", "echo", "ran"]
+                        let end = try await Program(nodes: nodes).start(arguments, old).end
+                        #expect(end.status == (knowsFailover ? 75 : 64) && end.output.isEmpty, "\(url): \(end)")
+                    }
+                }
+            }
+        }
+
         @Test("every kind of lock means the same to both", arguments: Version.allCases)
         func kinds(outer: Version) async throws {
             let cases: [(outer: [String], inner: [String], status: Int32)] = [

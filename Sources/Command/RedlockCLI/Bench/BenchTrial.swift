@@ -81,25 +81,25 @@ struct BenchSamples: Sendable {
 
     var cycles: Int { Int(acquire.totalCount) }
 
-    static func resource(_ worker: Int) -> String { "worker-\(worker + 1)" }
-
-    /// Runs concurrent workers for `duration`, and merges their measurements.
-    static func take(from redlock: Redlock, workers: Int, for duration: Duration, ttl: Duration) async -> BenchSamples {
+    /// Runs one concurrent worker on each resource for `duration`, and merges their measurements.
+    static func take(
+        from redlock: Redlock, on resources: ArraySlice<String>, for duration: Duration, ttl: Duration
+    ) async -> BenchSamples {
         let begun = BootClock.now()
         let end = begun + Nanoseconds(duration)
         return await withTaskGroup(of: BenchSamples.self) { group in
-            for worker in 0..<workers {
+            for resource in resources {
                 group.addTask {
                     var samples = BenchSamples()
                     while BootClock.now() < end && !Task.isCancelled {
-                        let isAcquired = await samples.cycle(redlock, worker, ttl: ttl, waiting: .zero)
+                        let isAcquired = await samples.cycle(redlock, resource, ttl: ttl, waiting: .zero)
                         // Back off after a failure, so that nodes that are down are not retried in a tight loop.
                         if !isAcquired { try? await Task.sleep(for: .milliseconds(10)) }
                     }
                     return samples
                 }
             }
-            var all = await group.reduce(into: BenchSamples(workers: workers)) { sum, samples in
+            var all = await group.reduce(into: BenchSamples(workers: resources.count)) { sum, samples in
                 sum.acquire.add(samples.acquire)
                 sum.release.add(samples.release)
                 sum.failures.merge(samples.failures, uniquingKeysWith: +)
@@ -111,10 +111,10 @@ struct BenchSamples: Sendable {
     }
 
     /// Acquires and releases a worker's lock once, and records the latencies. Returns whether the lock was acquired.
-    mutating func cycle(_ redlock: Redlock, _ worker: Int, ttl: Duration, waiting: Duration) async -> Bool {
+    mutating func cycle(_ redlock: Redlock, _ resource: String, ttl: Duration, waiting: Duration) async -> Bool {
         let asked = BootClock.now()
         do throws(RedlockError) {
-            let lease = try await redlock.acquire(Self.resource(worker), ttl: ttl, waiting: waiting)
+            let lease = try await redlock.acquire(resource, ttl: ttl, waiting: waiting)
             let granted = BootClock.now()
             await lease.release()
             acquire.record(UInt64(max(0, (granted - asked).count)))

@@ -21,6 +21,10 @@ struct AdmitCommand: AsyncParsableCommand {
             Don't admit a server that was a replica. It has lost fencing counters too, so the \
             next fencing tokens could be smaller. Instead, \(NodeFault.formerReplicaAdvice).
 
+            A node that fails over is paused at first use. This command ends that pause for the \
+            clients with its prefix. The pause after a failover protects locks that are still held, so \
+            --yes does not end it: only a confirmation on a terminal does.
+
             EXAMPLES
               redlock admit
               redlock admit redis://10.0.0.4:6379 --yes
@@ -50,7 +54,8 @@ struct AdmitCommand: AsyncParsableCommand {
         let admission = Admission(
             deployment: deployment, chosen: try positions(in: deployment.endpoints),
             responses: await Admission.probe(deployment, findsLocks: !yes))
-        if !yes, !admission.riskSigns.isEmpty, let refusal = refusal(of: admission) {
+        let needsConfirmation = admission.endsPauseAfterFailover || !yes && !admission.riskSigns.isEmpty
+        if needsConfirmation, let refusal = refusal(of: admission) {
             let status = await StatusReport(of: deployment)
             refusal.forEach(StandardError.log)
             if json { try StandardOutput.write(status, json: true) }
@@ -67,6 +72,7 @@ struct AdmitCommand: AsyncParsableCommand {
     /// The message for a node that does not vote although it was admitted, or nil if it votes.
     private static func fault(of node: NodeRow) -> String? {
         if node.state == "votes" { return nil }
+        if node.pauseMs != nil { return "\(node.node) still does not vote: it has failed over or restarted since" }
         return "\(node.node) still does not vote: it "
             + (node.reason
                 ?? "restarted since, or this user may not read \(LockKey.admittedName); run admit again, or grant +get")
@@ -94,9 +100,11 @@ struct AdmitCommand: AsyncParsableCommand {
         let wait = admission.longestQuarantine.map(\.countdown)
         guard Confirmation.isPossible else {
             let advice = wait.map { "wait \($0)" } ?? "do what redlock doctor says about those that were replicas"
-            return admission.riskSigns + [
-                "nothing was admitted; \(advice), or add --yes if the servers are new and replace no others"
-            ]
+            let override =
+                admission.endsPauseAfterFailover
+                ? "; --yes does not end the pause after a failover"
+                : ", or add --yes if the servers are new and replace no others"
+            return admission.riskSigns + ["nothing was admitted; \(advice)\(override)"]
         }
         let question =
             "These signs say that locks were given before. Servers that restarted may have forgotten them, and can then give them to a "
@@ -106,7 +114,8 @@ struct AdmitCommand: AsyncParsableCommand {
     }
 }
 
-/// Ends the restart quarantine of new servers by writing an admission marker key to each.
+/// Ends the restart quarantine of new servers by writing an admission marker key to each. For a node that
+/// fails over, it ends the pause in the term marker instead.
 ///
 /// Admitting a server that only restarted is unsafe, because it may have forgotten locks that are still held. So the
 /// nodes are first probed for signs that the deployment has granted locks before.
@@ -134,14 +143,28 @@ struct Admission: Sendable {
 
     /// The time until every candidate votes without admission, or nil if one never will, because it was a replica.
     var longestQuarantine: Duration? {
-        candidates.values.contains(where: \.identity.wasReplica)
+        candidates.values.contains { $0.endlessQuarantineReason != nil }
             ? nil : candidates.values.compactMap(\.quarantine).max() ?? .zero
     }
+
+    /// The candidates whose pause certainly follows another primary or term, by index.
+    private var successors: [Int] { candidates.filter { $0.value.pause != nil && !$0.value.isFirstUse }.keys.sorted() }
+
+    /// Whether the admission would end a pause that is not the one at first use. A script that admits new servers may
+    /// happen to run during a failover, so `--yes` does not cover this.
+    var endsPauseAfterFailover: Bool { !successors.isEmpty }
 
     /// Signs that locks were granted before the candidates started, one sentence each. A new deployment shows none.
     var riskSigns: [String] {
         guard !candidates.isEmpty else { return [] }
-        return zip(deployment.nodes, responses).compactMap { node, response in
+        let failovers = successors.map {
+            "\(deployment.nodes[$0]) is not new: \(PauseCause.explanation(isFirstUse: false))"
+        }
+        return failovers + signsInResponses
+    }
+
+    private var signsInResponses: [String] {
+        zip(deployment.nodes, responses).compactMap { node, response in
             switch response.vote {
             case .failure(let fault): "\(node) may have locks, but cannot be asked: it \(fault.detail)"
             case .success(let lock?): "\(node) has locks, for example \(lock)"
@@ -154,9 +177,13 @@ struct Admission: Sendable {
     /// Writes the admission marker to each candidate. Returns a message for each chosen node that was not admitted.
     func admit() async -> [String] {
         let answers = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
-            // The marker names the server process that was probed, so it cannot admit a later one.
-            guard let server = candidates[node.client.id.index]?.identity else { return }
-            try await node.send(AdmissionMark.command(admitting: server))
+            guard let candidate = candidates[node.client.id.index] else { return }
+            // Both commands name the server process that was probed, so they cannot admit a later one.
+            if let term = candidate.failover?.marker.term {
+                try await node.send(TermMarker.command(admitting: term, prefix: deployment.prefix))
+            } else {
+                try await node.send(AdmissionMark.command(admitting: candidate.identity))
+            }
         }
         return chosen.compactMap { index in
             let fault = responses[index].fault ?? (candidates[index] == nil ? nil : answers[index].fault)

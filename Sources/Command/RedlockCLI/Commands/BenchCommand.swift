@@ -51,7 +51,12 @@ struct BenchCommand: AsyncParsableCommand {
             (.milliseconds(200) ... .seconds(60)).contains(span), "--duration is \(span.text); it must be 200ms to 1m")
         let deployment = try nodes.deployment()
         var configuration = deployment.configuration
-        configuration.keyPrefix += "redlock-bench:\(UInt64.random(in: .min ... .max)):"
+        let namespace = "redlock-bench:\(UInt64.random(in: .min ... .max)):"
+        // A prefix of its own keeps the benchmark out of the clients' comparison of settings. But on a node that fails
+        // over, a new prefix would have a new term marker, and so begin with a pause.
+        let namePrefix = deployment.failsOver ? namespace : ""
+        if !deployment.failsOver { configuration.keyPrefix += namespace }
+        let resources = (1...workers).map { "\(namePrefix)worker-\($0)" }
         configuration.connection.clientName = "redlock-bench"
         configuration.fencing = configuration.fencing && !noFencing
         let redlock = try Redlock.withoutLogging(configuration)
@@ -61,30 +66,31 @@ struct BenchCommand: AsyncParsableCommand {
         try SignalRelay.start([SIGINT, SIGTERM, SIGHUP]) { continuation.yield($0) }
         let ttl = min(.seconds(10), configuration.maxTTL)
         let warmUpTimeout = deployment.queryTimeout.duration + configuration.attemptTimeout
-        let measuring = Task { [workers] in
+        let measuring = Task {
             defer { continuation.yield(nil) }
-            return await Self.measure(redlock, workers: workers, for: span, ttl: ttl, warmUpTimeout: warmUpTimeout)
+            return await Self.measure(redlock, on: resources, for: span, ttl: ttl, warmUpTimeout: warmUpTimeout)
         }
         let interruption = await endings.first { _ in true } ?? nil
         measuring.cancel()
         let measured = await measuring.value
         await redlock.shutdown()
-        let absent = await deleteKeys(under: configuration.keyPrefix, deployment)
+        let absent = await deleteKeys(resources.map { LockKey(configuration.keyPrefix + $0) }, deployment)
         if let interruption { endBySignal(interruption) }
         try report(measured, absent: absent)
     }
 
-    /// Runs a trial with one worker and then one with all workers. If the warm-up fails, only its failure is returned.
+    /// Runs a trial with one worker and then one with a worker for each resource. If the warm-up fails, only its
+    /// failure is returned.
     private static func measure(
-        _ redlock: Redlock, workers: Int, for span: Duration, ttl: Duration, warmUpTimeout: Duration
+        _ redlock: Redlock, on resources: [String], for span: Duration, ttl: Duration, warmUpTimeout: Duration
     ) async -> [BenchSamples] {
         // The first lock waits for the connections, so it is not measured.
         var warmUp = BenchSamples()
-        guard await warmUp.cycle(redlock, 0, ttl: ttl, waiting: warmUpTimeout) else { return [warmUp] }
-        let counts = workers == 1 ? [1] : [1, workers]
+        guard await warmUp.cycle(redlock, resources[0], ttl: ttl, waiting: warmUpTimeout) else { return [warmUp] }
+        let counts = resources.count == 1 ? [1] : [1, resources.count]
         var measured: [BenchSamples] = []
         for count in counts where !Task.isCancelled {
-            measured.append(await .take(from: redlock, workers: count, for: span / counts.count, ttl: ttl))
+            measured.append(await .take(from: redlock, on: resources.prefix(count), for: span / counts.count, ttl: ttl))
         }
         return measured
     }
@@ -108,8 +114,7 @@ struct BenchCommand: AsyncParsableCommand {
     /// Deletes the benchmark's fencing counters, and any of its locks whose release did not reach a node.
     ///
     /// - Returns: a sentence for each node that does not vote, with the reason.
-    private func deleteKeys(under prefix: String, _ deployment: Deployment) async -> [String] {
-        let keys = (0..<workers).map { LockKey(prefix + BenchSamples.resource($0)) }
+    private func deleteKeys(_ keys: [LockKey], _ deployment: Deployment) async -> [String] {
         let responses = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
             _ = try await node.send(["DEL"] + keys.flatMap { [$0.name, $0.fenceName] })
         }

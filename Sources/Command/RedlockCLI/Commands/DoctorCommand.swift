@@ -17,7 +17,8 @@ struct DoctorCommand: AsyncParsableCommand {
 
             All nodes are asked at once. To test the user's rights, the doctor writes a key and a \
             counter of its own to each node, and deletes them. It also looks at 10,000 keys \
-            under the prefix at most, and at some of the others. It changes nothing else.
+            under the prefix at most, and at some of the others. It changes nothing else, except \
+            that it records the primary of a node that fails over, as every client does.
 
             EXAMPLES
               redlock doctor --config /etc/redlock.yaml
@@ -28,12 +29,13 @@ struct DoctorCommand: AsyncParsableCommand {
               quorum       how many nodes hold a lock together
               counts       ok, warning, error: how many findings
               nodes        for each: node, state, flavour, version, role, mode, uptime_ms,
-                           quarantine_ms, reason, as in status
+                           quarantine_ms, reason, and the keys for failover, as in
+                           status
               checks       for each finding: check, level, nodes (empty if it concerns all
                            of them), detail, why, remedy
               Checks: nodes, reachable, quorum, distinct, role, mode, version, round_trip,
               budget, memory, persistence, uptime, clock, clients, rights, writes, tls,
-              leftovers.
+              leftovers, and failover if a node fails over.
 
             EXIT STATUS
               0  healthy, or only warnings     64  wrong usage
@@ -89,13 +91,12 @@ struct DoctorReport: Report {
         counts = Finding.Level.allCases.reduce(into: [:]) { counts, level in
             counts[level.rawValue] = findings.count { $0.level == level }
         }
-        let votingStatuses = facts.map { node in
-            node.server.map { NodeVotingStatus(identity: $0, quarantine: diagnosis.deployment.quarantineLeft(of: $0)) }
-        }
+        let votingStatuses = facts.map(diagnosis.votingStatus)
         let refusals = NodeVotingStatus.refusals(votingStatuses, named: facts.map(\.name))
         nodes = facts.indices.map { index in
             var row = NodeRow(facts[index].name, votingStatuses[index], facts[index].voteFault ?? refusals[index])
             if let server = facts[index].server { row.addServerDetails(server) }
+            if let failover = votingStatuses[index]?.failover { row.addPrimary(failover) }
             return row
         }
         checks = findings

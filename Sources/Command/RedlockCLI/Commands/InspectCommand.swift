@@ -14,7 +14,7 @@ struct InspectCommand: AsyncParsableCommand {
               held         a quorum of the nodes stores the same holder
               free         no node stores one, and enough nodes answered to be sure
               split        some nodes store holders, but none has a quorum
-              quarantined  nodes that restarted may have forgotten the lock
+              quarantined  nodes that restarted or failed over may lack the lock
               unknown      too many nodes do not answer
 
             VOTE is "no" for a quarantined node, with the time that is left. TTL is what \

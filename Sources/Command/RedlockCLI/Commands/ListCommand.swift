@@ -24,7 +24,8 @@ struct ListCommand: AsyncParsableCommand {
               verdict      known, or unknown if too few nodes were read completely
               quorum       how many nodes hold a lock together
               counts       locks, other_keys (keys of other types)
-              nodes        for each: node, state, quarantine_ms, reason
+              nodes        for each: node, state, quarantine_ms, pause_ms,
+                           pause_cause, reason
               locks        for each, by name: resource, key, verdict, held_by (how many
                            nodes), holder, holder_name, ttl_ms unless it never expires
               The state is votes, quarantined, unfit, unreachable, or unseen if the user

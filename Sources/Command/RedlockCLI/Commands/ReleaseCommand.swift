@@ -102,7 +102,8 @@ struct ReleaseCommand: AsyncParsableCommand {
         }
         let outcomes = await LockRemoval.forceRelease(key, seen: before, raising: fence, deployment)
         let quarantined = zip(before, outcomes).count { $0.state == .free && $0.quarantine != nil && $1.state == .free }
-        return (RemovalVerdict(outcomes, anyHolder: true, quarantined: quarantined), outcomes, fence)
+        let isPause = before.contains(where: \.isPaused)
+        return (RemovalVerdict(outcomes, anyHolder: true, quarantined: quarantined, isPause: isPause), outcomes, fence)
     }
 
     private func confirm(_ key: LockKey, _ deployment: Deployment, _ before: [LockSnapshot], _ fence: UInt64?) -> Bool {

@@ -33,6 +33,10 @@ struct RunCommand: ParsableCommand, Sendable {
             on each line. With --permits, REDLOCK_SLOT has the number of the permit, from 0. With \
             --shared, there is no fencing token.
 
+            A node that fails over is paused at first use and after a failover. If that leaves too \
+            few votes, redlock says so and waits for the end of the pause, also with --try. --wait and \
+            --wait-for-nodes limit that wait.
+
             The commands inspect, list and watch show the holder of the lock as COMMAND@host:pid, \
             unless you give --name or --no-name. If the name of a lock begins with -, write -- before \
             it, too: redlock run -- -name -- COMMAND.

@@ -15,6 +15,10 @@ struct StatusCommand: AsyncParsableCommand {
             restarted less than --max-ttl ago is quarantined: it may have forgotten locks that are \
             still held, so its votes are ignored.
 
+            For a node that fails over, it also shows the current primary. Such a node is paused at \
+            first use and after a failover, until the locks of a former primary must have ended. The \
+            pause begins when the first client finds the new primary, which may be this command.
+
             EXAMPLES
               redlock status
               redlock status --json | jq '.nodes[].state'
@@ -25,14 +29,16 @@ struct StatusCommand: AsyncParsableCommand {
               quorum       how many nodes hold a lock together
               counts       nodes, answering, voting
               nodes        for each: node, state, round_trip_us, flavour, version, role,
-                           mode, uptime_ms, quarantine_ms, reason
+                           mode, uptime_ms, quarantine_ms, reason; if it fails over:
+                           primary, run_id, epoch, pause_ms, pause_cause
               odd_clients  clients whose settings differ from the others', so that two can
                            hold the same lock; for each kind: clients, differences
               The state is votes, quarantined, unfit or unreachable. An unfit node answers
               but cannot vote: a replica, a Sentinel, part of a Cluster, a server listed
               twice, not Redis, out of memory, slower than clients wait for a vote, or one
               that rejects this user. Keys without a value are left out. With --watch,
-              there is one object a line.
+              there is one object a line. A paused node has the state quarantined, and
+              the pause_cause first_use or failover.
 
             EXIT STATUS
               0   a quorum of the nodes votes    69  it does not: no lock can be taken
@@ -101,6 +107,7 @@ struct StatusReport: Report {
         nodes = zip(names, responses).map { name, response in
             let health = try? response.answer.get()
             var row = NodeRow(name, response.votingStatus, response.fault ?? health?.fault)
+            if let failover = response.votingStatus?.failover { row.addPrimary(failover) }
             guard let health, let server = response.votingStatus?.identity else { return row }
             row.roundTripUs = health.roundTripUs
             row.addServerDetails(server)
@@ -154,7 +161,8 @@ struct StatusReport: Report {
         let outliers = (oddClients ?? []).map {
             "other settings than most clients, so two can hold the same lock: \($0)"
         }
-        return table.lines(width: width) + (outliers + [summary]).flatMap { wrapped($0, width: width) }
+        let primaries = nodes.flatMap { $0.failoverLines(width: width) }
+        return table.lines(width: width) + primaries + (outliers + [summary]).flatMap { wrapped($0, width: width) }
     }
 
     var summary: String {

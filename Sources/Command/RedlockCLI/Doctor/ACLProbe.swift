@@ -32,7 +32,7 @@ struct ACLProbe: Sendable {
 
         fileprivate init(_ purpose: ACLPermission.Purpose, _ command: [String], _ pattern: String?) {
             // Each subcommand of these commands has its own permission.
-            let hasSubcommands = ["CLIENT", "SCRIPT", "PUBSUB"].contains(command[0])
+            let hasSubcommands = ["CLIENT", "CLUSTER", "SCRIPT", "PUBSUB"].contains(command[0])
             grant = "+" + command.prefix(hasSubcommands ? 2 : 1).joined(separator: "|").lowercased()
             arguments = command.asBytes
             self.purpose = purpose
@@ -59,7 +59,8 @@ struct ACLProbe: Sendable {
         database = 0
     }
 
-    init(prefix: String, database: Int, usesScripts: Bool = true) {
+    /// - Parameter discovery: how the node's primary is found; nil for a plain node.
+    init(prefix: String, database: Int, usesScripts: Bool = true, discovery: NodeEndpoint.Discovery? = nil) {
         self.database = database
         let key = LockKey("\(prefix)redlock.doctor:\(String(UInt64.random(in: .min ... .max), radix: 16))")
         let probeLock = ProbeLock(prefix: prefix, usesScripts: usesScripts)
@@ -73,6 +74,7 @@ struct ACLProbe: Sendable {
         let channel = "\(LockKey.inboxPrefix)doctor"
         let broken = key.brokenName(of: value)
         let admitted = "\(LockKey.admittedName)"
+        let termMarker = TermMarker.key(prefix: prefix)
 
         // A space would end the ACL rule, so the pattern matches it with a wildcard.
         func keys(_ beginning: StaticString = "") -> String {
@@ -82,7 +84,7 @@ struct ACLProbe: Sendable {
             name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.linePrefix),
             requests: keys(LockKey.turnPrefix), readers: keys(LockKey.readersPrefix),
             broken: keys(LockKey.brokenPrefix),
-            admitted: "~\(admitted)*", channel: Self.channels,
+            admitted: "~\(admitted)*", termMarker: "~\(admitted):*", channel: Self.channels,
         ]
         func attempt(_ purpose: ACLPermission.Purpose, _ commands: [String]...) {
             attempts += commands.map { command in
@@ -102,12 +104,16 @@ struct ACLProbe: Sendable {
         }
         for command in probeLock.commands { attempt(.locks, command) }
         attempt(.locks, ["TIME"], ["INFO", "server"])
+        // A script that declares a key needs the permission to write it, so this tests that without changing the marker.
+        if discovery != nil { attempt(.locks, ["GET", termMarker], ["EVAL", "return 1", "1", termMarker]) }
+        if case .cluster? = discovery { attempt(.locks, ["CLUSTER", "NODES"]) }
         attempt(.tools, ["CLIENT", "SETNAME", value])
         if usesScripts {
             // GET tests the key patterns. Redis does not check the keys of a command that is itself denied.
             attempt(.waiting, ["GET", queue], ["GET", requests])
             attempt(.sharing, ["GET", queue], ["GET", readers])
-            attempt(.tools, ["GET", broken], ["GET", admitted])
+            attempt(.tools, ["GET", broken])
+            if discovery == nil { attempt(.tools, ["GET", admitted]) }
             // Whatever these commands add to the wait queue is removed again at once.
             attempt(
                 .waiting, ["EXISTS", queue], ["HSET", requests, value, "1"], ["HGET", requests, value],

@@ -5,13 +5,21 @@ import RedlockNode
 /// The doctor's checks of each server's role, configuration, ACL permissions and data.
 extension Diagnosis {
     var role: [Finding] {
-        checkEachNode(.role, otherwise: "all are masters without replicas") { node in
+        let summary = failsOver ? "all are masters, and only those that fail over have replicas" : "all are masters without replicas"
+        return checkEachNode(.role, otherwise: summary) { node in
             guard let server = node.server else { return nil }
+            // The mode check has the remedy for a Cluster node behind another kind of URL.
+            if server.mode == "cluster", server.clusterNodes == nil { return nil }
+            if node.failover != nil {
+                guard server.mode != "sentinel", let refusal = node.refusal else { return nil }
+                return Finding(.role, .error, refusal.detail, "wait for the failover to end, or use the primary's address")
+            }
             if server.role == "slave" {
                 return Finding(
                     .role, .error, "is a replica and does not vote",
                     "stop the former primary for good if this node takes its place, and wait for maxTTL; then `REPLICAOF NO ONE`, "
-                        + "remove replicaof from redis.conf, and restart it, because it has forgotten its own locks; or use another server"
+                        + "remove replicaof from redis.conf, and restart it, because it has forgotten its own locks; or use the "
+                        + "primary's URL, with ?failover=20s if that address follows the primary"
                 )
             }
             // Sentinels and Cluster nodes are reported by the mode check.
@@ -27,23 +35,23 @@ extension Diagnosis {
             return Finding(
                 .role, .warning,
                 "has \(server.replicas) \(server.replicas == 1 ? "replica" : "replicas"), which a failover could promote",
-                "`REPLICAOF NO ONE` on the replicas, and remove replicaof from their redis.conf; or turn off automatic failover"
+                "\(NodeFault.replicatedAdvice); or `REPLICAOF NO ONE` on the replicas, and remove replicaof from their redis.conf"
             )
         }
     }
 
     var mode: [Finding] {
-        checkEachNode(.mode, otherwise: "all are standalone") { node in
+        checkEachNode(.mode, otherwise: failsOver ? "all are what their URLs say" : "all are standalone") { node in
             switch node.server?.mode {
             case "sentinel":
                 return Finding(
-                    .mode, .error, "is a Sentinel, which stores no keys", "use the URL of an independent server")
-            case "cluster":
+                    .mode, .error, "is a Sentinel, which stores no keys", NodeFault.sentinelAdvice)
+            case "cluster" where node.server?.clusterNodes == nil:
                 let slots = node.server?.servedSlots.map { "serves \($0) of \(ClusterSlots.count) slots" }
                 return Finding(
                     .mode, node.refusal == nil && node.writeFault == nil ? .warning : .error,
                     "is part of a Cluster, and \(slots ?? "does not say which slots it serves")",
-                    "`cluster-enabled no` in redis.conf, and restart; or use another server")
+                    "\(NodeFault.clusterAdvice); or `cluster-enabled no` in redis.conf, and restart")
             default: return nil
             }
         }

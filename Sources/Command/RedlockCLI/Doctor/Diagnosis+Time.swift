@@ -8,6 +8,7 @@ extension Diagnosis {
         let least = Duration.seconds(known.compactMap { $0.server?.uptimeSeconds }.min() ?? 0).text
         let summary = "up for \(least) or more\(deployment.quarantine == nil ? "; there is no quarantine" : "")"
         return checkEachNode(.uptime, otherwise: summary) { node in
+            if let failover = node.failover { return failover.status.flatMap(Self.pauseFinding) }
             guard let server = node.server, !server.wasReplica, let left = deployment.quarantineLeft(of: server) else {
                 return nil
             }
@@ -16,6 +17,16 @@ extension Diagnosis {
                 .uptime, .warning, "started \(age) and votes in \(left.countdown)",
                 "wait; only if the server is new and replaces no other, run `redlock admit`")
         }
+    }
+
+    /// The finding for a node that fails over and is paused. The pause takes the place of its restart quarantine.
+    private static func pauseFinding(_ status: NodeVotingStatus) -> Finding? {
+        guard let pause = status.pause else { return nil }
+        return Finding(
+            .uptime, .warning,
+            "is paused \(status.isFirstUse ? "at first use" : "after a failover or a restart") and votes in \(pause.countdown)",
+            status.isFirstUse ? "wait; only if the node is new and replaces no other, run `redlock admit`" : "wait",
+            why: "A new primary may lack locks, so its votes are ignored until all of them have expired.")
     }
 
     var clock: [Finding] {

@@ -6,6 +6,7 @@ import RedlockNode
 extension Diagnosis {
     var nodeCount: [Finding] {
         let count = facts.count
+        if count == 1, failsOver { return ok(.nodes, "1 node that fails over: no lock can be taken during a failover") }
         if count < 3 {
             let detail = "\(count) \(count == 1 ? "node" : "nodes"): if one is lost, no lock can be taken"
             let remedy = "use 3 or 5 independent servers, in the file for --config or in REDLOCK_NODES"
@@ -33,6 +34,7 @@ extension Diagnosis {
         let checkProcess = "check its process: it may be frozen, swapping or busy with a slow command"
         let raiseClientLimit = "end some of its clients, then \(configRemedy("maxclients 10000"))"
         let hints = [
+            ("no known primary", "fix the hosts named above, or wait for the failover to end; then run doctor again"),
             ("protected mode", "on its own machine, \(configRemedy("requirepass PASSWORD")); then \(loginRemedy)"),
             ("password", loginRemedy), ("NOREPLICAS", configRemedy("min-replicas-to-write 0")),
             ("rename-command", "remove these lines from redis.conf, and restart it"),
@@ -58,10 +60,10 @@ extension Diagnosis {
         "add the user and the password to the file for --config (user: with password-file: or password-env:), or to REDLOCK_NODES"
 
     var quorum: [Finding] {
-        let servers = facts.filter { $0.voteFault == nil }.compactMap(\.server)
+        let statuses = facts.filter { $0.voteFault == nil }.compactMap(votingStatus)
         // A server that is listed twice has one vote.
-        let votes = Set(servers.filter { deployment.quarantineLeft(of: $0) == nil }.map(\.runID)).count
-        let eventualVotes = Set(servers.filter { !$0.wasReplica || $0.isAdmitted }.map(\.runID)).count
+        let votes = Set(statuses.filter { $0.quarantine == nil }.map(\.identity.runID)).count
+        let eventualVotes = Set(statuses.filter { $0.endlessQuarantineReason == nil }.map(\.identity.runID)).count
         let count = "\(votes) of \(facts.count) nodes can vote, the quorum is \(needed)"
         if votes < needed {
             let remedy =
@@ -81,7 +83,9 @@ extension Diagnosis {
             if node.runIDs.count > 1 {
                 return Finding(
                     .distinct, .error, "is several servers: another one answers on each connection, as behind a proxy",
-                    "use the URL of each server itself, in every client")
+                    node.failover == nil
+                        ? "use the URL of each server itself, in every client"
+                        : "run doctor again if it has just failed over; otherwise use an address that leads only to the primary")
             }
             guard let server = node.server, let first = facts.first(where: { $0.server?.runID == server.runID }),
                 first.name != node.name

@@ -14,12 +14,11 @@ struct Diagnosis: Sendable {
     /// The wall-clock time in seconds since 1970. Only the check of certificates uses it.
     var now: Int64
 
-    /// The findings of all checks, at least one for each. Equal findings of several nodes are merged.
+    /// The findings of all checks, at least one for each that applies. Equal findings of several nodes are merged.
     var findings: [Finding] {
         let all = [
-            nodeCount, reachable, quorum, distinct, role, mode, version, roundTrip, budget, memory, persistence, uptime,
-            clock, clients,
-            rights, writes, certificates, leftovers,
+            nodeCount, reachable, quorum, distinct, role, mode, failover, version, roundTrip, budget, memory,
+            persistence, uptime, clock, clients, rights, writes, certificates, leftovers,
         ]
         return all.joined().reduce(into: []) { found, finding in
             let same = found.firstIndex {
@@ -39,6 +38,10 @@ struct Diagnosis: Sendable {
         facts.compactMap { node in
             var finding = judge(node)
             finding?.nodes = [node.name]
+            // Settings and ACL users are not replicated, so a failover would undo the remedy.
+            if node.failover != nil, finding?.remedy?.contains(/CONFIG SET|ACL SETUSER/) == true {
+                finding?.remedy? += "; do this on the replicas too (in a Cluster, on every server), or in a managed service's settings"
+            }
             return finding
         }
     }
@@ -63,6 +66,17 @@ struct Diagnosis: Sendable {
             "\(list { "`CONFIG SET \($0)`" }), and write \(list { "`\($0)`" }) to redis.conf, because a restart undoes the command"
     }
 
+    /// The node's identity with its remaining quarantine or pause. Nil if the node did not answer.
+    func votingStatus(of node: NodeFacts) -> NodeVotingStatus? {
+        guard let server = node.server else { return nil }
+        guard let failover = node.failover else {
+            return NodeVotingStatus(identity: server, quarantine: deployment.quarantineLeft(of: server))
+        }
+        return failover.status ?? NodeVotingStatus(identity: server, quarantine: nil)
+    }
+
+    /// Whether any node fails over.
+    var failsOver: Bool { facts.contains { $0.failover != nil } }
     /// The size of a quorum.
     var needed: Int { Quorum(nodes: facts.count).needed }
     /// The nodes whose server identity could be read.

@@ -7,7 +7,7 @@ struct Finding: Encodable, Sendable, Hashable {
     let detail: String
     let why: String
     /// How to fix the problem, with commands and configuration lines in backticks. Nil if nothing is wrong.
-    let remedy: String?
+    var remedy: String?
 
     init(_ check: Check, _ level: Level, _ detail: String, _ remedy: String? = nil, why: String? = nil) {
         self.check = check
@@ -30,8 +30,8 @@ struct Finding: Encodable, Sendable, Hashable {
 
     /// The checks, in the order in which they are shown. The raw value is the name in JSON.
     enum Check: String, Encodable, Sendable, CaseIterable {
-        case nodes, reachable, quorum, distinct, role, mode, version, roundTrip = "round_trip", budget, memory,
-            persistence, uptime
+        case nodes, reachable, quorum, distinct, role, mode, failover, version, roundTrip = "round_trip", budget
+        case memory, persistence, uptime
         case clock, clients, rights, writes, tls, leftovers
 
         /// Why the check matters, as the doctor explains it.
@@ -44,7 +44,8 @@ struct Finding: Encodable, Sendable, Hashable {
             case .distinct:
                 "Each URL must reach a server of its own, and always the same one. Otherwise, the votes mean nothing."
             case .role: "A replica that is promoted has forgotten the newest locks, and gives them away again."
-            case .mode: "Redlock needs independent servers. Cluster and Sentinel move keys and masters between them."
+            case .mode: "Cluster and Sentinel move keys and masters between servers, so the URL must name them."
+            case .failover: "Locks survive a failover only if clients leave the former primary in a known time."
             case .version:
                 "Locks are tested with Redis 6.2 and later, and with Valkey. Older servers may refuse their scripts."
             case .roundTrip: "Each lock needs one round trip to more than half of the nodes."

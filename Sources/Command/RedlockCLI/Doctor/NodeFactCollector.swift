@@ -34,6 +34,19 @@ struct NodeFacts: Sendable {
     var leftovers: Leftovers?
     /// The name of a key that outlives any lock, which shows that the server also stores other data.
     var foreignKey: String?
+    /// The facts of a node that fails over. Nil for a plain node.
+    var failover: Failover?
+
+    /// How a node that fails over is configured, and what its lookups found.
+    struct Failover: Sendable {
+        var settings: NodeEndpoint.Failover
+        /// The term and the pause, as a library client sees them. Nil if its handshake failed.
+        var status: NodeVotingStatus?
+        /// The server's `repl-backlog-ttl` in seconds, or nil if it cannot be read.
+        var backlogTTL: Int64?
+        /// For each listed Sentinel or Cluster node that accepts no connection, its address and the reason.
+        var absentWitnesses: [String] = []
+    }
 
     /// The result of scanning the prefix for keys without a ttl: `count` such keys among `seen` scanned keys.
     struct Leftovers: Sendable {
@@ -63,7 +76,16 @@ struct NodeFacts: Sendable {
     }
 }
 
-/// Collects the ``NodeFacts`` of all nodes for the doctor, with commands that leave no keys behind.
+extension NodeFacts {
+    /// The facts that are known before the node is asked.
+    init(of endpoint: NodeEndpoint) {
+        self.init(name: endpoint.description)
+        failover = endpoint.failover.map { Failover(settings: $0) }
+    }
+}
+
+/// Collects the ``NodeFacts`` of all nodes for the doctor, with commands that leave no keys behind. Only
+/// the term marker of a node that fails over stays, which any client would write.
 ///
 /// Each fact is stored as soon as it is known, so a node that stops answering still yields partial facts.
 struct NodeFactCollector: Sendable {
@@ -79,8 +101,9 @@ struct NodeFactCollector: Sendable {
     /// library rejects.
     func facts() async -> [NodeFacts] {
         async let handshakes = NodeConnections(deployment).queryUnchecked { node throws(NodeFault) in
-            try await NodeVotingStatus.read(from: node.client).identity
+            try await NodeVotingStatus.read(from: node.client)
         }
+        async let witnesses = absentWitnesses()
         async let subscriptions = NodeConnections(deployment, handshakeKind: .bare).queryUnchecked {
             node throws(NodeFault) in
             try await Self.probeSubscription(on: node)
@@ -90,10 +113,44 @@ struct NodeFactCollector: Sendable {
         }
         let handshakeResults = await handshakes
         let subscriptionResults = await subscriptions
-        return deployment.nodes.enumerated().map { index, name in
-            merge(
+        let absentWitnesses = await witnesses
+        return deployment.endpoints.enumerated().map { index, endpoint in
+            var facts = merge(
                 examinations[index], handshake: handshakeResults[index],
-                subscription: try? subscriptionResults[index].get(), name: name)
+                subscription: try? subscriptionResults[index].get(), endpoint: endpoint)
+            facts.failover?.absentWitnesses = absentWitnesses[index]
+            return facts
+        }
+    }
+
+    /// For each node, its Sentinels or Cluster nodes that accept no connection. A lookup needs only a majority of them,
+    /// and so does not show these.
+    private func absentWitnesses() async -> [[String]] {
+        let witnessesByNode = deployment.endpoints.map(Self.witnesses)
+        guard witnessesByNode.contains(where: { !$0.isEmpty }) else { return witnessesByNode.map { _ in [] } }
+        var absent: [[String]] = []
+        for witnesses in witnessesByNode {
+            var group = deployment
+            group.endpoints = witnesses
+            let results = await NodeConnections(group, handshakeKind: .bare).queryUnchecked { _ in }
+            absent.append(
+                zip(witnesses, results).compactMap { witness, result in
+                    if case .failure(let fault) = result { "\(witness.address.text) \(fault.detail)" } else { nil }
+                })
+        }
+        return absent
+    }
+
+    /// The Sentinels or Cluster nodes of an endpoint, each as a plain endpoint with the login that lookups use.
+    private static func witnesses(of endpoint: NodeEndpoint) -> [NodeEndpoint] {
+        (endpoint.failover?.witnesses ?? []).map { address in
+            var witness = endpoint
+            witness.address = address
+            witness.failover = nil
+            if case .sentinel(_, _, let credentials)? = endpoint.failover?.discovery {
+                witness.login = credentials.map { .credentials($0) }
+            }
+            return witness
         }
     }
 
@@ -112,21 +169,22 @@ struct NodeFactCollector: Sendable {
 
     /// Combines the results of the three connections to one node.
     private func merge(
-        _ examination: Result<NodeFacts, NodeFault>, handshake: Result<ServerIdentity, NodeFault>,
-        subscription: SubscriptionFacts?, name: String
+        _ examination: Result<NodeFacts, NodeFault>, handshake: Result<NodeVotingStatus, NodeFault>,
+        subscription: SubscriptionFacts?, endpoint: NodeEndpoint
     ) -> NodeFacts {
-        var facts = (try? examination.get()) ?? NodeFacts(name: name)
+        var facts = (try? examination.get()) ?? NodeFacts(of: endpoint)
         if case .failure(let fault) = examination { facts.fault = fault }
         facts.runIDs = Set(
-            [facts.server?.runID, (try? handshake.get())?.runID, subscription?.runID].compactMap(\.self))
+            [facts.server?.runID, (try? handshake.get())?.identity.runID, subscription?.runID].compactMap(\.self))
         if deployment.usesScripts {
             facts.missing += (subscription?.missing ?? []).filter { !facts.missing.contains($0) }
         }
         switch handshake {
-        case .success(let identity):
+        case .success(let status):
             // Only the full handshake reads the slots of a Cluster node and the admission marker of a new server.
-            facts.server?.servedSlots = identity.servedSlots
-            facts.server?.mark = identity.mark
+            facts.server?.servedSlots = status.identity.servedSlots
+            facts.server?.mark = status.identity.mark
+            facts.failover?.status = status
         case .failure(let fault): facts.libraryFault = fault
         }
         facts.libraryFault = facts.libraryFault ?? facts.roundTrips.first.flatMap(deployment.latencyFault)
@@ -136,13 +194,14 @@ struct NodeFactCollector: Sendable {
     private func examine(_ node: ConnectedNode) async -> NodeFacts {
         let endpoint = node.client.endpoint
         let end = BootClock.now() + node.timeout
-        var facts = NodeFacts(name: endpoint.description)
+        var facts = NodeFacts(of: endpoint)
         facts.user = endpoint.credentials.map { $0.user ?? "default" }
         facts.certificateEnd = await node.client.certificateEnd()
         do throws(NodeFault) {
             try await readServer(node, &facts)
             let probe = ACLProbe(
-                prefix: deployment.prefix, database: endpoint.database, usesScripts: deployment.usesScripts)
+                prefix: deployment.prefix, database: endpoint.database, usesScripts: deployment.usesScripts,
+                discovery: endpoint.failover?.discovery)
             (facts.missing, facts.writeFault) = probe.read(try await node.replies(to: probe.attempts.map(\.arguments)))
             try await readRoundTrips(node, &facts, until: end)
             try await readLeftovers(node, &facts, until: end)
@@ -164,6 +223,16 @@ struct NodeFactCollector: Sendable {
         }
         facts.appendfsync = replies[1].items?.last?.text
         facts.user = replies[2].text ?? facts.user
+        if facts.failover != nil { try await readFailover(node, &facts) }
+    }
+
+    /// Reads the settings that matter only for failover, and completes the identity as a library client's handshake does.
+    private func readFailover(_ node: ConnectedNode, _ facts: inout NodeFacts) async throws(NodeFault) {
+        facts.server?.failsOver = true
+        let replies = try await node.replies(
+            to: [["CONFIG", "GET", "repl-backlog-ttl"], ["CLUSTER", "NODES"]].map(\.asBytes))
+        facts.failover?.backlogTTL = replies[0].items?.last?.number
+        if node.client.endpoint.isCluster { facts.server?.clusterNodes = replies[1] }
     }
 
     /// Measures round trips with TIME, which the library's ACL allows and which also samples the server's clock.

@@ -99,7 +99,8 @@ extension RemovalVerdict {
     /// - Parameters:
     ///   - anyHolder: whether the release was forced, instead of limited to the holder of a token.
     ///   - quarantined: how many nodes had no value, but are quarantined and may have forgotten one.
-    init(_ outcomes: [LockRemoval.Outcome], anyHolder: Bool, quarantined: Int = 0) {
+    ///   - isPause: whether one of those is a node that fails over.
+    init(_ outcomes: [LockRemoval.Outcome], anyHolder: Bool, quarantined: Int = 0, isPause: Bool = false) {
         let count = outcomes.count
         let quorum = Quorum(nodes: count).needed
         let released = outcomes.count(where: \.isReleased)
@@ -138,7 +139,7 @@ extension RemovalVerdict {
         } else if unavailable + quarantined >= quorum {
             name = "unknown"
             sentence =
-                "unknown: \(quarantined) of \(count) nodes restarted recently and may have forgotten a lock that is still held; wait for its ttl"
+                "unknown: \(quarantined) of \(count) nodes \(isPause ? "restarted or failed over" : "restarted") recently and may have forgotten a lock that is still held; wait for its ttl"
         } else {
             name = "free"
             sentence = "free already: no node that answered stores it"

@@ -17,6 +17,8 @@ struct LockSnapshot: Sendable, Hashable {
     /// The remaining restart quarantine of the node, during which it may have forgotten the lock. Nil if its vote
     /// counts.
     var quarantine: Duration?
+    /// Whether that quarantine is the pause of a node that fails over.
+    var isPaused = false
 
     enum State: Sendable, Hashable {
         case free
@@ -40,6 +42,7 @@ extension NodeResponse {
         case .success(let value):
             var snapshot = find(value)
             snapshot.quarantine = votingStatus?.quarantine
+            snapshot.isPaused = votingStatus?.pause != nil
             return snapshot
         case .failure(let fault): return LockSnapshot(state: .unavailable(fault))
         }

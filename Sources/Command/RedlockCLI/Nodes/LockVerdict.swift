@@ -9,8 +9,8 @@ enum LockVerdict: Sendable, Hashable {
     /// No node stores a value, and the unavailable nodes are too few to hold the lock.
     case free
     /// So many nodes restarted recently that they may have forgotten a lock that is still held. `left` is the time
-    /// until that is ruled out.
-    case quarantined(nodes: Int, left: Duration)
+    /// until that is ruled out. `isPause` is set if one of them is a node that fails over.
+    case quarantined(nodes: Int, left: Duration, isPause: Bool = false)
     /// No value has a quorum, even with the unavailable nodes. Several clients tried at the same time or left keys
     /// behind, or a key of another type (`isForeign`) blocks the lock.
     case split(String, isForeign: Bool = false)
@@ -54,7 +54,8 @@ enum LockVerdict: Sendable, Hashable {
         } else if possible + quarantined.count >= quorum {
             // The verdict holds until so many quarantines have ended that the rest cannot complete a quorum.
             self = .quarantined(
-                nodes: quarantined.count, left: quarantined.sorted()[possible + quarantined.count - quorum])
+                nodes: quarantined.count, left: quarantined.sorted()[possible + quarantined.count - quorum],
+                isPause: snapshots.contains(where: \.isPaused))
         } else if foreign > 0 {
             self = .split(
                 "a key of another type is in the way on \(foreign) of \(count) nodes; nobody holds the lock",
@@ -92,7 +93,10 @@ enum LockVerdict: Sendable, Hashable {
         case .held(let token, let nodes, nil):
             "held by \(Escaping.holderInFull(token)) on \(nodes) of \(count) nodes, and never expires, so another program wrote it"
         case .free: "free"
-        case .quarantined(let nodes, let left):
+        case .quarantined(let nodes, let left, isPause: true) where left <= Self.longestQuarantine:
+            "quarantined: \(nodes) of \(count) nodes are new, restarted or failed over, and may lack a lock that is still held; "
+                + "wait \(left.countdown)"
+        case .quarantined(let nodes, let left, _):
             "quarantined: \(nodes) of \(count) nodes restarted recently and may have forgotten a lock that is still held; "
                 + (left > Self.longestQuarantine ? "`redlock status` says what to do" : "wait \(left.countdown)")
         case .split(let how, _): "split: \(how)"

@@ -26,6 +26,7 @@ final class NodeConnections: Sendable {
         options.quarantine = deployment.quarantine
         options.drift = deployment.drift
         options.longestLock = deployment.longestLock
+        options.keyPrefix = deployment.prefix
         options.handshakeKind = handshakeKind ?? deployment.handshakeKind
         clients = deployment.endpoints.enumerated().map { index, endpoint in
             Result { () throws(NodeFault) in

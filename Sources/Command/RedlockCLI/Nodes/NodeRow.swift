@@ -8,6 +8,11 @@ struct NodeRow: Encodable, Sendable {
     var state, outcome, holder, holderName, type, reason, flavour, version, role, mode: String?
     var ttlMs, quarantineMs, uptimeMs, roundTripUs: Int64?
     var fencingToken: UInt64?
+    /// For a node that fails over: the address and the process of its current primary, and why it is paused.
+    var primary, runId, pauseCause: String?
+    /// The configuration epoch of a Sentinel group or of a Cluster's slot. Nil while it is 0, as behind one address.
+    var epoch: UInt64?
+    var pauseMs: Int64?
 
     init(_ node: String) { self.node = node }
 
@@ -15,6 +20,10 @@ struct NodeRow: Encodable, Sendable {
     init(_ node: String, _ votingStatus: NodeVotingStatus?, _ fault: NodeFault?) {
         self.node = node
         quarantineMs = votingStatus?.endlessQuarantineReason == nil ? votingStatus?.quarantine?.milliseconds : nil
+        if let pause = votingStatus?.pause {
+            pauseMs = pause.milliseconds
+            pauseCause = votingStatus?.isFirstUse == true ? "first_use" : "failover"
+        }
         if let fault {
             state = fault.isRefusal ? "unfit" : "unreachable"
         } else {
@@ -29,6 +38,13 @@ struct NodeRow: Encodable, Sendable {
         role = server.role
         mode = server.mode
         uptimeMs = server.uptimeSeconds * 1000
+    }
+
+    /// Adds the current primary of a node that fails over.
+    mutating func addPrimary(_ failover: FailoverStatus) {
+        primary = failover.location.address.text
+        runId = NodeFault.safe(failover.marker.term.runID)
+        if failover.location.epoch > 0 { epoch = failover.location.epoch }
     }
 
     /// A row with what the node stores for one lock.
@@ -53,7 +69,24 @@ struct NodeRow: Encodable, Sendable {
     }
 
     /// The node's voting state, as tables show it.
-    var vote: String { problem ?? quarantineMs.map { "quarantined \(Duration.milliseconds($0).countdown)" } ?? "votes" }
+    var vote: String {
+        if let problem { return problem }
+        guard let quarantineMs else { return "votes" }
+        return "\(pauseMs == nil ? "quarantined" : "paused") \(Duration.milliseconds(quarantineMs).countdown)"
+    }
+
+    /// The lines that name the node's current primary and explain its pause. Empty for a plain node.
+    func failoverLines(width: Int) -> [String] {
+        guard let primary else { return [] }
+        let term = epoch.map { "epoch \($0)" } ?? "run id \(runId?.prefix(8) ?? "")"
+        var lines = [node] + wrapped("\(primary), \(term)", width: width, after: "  primary  ")
+        if let pauseMs {
+            let cause = PauseCause.explanation(isFirstUse: pauseCause == "first_use")
+            let left = Duration.milliseconds(pauseMs).countdown
+            lines += wrapped("\(left) left: \(cause)", width: width, after: "  paused   ")
+        }
+        return lines
+    }
 
     /// The text that replaces the cells of the node's table row if the node has no data to show.
     fileprivate var problem: String? {
@@ -66,6 +99,15 @@ struct NodeRow: Encodable, Sendable {
         case "wrong_type": "wrong type (\(type ?? "")): another program wrote this key"
         default: nil
         }
+    }
+}
+
+/// The wording for why a node that fails over grants no locks yet.
+enum PauseCause {
+    static func explanation(isFirstUse: Bool) -> String {
+        isFirstUse
+            ? "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
+            : "it has failed over or restarted, and may lack locks that are still held"
     }
 }
 

@@ -5,13 +5,20 @@ import RedlockNode
 /// The identity of a node's server and its remaining restart quarantine, which decide whether its vote counts.
 struct NodeVotingStatus: Sendable, Hashable {
     let identity: ServerIdentity
-    /// The remaining restart quarantine, or nil if the node's votes count.
+    /// The remaining restart quarantine or pause, or nil if the node's votes count.
     let quarantine: Duration?
+    /// The primary and the term of a node that fails over. Nil for a plain node.
+    var failover: FailoverStatus?
+    /// What is left of the term's pause. Nil for a plain node, and once the pause is over.
+    var pause: Duration?
+
+    /// Whether the node is paused although it has never shown an earlier term or primary, so that it may be new.
+    var isFirstUse: Bool { pause != nil && failover?.marker.isFirst == true && !identity.wasReplica }
 
     /// The explanation for the quarantine of a former replica, which only a restart or an operator can end. Otherwise
     /// nil.
     var endlessQuarantineReason: String? {
-        guard identity.wasReplica, quarantine != nil else { return nil }
+        guard identity.wasReplica, failover == nil, quarantine != nil else { return nil }
         return "was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)"
     }
 
@@ -21,9 +28,11 @@ struct NodeVotingStatus: Sendable, Hashable {
         let lost = NodeFault(.notConnected, "closed the connection before it answered")
         let seen = try? await node.eventLoop.submit { () -> Result<NodeVotingStatus, NodeFault> in
             guard node.isUp, let identity = node.identity else { return .failure(node.fault ?? lost) }
-            return .success(
-                NodeVotingStatus(
-                    identity: identity, quarantine: node.quarantineEnd(at: now).map { ($0 - now).duration }))
+            var status = NodeVotingStatus(
+                identity: identity, quarantine: node.quarantineEnd(at: now).map { ($0 - now).duration })
+            status.failover = node.failoverStatus
+            if let end = status.failover?.votesFrom, end > now { status.pause = (end - now).duration }
+            return .success(status)
         }.get()
         return try (seen ?? .failure(lost)).get()
     }
@@ -32,6 +41,8 @@ struct NodeVotingStatus: Sendable, Hashable {
     static func read(again node: ConnectedNode, _ deployment: Deployment) async throws(NodeFault) -> NodeVotingStatus {
         let info = try await node.send(["INFO"])
         let known = try await read(from: node.client)
+        // The client of a node that fails over checks the server's role itself, with every lookup.
+        guard known.failover == nil else { return known }
         var identity = try ServerIdentity(ServerInfo(info.text ?? ""), readAt: BootClock.now())
         // Only the handshake reads the slots and the admission marker. The marker is void once the data set was
         // replaced.

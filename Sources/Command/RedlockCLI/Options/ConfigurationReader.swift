@@ -50,6 +50,7 @@ struct ConfigurationReader {
         guard let list = node.sequence, !list.isEmpty else {
             throw usageError(node, "nodes is not a list; write a line for each:  - redis://host:port")
         }
+        try refuseSplitURL(in: Array(list))
         return try list.enumerated().map { index, item in
             let name = "nodes[\(index)]"
             let pairs = item.mapping == nil ? ["url": item] : try mapping(item, name, ["url"] + Self.accessKeys)
@@ -64,6 +65,15 @@ struct ConfigurationReader {
             } catch {
                 throw usageError(url, "\(name) cannot be used: \(error)")
             }
+        }
+    }
+
+    /// Rejects a Sentinel or Cluster URL that YAML has split at its commas, as it does between `[` and `]`.
+    private func refuseSplitURL(in items: [Node]) throws {
+        for (index, (item, next)) in zip(items, items.dropFirst()).enumerated() {
+            guard let url = item.scalar?.string, let host = next.scalar?.string else { continue }
+            guard Setting.urls(in: "\(url),\(host)").count == 1, url.contains("://"), !host.isEmpty else { continue }
+            throw usageError(item, "nodes[\(index)] is split at the commas between its hosts; write the URL in quotes")
         }
     }
 

@@ -16,6 +16,8 @@ struct Deployment: Sendable {
     var nodes: [String] { endpoints.map(\.description) }
     var quorum: Int { Quorum(nodes: endpoints.count).needed }
     var prefix: String { configuration.keyPrefix }
+    /// Whether any node is a name whose server can change: a managed address, a Sentinel group or a Cluster.
+    var failsOver: Bool { endpoints.contains { $0.failover != nil } }
     var usesScripts: Bool { configuration.usesScripts }
     var maxTTL: Nanoseconds { Nanoseconds(configuration.maxTTL) }
     var attemptTimeout: Nanoseconds { Nanoseconds(configuration.attemptTimeout) }
@@ -33,7 +35,7 @@ struct Deployment: Sendable {
 
     func key(of resource: String) -> LockKey { LockKey(prefix + resource) }
 
-    /// The remaining restart quarantine of a server, or nil if its votes count.
+    /// The remaining restart quarantine of a plain node's server, or nil if its votes count.
     func quarantineLeft(of server: ServerIdentity) -> Duration? {
         let left = server.trusted(after: quarantine, drift: drift) - server.readAt
         return left > .zero ? left.duration : nil

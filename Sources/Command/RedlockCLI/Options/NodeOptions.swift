@@ -32,6 +32,12 @@ struct NodeOptions: ParsableArguments, Sendable {
             valueName: "duration"))
     var maxTtl: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "Each node's address follows a primary that fails over, and leads to a former one for at most this long. (default: REDLOCK_FAILOVER, or no failover)",
+            valueName: "duration"))
+    var failover: String?
+
     @Flag(
         help: """
             Count the votes of nodes right after a restart. Risk: two clients can hold the same lock, unless the nodes use \
@@ -62,7 +68,8 @@ struct NodeOptions: ParsableArguments, Sendable {
         if let config { try ConfigurationReader(path: config, environment: environment).read(into: &settings) }
         if !node.isEmpty { try settings.setNodes(node, from: "--node") }
         for (name, text) in [
-            ("prefix", prefix), ("max-ttl", maxTtl), ("timeout", timeout), ("attempt-timeout", timeout),
+            ("prefix", prefix), ("max-ttl", maxTtl), ("failover", failover), ("timeout", timeout),
+            ("attempt-timeout", timeout),
         ] {
             if let text { try settings.set(name, to: text, at: "--\(name)") }
         }

@@ -67,7 +67,7 @@ struct Settings: Sendable {
         values[name] = text
     }
 
-    /// Validates the list of nodes, and completes each node with the common credentials and TLS options.
+    /// Validates the list of nodes, and completes each with the common credentials, TLS options and `failover`.
     func deployment() throws -> Deployment {
         guard var endpoints = nodes else {
             let isNested = ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"] != nil
@@ -94,6 +94,7 @@ struct Settings: Sendable {
             }
         }
         var configuration = configuration
+        do { try configuration.applyFailover(to: &endpoints) } catch { throw ValidationError(error.message) }
         configuration.nodes = endpoints.map(RedlockConfiguration.Node.init)
         let timeout = values["timeout"] == nil ? nil : configuration.connection.timeout
         if let timeout, values["attempt-timeout"] == nil { configuration.attemptTimeout = timeout }

@@ -28,6 +28,12 @@ struct RunRequest: Sendable {
     /// would query the nodes for nobody to read.
     var explainsWait: Bool { isNested || !command.quiet && isatty(STDERR_FILENO) == 1 }
 
+    /// Whether to wait for the end of a pause however long it is, because the user has set no limit for outages.
+    var waitsThroughPauses: Bool {
+        let limit = command.waitForNodes ?? command.wait ?? deployment.configuration.waitingForNodes
+        return deployment.failsOver && limit == nil
+    }
+
     var configuration: RedlockConfiguration {
         var configuration = deployment.configuration
         configuration.connection.clientName = "redlock-run"
@@ -38,9 +44,9 @@ struct RunRequest: Sendable {
     }
 
     /// Acquires the lock, or throws the messages and the exit status that explain why it was not acquired.
-    func takeLock(of redlock: Redlock) async throws(CommandFailure) -> Lease {
+    func takeLock(of redlock: Redlock, pauseWaiter: PauseWaiter?) async throws(CommandFailure) -> Lease {
         do throws(RedlockError) {
-            if let lease = try await lease(of: redlock) { return lease }
+            if let lease = try await lease(of: redlock, pauseWaiter: pauseWaiter) { return lease }
         } catch  where error.code != .contended {
             let nodes = error.nodes.filter { $0.outcome != .granted && $0.reason != nil }
             throw CommandFailure(
@@ -50,6 +56,17 @@ struct RunRequest: Sendable {
             // Contention is reported below, like a failed `--try`.
         }
         throw await refusal()
+    }
+
+    /// Requests the lock, and does so again with the whole wait after each pause.
+    private func lease(of redlock: Redlock, pauseWaiter: PauseWaiter?) async throws(RedlockError) -> Lease? {
+        while true {
+            do throws(RedlockError) {
+                return try await lease(of: redlock)
+            } catch {
+                guard error.code == .unreachable, await pauseWaiter?.outlastPause() == true else { throw error }
+            }
+        }
     }
 
     private func lease(of redlock: Redlock) async throws(RedlockError) -> Lease? {

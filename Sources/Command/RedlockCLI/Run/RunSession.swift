@@ -12,6 +12,8 @@ final class RunSession: @unchecked Sendable {
 
     private let request: RunRequest
     private let redlock: Redlock
+    /// Nil if no node fails over, or the user has limited the wait for nodes.
+    private let pauseWaiter: PauseWaiter?
     private let executor = MainThreadExecutor.shared
     private let terminal = ControllingTerminal()
     private var machine: RunMachine
@@ -37,6 +39,7 @@ final class RunSession: @unchecked Sendable {
         try SignalRelay.start(Self.signals)
         try RunMessages.start()
         redlock = try .withoutLogging(request.configuration)
+        pauseWaiter = request.waitsThroughPauses ? PauseWaiter(request.deployment, for: redlock) : nil
     }
 
     /// Runs the event loop until the command has ended. On return, the lock is released and the terminal is reclaimed.
@@ -155,7 +158,7 @@ final class RunSession: @unchecked Sendable {
     }
 
     private func explainWait() {
-        guard case .waiting = machine.state, request.explainsWait else { return }
+        guard case .waiting = machine.state, request.explainsWait, pauseWaiter?.isWaiting != true else { return }
         start { session in
             let explanation = await session.request.explanation()
             if case .waiting = session.machine.state { RunMessages.log("still waiting: \(explanation)") }
@@ -214,9 +217,11 @@ final class RunSession: @unchecked Sendable {
     }
 
     private func takeLock() {
+        let announcer = pauseWaiter.map { waiter in start { _ in await waiter.announceEarly() } }
         acquisition = start { session in
+            defer { announcer?.cancel() }
             do throws(CommandFailure) {
-                let lease = try await session.request.takeLock(of: session.redlock)
+                let lease = try await session.request.takeLock(of: session.redlock, pauseWaiter: session.pauseWaiter)
                 session.lease = lease
                 session.handle(.locked(isUsable: lease.isValid && lease.mustStopBy > .now))
             } catch {
