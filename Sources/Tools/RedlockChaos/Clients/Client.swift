@@ -138,12 +138,23 @@ final class Client: Sendable {
         }
     }
 
-    /// Takes a lock that nobody else wants, and tries one of the locks that were hoarded within the last `maxTTL`.
+    /// Takes a lock that nobody else wants again and again until the phase ends, and sweeps the hoarded locks meanwhile.
     private func probe() async {
-        await snatch("probe", ttl: plan.ttl)
-        let age = hoardInterval * draw { $0.between(1, Self.hoardSize) }
-        await snatch(hoardedLock(at: now - age), ttl: plan.ttl, for: 1_000_000)
-        await sleep(20_000_000)
+        let sweeping = Task { await sweepHoardedLocks() }
+        while phase.withLock({ $0 == .probe }) {
+            await snatch("probe", ttl: plan.ttl)
+            await sleep(20_000_000)
+        }
+        await sweeping.value
+    }
+
+    /// Tries every lock that was hoarded within the last `maxTTL`, twice a second or so, because a failover loses only a few.
+    private func sweepHoardedLocks() async {
+        while phase.withLock({ $0 == .probe }) {
+            let locks = (1...Self.hoardSize).map { hoardedLock(at: now - hoardInterval * $0) }
+            await concurrently(locks) { lock in await self.snatch(lock, ttl: self.plan.ttl, for: 1_000_000) }
+            await sleep(hoardInterval * 2)
+        }
     }
 
     /// Many short attempts beside each other.

@@ -50,7 +50,7 @@ struct ClientPlan: Codable, Sendable {
 struct ClientSettings: Codable, Sendable, CustomStringConvertible {
     /// Without fencing tokens nothing protects the storage, so the clients leave it alone.
     var fencing: Bool
-    let lanes: Int
+    var lanes: Int
     /// With little room at the nodes, clients must wait for it.
     let inFlightLimit: Int
     let hasLongNames: Bool

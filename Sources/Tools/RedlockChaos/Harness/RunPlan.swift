@@ -33,6 +33,8 @@ struct RunPlan: Sendable {
             settings.fencing = true
             settings.usesFamily = true
             settings.usesTLS = false
+            // Each coordinator makes its own lookups through the harness's links, and too many of them time out on a busy machine.
+            settings.lanes = min(settings.lanes, 2)
         }
         return settings
     }
