@@ -76,7 +76,7 @@ public final class RedlockSemaphore: Sendable {
     ///   - options: how the lease is kept. By default, it extends itself.
     ///   - body: the work to do while holding the permit.
     /// - Returns: what the body returns, or nil if all permits are taken and the body did not run.
-    /// - Throws: the errors of ``withPermit(ttl:waiting:options:_:)``, except that `contended` can only come from the body.
+    /// - Throws: the errors of ``withPermit(ttl:waiting:options:_:)-(_,_,_,(RedlockSemaphore.Permit)->Result)``, except that `contended` can only come from the body.
     @discardableResult
     public func withPermitIfAvailable<Result>(
         ttl: Duration? = nil, options: LeaseOptions = .extending,
