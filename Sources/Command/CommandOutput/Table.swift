@@ -15,7 +15,7 @@ package struct Table: Sendable {
     }
 
     private let columns: [Column]
-    /// The rows that are yet to be printed, beginning with the titles.
+    /// The table's rows that have not been printed yet. At first, that is only the row of column titles.
     private var rows: [[String]]
     /// For each column, the display width of its widest cell so far.
     private var widths: [Int]
@@ -101,6 +101,6 @@ package func wrapped(_ text: String, width: Int, after head: String = "") -> [St
     return lines.enumerated().map { ($0.offset == 0 ? head : margin) + $0.element.replacing(unbreakable, with: " ") }
 }
 
-/// The fewest columns into which text is wrapped after an indentation.
+/// The minimum width of wrapped text, in terminal columns, however deeply the text is indented.
 private let minimumTextWidth = 24
 private let unbreakable = "\u{A0}"

@@ -100,7 +100,8 @@ package final class ProgressLine: Sendable {
     /// The escape sequences that draw the message. Line wrapping is off, so that a narrow terminal truncates it.
     private static func drawn(_ text: String) -> String { text.isEmpty ? "" : "\r\u{1B}[?7l\(text)\u{1B}[K\u{1B}[?7h" }
 
-    /// Ignores write errors, because the work should continue even if its progress cannot be shown.
+    /// Writes text to the terminal, and ignores write errors: the work should continue even if its progress cannot
+    /// be shown.
     private func write(_ text: String) { try? terminal.write(text) }
 }
 

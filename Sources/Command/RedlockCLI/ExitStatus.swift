@@ -39,7 +39,8 @@ extension CommandFailure {
     }
 }
 
-/// Throws a usage error with the message unless the condition on the command line or the settings holds.
+/// Checks a condition on the command line or the settings, and throws a usage error with the given message if
+/// it is false.
 func require(_ condition: Bool, _ message: @autoclosure () -> String) throws {
     if !condition { throw ValidationError(message()) }
 }

@@ -106,8 +106,8 @@ struct RedlockCommand: AsyncParsableCommand {
                     : "did you mean \(near.joined(separator: " or "))?"))
     }
 
-    /// Replaces the arguments that a parser error quotes by their positions, because one could be a token or a URL with
-    /// a password.
+    /// Removes command-line arguments from an error message of the argument parser, and names their positions
+    /// instead. An argument could be a secret: a lock token, or a URL with a password.
     private static func withoutArguments(_ message: String) -> String {
         var shown = message
         for (index, argument) in RawArguments.text.enumerated().dropFirst(2) {

@@ -14,15 +14,17 @@ import RedlockCore
 /// start. A second outage may again last 3 s.
 struct CallLimits {
     let startedAt: Instant
-    /// The end of the wait for holders. Time that is charged to an outage moves it later.
+    /// When the call stops waiting for other clients to release their locks. If outages (too few nodes can vote)
+    /// have a time limit of their own, the time spent in them moves this deadline later.
     private(set) var giveUpAt: Instant
-    /// The call's `waitingForNodes`: how long each outage may last.
+    /// How long the call waits for each outage, in which too few nodes can vote: its `waitingForNodes` setting.
     private let outageLimit: Nanoseconds?
-    /// How much longer the call may wait for the current outage to end; nil if the call has no `waitingForNodes`, so
-    /// that outages count as waiting for holders.
+    /// How much longer the call may wait for a quorum of the nodes to come back. Nil if `waitingForNodes` is not
+    /// set, in which case that wait uses up the same time limit as the wait for a lock's holder.
     private(set) var outageBudget: Nanoseconds?
 
-    /// Starts the limits of a call that begins now.
+    /// Starts the time limits of a call that begins now: for waiting for other holders, and for waiting for nodes
+    /// that cannot vote.
     ///
     /// - Parameter waiting: How long the call waits for holders; nil for the client's setting.
     init(of redlock: Redlock, waiting: Duration?, options: LeaseOptions) throws(RedlockError) {
@@ -36,20 +38,22 @@ struct CallLimits {
         outageBudget = outageLimit
     }
 
-    /// How much longer the call may wait for holders.
+    /// How much longer the call may wait for other clients to release their locks.
     func waiting(at now: Instant) -> Nanoseconds { max(giveUpAt - now, .zero) }
 
-    /// The `waitingForNodes` for the call's ordinary requests: zero, so that they report an outage at once, or nil if
-    /// the call has no limit for outages.
+    /// The `waitingForNodes` to give each lock request of this call. It is zero, so that a request fails at once if
+    /// too few nodes can vote and the call can time the outage itself; or nil if the call has no separate limit for
+    /// outages.
     var reportingOutages: Nanoseconds? { outageBudget == nil ? nil : .zero }
 
-    /// Whether `error` reports an outage, and the call has budget left to wait for its end.
+    /// Whether `error` says that too few nodes can vote, and the call has some of its `waitingForNodes` left to
+    /// wait for them.
     func mayOutlast(_ error: RedlockError) -> Bool {
         error.code == .unreachable && (outageBudget ?? .zero) > .zero
     }
 
-    /// Charges a span of time to the current outage instead of the wait for holders. Does nothing if the call has no
-    /// limit for outages.
+    /// Counts a span of time against the limit for waiting for nodes (`waitingForNodes`), and postpones the
+    /// deadline for waiting for holders by as much. Does nothing if `waitingForNodes` is not set.
     mutating func chargeOutage(from start: Instant, to end: Instant) {
         guard let budget = outageBudget else { return }
         let duration = end - start
@@ -57,10 +61,12 @@ struct CallLimits {
         outageBudget = max(budget - duration, .zero)
     }
 
-    /// Records that a quorum has voted again, so that the next outage gets the whole limit.
+    /// Records that a quorum of the nodes has voted again, so that the call may wait the whole `waitingForNodes` in
+    /// the next outage.
     mutating func endOutage() { outageBudget = outageLimit }
 
-    /// Returns `request` marked as one of this call's requests, with the given limits in place of its own.
+    /// Returns a copy of `request` for use as one of the several lock requests of this call: it carries the call's
+    /// start time, and the given `waiting` and `waitingForNodes` instead of its own.
     func part(_ request: LockRequest, waiting: Nanoseconds, waitingForNodes: Nanoseconds?) -> LockRequest {
         var request = request
         request.callStartedAt = startedAt

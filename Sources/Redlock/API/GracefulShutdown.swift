@@ -14,12 +14,13 @@ enum GracefulShutdown {
     /// Whether the `ServiceGroup` around the calling task is shutting down.
     static var hasBegun: Bool { Task.isShuttingDownGracefully }
 
-    /// Runs `operation`, and calls `handler` if the shutdown begins meanwhile or has already begun.
+    /// Runs `operation`, and calls `handler` if the task's `ServiceGroup` begins a graceful shutdown meanwhile, or
+    /// has already begun one.
     static func watch<Value>(_ operation: () async -> Value, onBegin handler: @escaping @Sendable () -> Void) async -> Value {
         await withGracefulShutdownHandler(operation: operation, onGracefulShutdown: handler)
     }
 
-    /// Runs `operation`, and cancels it when the shutdown begins.
+    /// Runs `operation`, and cancels it when the task's `ServiceGroup` begins a graceful shutdown.
     static func cancel(_ operation: @escaping @Sendable () async throws -> Void) async throws {
         try await cancelWhenGracefulShutdown(operation)
     }

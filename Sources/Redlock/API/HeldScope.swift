@@ -16,9 +16,10 @@ import Tracing
 /// ends, and every lookup skips closed scopes.
 final class HeldScope: Sendable {
     let lease: Lease
-    /// Whether this body's call acquired the lock, as opposed to reusing the lease of an enclosing call.
+    /// Whether the `withLock` call that runs this body acquired the lock itself, instead of reusing the lease of an
+    /// enclosing `withLock`.
     let isOutermost: Bool
-    /// Whether the call of the last body returns only after a quorum has confirmed the release.
+    /// Whether the `withLock` call that finally releases the lock waits until a quorum has confirmed the release.
     let waitsForRelease: Bool
     private let outerStorage: Mutex<HeldScope?>
     private let isOpenStorage = Atomic(true)
@@ -40,22 +41,23 @@ final class HeldScope: Sendable {
 
     // MARK: Finding enclosing scopes
 
-    /// The innermost scope of the current task tree, which may be closed.
+    /// The innermost `withLock` body around the current task, inherited as a task-local value. That body may
+    /// already have ended.
     @TaskLocal static var current: HeldScope?
 
-    /// The innermost scope of the current task tree whose body has not ended.
+    /// The innermost `withLock` body around the current task that is still running.
     static var open: HeldScope? { current.flatMap { $0.isOpen ? $0 : $0.outer } }
 
-    /// The innermost open scope whose lease covers `key`. A coordinator belongs to one client, so it distinguishes
-    /// equal keys of two clients.
+    /// The innermost running `withLock` body around the current task whose lease includes the lock `key`. Each
+    /// coordinator belongs to one client, so `coordinator` tells apart equal keys of two clients.
     static func holding(_ key: LockKey, in coordinator: QuorumCoordinator) -> HeldScope? {
         var scope = open
         while let candidate = scope, !candidate.lease.covers(key, in: coordinator) { scope = candidate.outer }
         return scope
     }
 
-    /// The nearest open scope around this one. Reading it unlinks the closed scopes in between, because work that keeps
-    /// starting more work would otherwise retain all of their leases.
+    /// The nearest `withLock` body around this one that is still running. Reading it drops the links to ended
+    /// bodies in between, because work that keeps starting more work would otherwise retain all of their leases.
     private var outer: HeldScope? {
         outerStorage.withLock { outer in
             while let closed = outer, !closed.isOpen { outer = closed.outer }
@@ -65,10 +67,11 @@ final class HeldScope: Sendable {
 
     private var isOpen: Bool { isOpenStorage.load(ordering: .acquiring) }
 
-    /// Whether this scope's body is certainly waiting for the current call, because every call in between was made by
-    /// the task of the body around it.
+    /// Whether this `withLock` body is certainly waiting for the current call to return. That is so if the call,
+    /// and every nested `withLock` in between, was made directly by the task of the body around it.
     ///
-    /// If another task is in between, the answer is false: the body may wait for that task, or the task may outlive it.
+    /// If another task is in between, the answer is false: the body may wait for that task, or the task may outlive
+    /// it.
     var isSurelyWaiting: Bool {
         var taskID = Self.currentTaskID
         var scope = Self.open
@@ -85,7 +88,8 @@ final class HeldScope: Sendable {
 
     // MARK: Running bodies
 
-    /// Creates the scope for a reentrant body under the same lease. Returns nil if the lease's last body has ended.
+    /// Registers one more `withLock` body under the same lease, for a reentrant call, and returns the object that
+    /// tracks it. Returns nil if all bodies under the lease have already ended.
     func makeNestedScope() -> HeldScope? {
         let isStillHeld = lease.runningBodies.withLock { count in
             guard count > 0 else { return false }
@@ -95,7 +99,8 @@ final class HeldScope: Sendable {
         return isStillHeld ? HeldScope(lease, isOutermost: false, waitsForRelease: waitsForRelease) : nil
     }
 
-    /// Runs `body` with this scope as the current one. The outermost body also runs inside the lease's tracing span.
+    /// Runs the `body` of a `withLock` with this object in a task-local value, so that nested calls can find its
+    /// lease. The body of the call that acquired the lock also runs inside the lease's tracing span.
     func run<Result>(_ body: () async throws -> Result) async rethrows -> Result {
         bodyTaskID.store(Self.currentTaskID, ordering: .releasing)
         #if Services || Tracing
@@ -108,7 +113,8 @@ final class HeldScope: Sendable {
         return try await Self.$current.withValue(self) { try await body() }
     }
 
-    /// Marks the body as ended. Returns true if it was the lease's last body, whose caller must release the lock.
+    /// Records that this `withLock` body has ended. Returns true if no other body still runs under the lease, in
+    /// which case the caller must release the lock.
     func close() -> Bool {
         isOpenStorage.store(false, ordering: .releasing)
         return lease.runningBodies.withLock { count in

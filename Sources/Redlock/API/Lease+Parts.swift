@@ -4,7 +4,7 @@ import RedlockCore
 // are.
 
 extension Lease {
-    /// How often a failed raise of a fencing token is retried.
+    /// How many times a failed request to raise a lock's fencing token is retried.
     private static let raiseRetries = 2
 
     /// Combines one or more leases on distinct resources into one lease.
@@ -15,7 +15,7 @@ extension Lease {
     /// The names of all locked resources, without the key prefix, sorted by their UTF-8 bytes.
     public var resources: [String] { parts.isEmpty ? [record.resource] : parts.map(\.record.resource) }
 
-    /// Whether this lease, or one of its parts, is for `key` and belongs to the client that owns `coordinator`.
+    /// Whether this lease includes the lock `key`, and was acquired by the client that owns `coordinator`.
     func covers(_ key: LockKey, in coordinator: QuorumCoordinator) -> Bool {
         func matches(_ record: LeaseRecord) -> Bool { record.coordinator === coordinator && record.key == key }
         return matches(record) || parts.contains { matches($0.record) }
@@ -27,8 +27,8 @@ extension Lease {
     /// The error that says why the holder was told to stop; nil if no lock of this lease was lost.
     var lossError: RedlockError? { record.lossError ?? parts.lazy.compactMap(\.record.lossError).first }
 
-    /// Waits until a part is lost, and returns the reason. Returns nil if all parts are released or the task is
-    /// cancelled.
+    /// For a lease on several resources, waits until one of its locks is lost, and returns the reason. Returns nil
+    /// if all of them are released, or if the task is cancelled.
     func waitForLossOfAnyPart() async -> LeaseLoss? {
         await withTaskGroup { group in
             for part in parts { group.addTask { await part.record.verdict() } }
@@ -40,7 +40,8 @@ extension Lease {
         }
     }
 
-    /// Raises the fencing tokens of all parts to the largest among them, so that one token protects all resources.
+    /// For a lease on several resources, raises the fencing token of each lock to the largest among them, so that
+    /// one token protects all resources.
     func agreeOnFencingToken() async throws(RedlockError) {
         let largest = parts.map(\.record.fence).max() ?? 0
         let firstError = await withTaskGroup(of: RedlockError?.self) { group in
@@ -71,7 +72,8 @@ extension Lease {
         try await requestChange(.raiseRequested(fence: fence))
     }
 
-    /// Requests a change of the lease, and returns false instead of throwing if a retry may succeed.
+    /// Asks the nodes to extend the lease or to raise its fencing token. Returns false instead of throwing if that
+    /// fails in a way that is worth retrying.
     private func tryChange(_ change: LeaseEvent) async throws(RedlockError) -> Bool {
         do {
             try await requestChange(change)

@@ -43,7 +43,8 @@ extension Redlock {
     ///
     /// - ``loss``
     public final class Lease: Sendable {
-        /// The state that the lease shares with its coordinator. For several resources, the record of the first part.
+        /// The state that the lease shares with its quorum coordinator. For a lease on several resources, the state of
+        /// the first lock.
         let record: LeaseRecord
         /// Keeps the client alive as long as the lease, because the client extends and releases it.
         let client: Redlock
@@ -107,12 +108,13 @@ extension Lease {
     /// later.
     public var mustStopBy: ContinuousClock.Instant { continuousClockInstant(of: \.stopAt) }
 
-    /// The earliest value of a deadline among the locks of this lease.
+    /// Reads a deadline, such as the end of validity, from each lock of this lease, and returns the earliest.
     private func earliest(_ deadline: (LeaseRecord) -> Instant) -> Instant {
         parts.reduce(deadline(record)) { min($0, deadline($1.record)) }
     }
 
-    /// Converts the earliest value of a deadline from the clock of leases to `ContinuousClock`.
+    /// Reads a deadline from each lock of this lease, and returns the earliest as an instant of `ContinuousClock`
+    /// instead of the client's own clock.
     private func continuousClockInstant(of deadline: (LeaseRecord) -> Instant) -> ContinuousClock.Instant {
         // Read first, so that a delay between the two clock readings makes the result early and never late.
         let reference = ContinuousClock.now
@@ -200,10 +202,11 @@ extension Lease {
     /// cancelled. Releasing a lease that was already released or lost does nothing.
     public func release() async { await release(isUnused: false) }
 
-    /// Releases a lock under which no work was done. The lock is freed at once, whatever ``LeaseOptions/atLeast`` says.
+    /// Releases a lock that was acquired but never used. The lock is freed at once, even if
+    /// ``LeaseOptions/atLeast`` sets a minimum time to keep it.
     package func giveBack() async { await release(isUnused: true) }
 
-    /// Releases a single lock under which no work was done, without waiting for the nodes.
+    /// Releases a lease on one resource that was acquired but never used, without waiting for the nodes to confirm.
     func giveBackInBackground() {
         record.coordinator.submit(.release(record, isUnused: true, nil))
         endHoldSpan()

@@ -25,8 +25,8 @@ extension Redlock {
         }
 
         private let reason: Reason
-        /// A description of this particular incident, which replaces the general text of the reason; nil if there is
-        /// none.
+        /// A description of how this particular lease was lost, which replaces the standard text for the reason; nil if
+        /// there is none.
         private let detail: String?
 
         private init(_ reason: Reason, detail: String? = nil) {
@@ -56,7 +56,8 @@ extension LeaseLoss {
     /// The client was shut down while the lease was held.
     public static let shutDown = LeaseLoss(.shutDown)
 
-    /// One loss for each reason, so that the metrics can create all of their counters in advance.
+    /// One `LeaseLoss` for each reason why a lease can be lost, so that the metrics can create all of their
+    /// counters in advance.
     static let all = Reason.allCases.map { LeaseLoss($0) }
     /// The identifier of the reason, as metrics and traces report it.
     var name: String { "\(reason)" }

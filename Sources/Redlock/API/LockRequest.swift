@@ -4,11 +4,13 @@ import RedlockCore
 struct LockRequest: Sendable {
     /// What a request does when the `ServiceGroup` around its call begins to shut down.
     enum OnGracefulShutdown {
-        /// The request ignores the shutdown.
+        /// The lock request keeps waiting although its service is shutting down.
         case keepsWaiting
-        /// The request stops waiting, but is still granted if the lock is free.
+        /// When its service begins to shut down, the lock request stops waiting, but is still granted if the lock is
+        /// free.
         case takesOnlyFreeLock
-        /// The request is cancelled even if the lock is free, because a leader would have to step down at once.
+        /// When its service begins to shut down, the lock request is cancelled even if the lock is free. Leader
+        /// election uses this, because a new leader would have to step down at once.
         case stops
     }
 
@@ -21,7 +23,7 @@ struct LockRequest: Sendable {
     var waiting: Duration?
     var options: LeaseOptions
     var onGracefulShutdown = OnGracefulShutdown.takesOnlyFreeLock
-    /// When the call began, if this is one of several requests of that call; otherwise nil. Such a call reports its own
-    /// outcome to the metrics, and sets each request's `waitingForNodes` itself.
+    /// When the public call began, if that call makes several lock requests and this is one of them; otherwise nil.
+    /// Such a call reports its own outcome to the metrics, and sets each request's `waitingForNodes` itself.
     var callStartedAt: Instant?
 }

@@ -16,12 +16,15 @@ import RedlockCore
 /// * the lock that was refused, which ends the call after one round trip if that lock has a real holder;
 /// * the first lock in sort order, which picks one winner among calls for the same locks.
 struct LockSetAcquisition {
-    /// The most rounds that a call spends on a tie. A tie also ends after two attempt timeouts.
+    /// The most rounds of requests that a call for several locks makes while it keeps getting only some of them, as
+    /// happens when concurrent calls block each other. The retries also end after two attempt timeouts.
     private static let maximumTieRounds = 12
-    /// How many retries of a tie follow without backoff: one for each kind of pivot.
+    /// How many times a call that got only some of its locks retries without backoff: once beginning with the lock
+    /// that was refused, and once beginning with the first lock in sort order.
     private static let immediateRetries = 2
 
-    /// The result of requesting some locks concurrently.
+    /// The result of requesting several locks concurrently: the leases that were granted, and the first request
+    /// that was refused.
     private struct Round {
         var granted: [Lease] = []
         /// The first request, in sort order, whose lock has a holder; nil if all locks were granted.
@@ -37,10 +40,10 @@ struct LockSetAcquisition {
     /// Whether the call has found a lock held by someone else, for the metrics.
     private var wasRefused = false
 
-    /// Validates the arguments of a call, and starts its time limits.
+    /// Validates the arguments of a call for several locks, and starts measuring its time limits.
     ///
-    /// - Parameter waiting: The call's `waiting`. A call that does not wait for holders spends this time only while the
-    ///   client connects or is overloaded.
+    /// - Parameter waiting: How long the call may wait. A call that does not wait for holders spends this time only
+    ///   while the client connects or is overloaded.
     init(
         _ resources: [String], _ mode: LockMode, ttl: Duration?, waiting: Duration?, options: LeaseOptions,
         of redlock: Redlock
@@ -88,7 +91,8 @@ struct LockSetAcquisition {
         }
     }
 
-    /// Acquires all locks and agrees on their fencing token. Starts over if the agreement fails and the call has time left.
+    /// Acquires all locks, and combines them into one lease with a common fencing token. If combining them fails
+    /// and the call has time left, releases them and starts over.
     private mutating func acquireAndCombine(waitsForHolders: Bool) async throws(RedlockError) -> Lease {
         var failures = 0
         while true {
@@ -151,8 +155,11 @@ struct LockSetAcquisition {
         return false
     }
 
-    /// Waits for one lock and adds it to `held`. If an outage interrupts the wait and the lock still has a holder
-    /// afterwards, this returns without the lock, and the caller waits again.
+    /// Waits for one of the call's locks, and adds its lease to `held`.
+    ///
+    /// If too few nodes can vote meanwhile and `waitingForNodes` is set, this waits for the nodes instead, and then
+    /// tries the lock once. If another client holds it then, this returns without adding a lease, and the caller
+    /// must call again.
     private mutating func wait(for request: LockRequest) async throws(RedlockError) {
         do throws(RedlockError) {
             let waiting = limits.waiting(at: redlock.now)
@@ -167,7 +174,8 @@ struct LockSetAcquisition {
 
     // MARK: Breaking ties
 
-    /// Acquires all `wanted` locks without waiting for a holder, and retries while the call may be tied with another.
+    /// Acquires all `wanted` locks without waiting for a holder. If only some are granted, a concurrent call may
+    /// have got the rest, so this releases them and retries a limited number of times.
     private mutating func acquireWithoutWaiting(_ wanted: [LockRequest]) async throws(RedlockError) {
         var round = try await requestOutlastingOutage(wanted)
         let tieEndsAt = min(redlock.now, limits.giveUpAt) + redlock.configuration.attemptTimeout * 2
@@ -190,14 +198,16 @@ struct LockSetAcquisition {
         held += round.granted
     }
 
-    /// Sleeps for a random time that grows with each retry, so that tied calls do not collide again.
+    /// Sleeps for a random time that grows with each retry, so that calls that each got some of the same locks do
+    /// not collide again.
     private func backOff(_ retries: Int, roundTrip: Nanoseconds, until end: Instant) async {
         let schedule = RetrySchedule(base: max(roundTrip, .milliseconds(1)), cap: redlock.configuration.attemptTimeout / 2)
         let delay = schedule.delay(afterFailures: retries, random: redlock.randomNumber()) ?? .zero
         await redlock.sleep(until: min(redlock.now + delay, end))
     }
 
-    /// Requests the pivot alone, and the other `wanted` locks only if the pivot is granted.
+    /// Requests the lock `pivot` alone, and the other `wanted` locks only if it is granted. So a call that is
+    /// refused `pivot` takes no lock that a competing call needs.
     private mutating func requestPivotFirst(
         _ wanted: [LockRequest], pivot: LockRequest
     ) async throws(RedlockError) -> Round {
@@ -216,8 +226,8 @@ struct LockSetAcquisition {
 
     // MARK: One round of requests
 
-    /// Requests the `wanted` locks at once. If that meets an outage and the call has a `waitingForNodes`, requests them
-    /// again when the outage ends.
+    /// Requests the `wanted` locks concurrently. If too few nodes can vote and the call has some of its
+    /// `waitingForNodes` left, requests the locks again as soon as a quorum can vote.
     private mutating func requestOutlastingOutage(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
         let requestedAt = redlock.now
         do throws(RedlockError) {
@@ -231,8 +241,8 @@ struct LockSetAcquisition {
         }
     }
 
-    /// Requests the `wanted` locks as soon as a quorum can vote. Throws `unreachable` if the outage outlasts its
-    /// budget.
+    /// Requests the `wanted` locks as soon as a quorum of the nodes can vote. Throws `unreachable` if that takes
+    /// longer than what is left of the call's `waitingForNodes`.
     private mutating func requestWhenOutageEnds(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
         let requestedAt = redlock.now
         let round = try await requestConcurrently(wanted, waitingForNodes: limits.outageBudget)
@@ -281,10 +291,10 @@ struct LockSetAcquisition {
 
     // MARK: Leases
 
-    /// Releases locks that are useless without the others.
+    /// Releases the locks that a call for several locks has got, because it could not get or keep all of them.
     ///
-    /// - Parameter awaitingConfirmation: Whether to wait until a quorum has confirmed, which it cannot during an
-    ///   outage.
+    /// - Parameter awaitingConfirmation: Whether to wait until a quorum has confirmed the release, which cannot
+    ///   happen while too few nodes can vote.
     private func rollBack(_ leases: [Lease], awaitingConfirmation: Bool = true) async {
         guard !leases.isEmpty else { return }
         if awaitingConfirmation {

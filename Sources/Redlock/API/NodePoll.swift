@@ -8,7 +8,7 @@ import Synchronization
 /// Only nodes whose votes count are polled, because a quarantined node may have lost keys, or kept keys that nobody
 /// holds. A node that is silent or has fallen behind is skipped, so that polls do not pile up on its connection.
 final class NodePoll: Sendable {
-    /// The number of unanswered polls at which a node is skipped.
+    /// How many read requests a node may leave unanswered before further polls skip it.
     private static let maximumBacklog = 4
 
     private let coordinator: QuorumCoordinator
@@ -56,8 +56,8 @@ final class NodePoll: Sendable {
         return answers
     }
 
-    /// The nodes whose votes count and whose backlog is below the limit. Hops to the event loop, which owns the nodes'
-    /// health.
+    /// The nodes worth polling: those whose votes count and that have not left too many polls unanswered. Runs on
+    /// the coordinator's event loop, because the nodes' health may only be read there.
     private func responsiveVoters() async -> [NodeClient] {
         await withUnsafeContinuation { (continuation: UnsafeContinuation<[NodeClient], Never>) in
             let call = SuspendedCall(continuation, in: coordinator.environment)

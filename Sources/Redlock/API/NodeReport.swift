@@ -2,7 +2,8 @@ import RedlockCore
 import RedlockNode
 
 extension Redlock {
-    /// One node's part in a failed attempt. ``RedlockError/nodes`` has a report for each node, in the configured order.
+    /// How one node answered a failed lock request. ``RedlockError/nodes`` has a report for each node, in the
+    /// configured order.
     public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         /// How one node voted in an attempt, or why it did not.
         public enum Outcome: String, Sendable, Hashable {

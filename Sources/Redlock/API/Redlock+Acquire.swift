@@ -104,7 +104,8 @@ extension Redlock {
         }
     }
 
-    /// Makes the last try of a call whose wait was ended by a graceful shutdown. Returns nil if the lock has a holder.
+    /// Tries once more to acquire a lock, after the service's graceful shutdown has ended the wait for it. Returns
+    /// nil if the lock has a holder.
     private func acquireIfFree(_ request: LockRequest) async throws(RedlockError) -> Lease? {
         let startedAt = now
         do {
@@ -128,8 +129,8 @@ extension Redlock {
         try await requestLease(request, startedAt: now, giveUpAt: nil)
     }
 
-    /// How long one attempt of a call with several requests may be postponed while the client connects or is
-    /// overloaded.
+    /// How long a lock request may be postponed while the client connects or is overloaded, if it is one of several
+    /// requests that share the time limits of one call.
     func timeToBegin(within limits: CallLimits) -> Nanoseconds {
         limits.waiting(at: now) + configuration.attemptTimeout / 2
     }

@@ -7,15 +7,16 @@ import RedlockNode
 extension Redlock {
     // MARK: Opening a scope
 
-    /// Acquires the lock and opens a scope for a body. A reentrant request joins the lease of an enclosing `withLock`.
+    /// Acquires the lock for a `withLock` body, and returns the object that tracks that body and its lease. A
+    /// reentrant request reuses the lease of an enclosing `withLock` that holds the lock.
     func acquireScope(for request: LockRequest) async throws(RedlockError) -> HeldScope {
         if let scope = try reentrantScope(for: request) { return scope }
         let lease = try await acquire(request)
         return try await enter(lease, request.options)
     }
 
-    /// Opens a scope under the lease of an enclosing `withLock`. Returns nil if the request is not reentrant, or if no
-    /// enclosing call holds its lock.
+    /// Registers a reentrant body under the lease of the enclosing `withLock` that holds the same lock. Returns nil
+    /// if the request is not reentrant, or if no enclosing call holds that lock.
     func reentrantScope(for request: LockRequest) throws(RedlockError) -> HeldScope? {
         guard request.options.reentrant else { return nil }
         guard let scope = HeldScope.holding(request.key, in: coordinator(of: request.key)) else { return nil }
@@ -24,8 +25,8 @@ extension Redlock {
         return scope.makeNestedScope()
     }
 
-    /// Opens the outermost scope of a lease that was just granted. If the lease has already ended, because the caller
-    /// was resumed late, this releases it and throws.
+    /// Prepares to run a `withLock` body under a lease that was just granted, and returns the object that tracks
+    /// the body. If the lease has already ended, because the caller was resumed late, this releases it and throws.
     func enter(_ lease: Lease, _ options: LeaseOptions) async throws(RedlockError) -> HeldScope {
         do throws(RedlockError) {
             try refuseEnded(lease)
@@ -56,8 +57,8 @@ extension Redlock {
         let value: Value
     }
 
-    /// Runs `body` in a task of its own, and then closes `scope`. The task is cancelled when the holder must stop, or
-    /// when the caller is cancelled.
+    /// Runs the `body` of a `withLock` in a task of its own, and then releases the lock unless another body still
+    /// uses the lease. The task is cancelled when the lease cannot be kept, or when the caller is cancelled.
     func run<Result>(
         in scope: HeldScope, _ body: @escaping @Sendable (Lease) async throws -> Result
     ) async throws -> Result {
@@ -89,7 +90,7 @@ extension Redlock {
 
     // MARK: Closing the scope
 
-    /// Closes the scope of a body that has ended, and releases the lock if no other body runs under the lease.
+    /// Records that a `withLock` body has ended, and releases the lock if no other body runs under the lease.
     ///
     /// - Parameter bodyError: The error that the body threw, if any.
     /// - Returns: The error that the call must throw, or nil if the body's result stands. The error is `lost` or

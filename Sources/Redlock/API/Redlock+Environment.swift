@@ -37,7 +37,8 @@ extension Redlock {
         coordinators[0].eventLoop.scheduleTask(in: .nanoseconds(max(delay.count, 0)), task)
     }
 
-    /// Records the outcome of a call with several requests in the metrics, which count such a call once.
+    /// Records in the metrics the outcome of a call that made several lock requests, so that it counts as one
+    /// acquisition.
     ///
     /// - Parameters:
     ///   - failure: The error that the call throws; nil if it succeeded.

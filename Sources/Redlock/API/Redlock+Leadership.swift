@@ -24,10 +24,11 @@ extension Redlock {
 // MARK: - Leading
 
 extension Redlock {
-    /// The `waiting` of each request of a candidate: long enough that only a real outage ends it with `unreachable`.
+    /// How long a candidate in a leader election waits for the lock before it repeats its request. It is long
+    /// enough that the request fails with `unreachable` only in a real outage of the nodes.
     private static let electionWait = Duration.seconds(10)
-    /// The least time between the starts of two terms of one call, so that a body that returns or fails at once does
-    /// not keep the nodes busy.
+    /// The least time between the starts of two leadership terms in one call of `lead`, so that a body that returns
+    /// or fails at once does not keep the nodes busy.
     private static let minimumTermInterval = Nanoseconds.seconds(1)
 
     /// Takes part in a leader election, and runs `body` each time this process is elected.
@@ -101,7 +102,7 @@ extension Redlock {
         }
     }
 
-    /// Builds the request that a candidate repeats until it is elected.
+    /// Builds the lock request that a candidate in a leader election repeats until it is elected.
     private func electionRequest(
         _ resource: String, ttl: Duration?, options: LeaseOptions
     ) throws(RedlockError) -> LockRequest {
@@ -116,7 +117,8 @@ extension Redlock {
         return request
     }
 
-    /// Waits for the leadership lock, and opens the scope of the term. Returns nil if the service is shutting down.
+    /// Waits until this process holds the leadership lock, and returns the object that tracks the leader's body and
+    /// its lease. Returns nil, and releases the lock, if the service is shutting down by then.
     private func awaitElection(_ request: LockRequest) async throws(RedlockError) -> HeldScope? {
         let lease = try await acquire(request)
         // A candidate can be elected during a shutdown, when the leader in its own service steps down.
@@ -215,11 +217,11 @@ extension Redlock {
     }
 }
 
-/// The conclusion from one poll of the nodes.
+/// What one poll of the nodes says about who leads an election.
 private enum LeaderStatus: Equatable {
-    /// The answers prove who leads, or, with nil, that nobody does.
+    /// The nodes' answers prove who the leader is. The value is nil if they prove that there is no leader.
     case known(Leader?)
-    /// Too few nodes answered to decide.
+    /// Too few nodes answered to tell who leads.
     case unknown
 }
 
@@ -241,7 +243,8 @@ private struct LeaderReading: Equatable {
 }
 
 extension [LeaderReading] {
-    /// The readings of the holder whose key the most nodes have; empty if no node has the key.
+    /// The answers of those nodes that name the most common holder of the leadership lock; empty if no node stores
+    /// the lock.
     fileprivate var ofMostCommonHolder: [LeaderReading] {
         let readingsByHolder = compactMap(\.holder).map { holder in filter { $0.holder == holder } }
         return readingsByHolder.max { $0.count < $1.count } ?? []

@@ -44,7 +44,7 @@ extension Redlock {
             resource: request.resource, nodes: error.nodes, attempts: error.attempts, elapsed: error.elapsed)
     }
 
-    /// The scope of the enclosing `withLock` that has a valid lease on the requested lock, if there is one.
+    /// The enclosing `withLock` body that has a valid lease on the requested lock, if there is one.
     func holder(of request: LockRequest) -> HeldScope? {
         guard let scope = HeldScope.holding(request.key, in: coordinator(of: request.key)) else { return nil }
         return scope.lease.isValid ? scope : nil

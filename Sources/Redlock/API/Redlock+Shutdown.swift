@@ -25,7 +25,8 @@ extension Redlock {
         }
     }
 
-    /// Whether a coordinator has completed its shutdown, after which it sends nothing more to the nodes.
+    /// Whether the client is closed: at least one of its quorum coordinators has completed its shutdown, and sends
+    /// nothing more to the nodes.
     var isClosed: Bool { coordinators.contains(where: \.mailbox.isClosed) }
 
     /// Whether the `ServiceGroup` around the calling task is shutting down, so that the call may only take a free lock.

@@ -106,7 +106,8 @@ public final class Redlock: Sendable {
     let configuration: ValidatedConfiguration
     /// The library's threads that this client occupies. Empty if the user or a test supplies the event loops.
     private let threads: [CoordinatorThread]
-    /// Live semaphores, held weakly, so that all callers of one semaphore share its queue.
+    /// The semaphores of this client that are in use, held weakly, so that all callers of one semaphore share its
+    /// queue of waiting calls.
     let semaphores = Mutex<[SemaphoreID: WeakSemaphore]>([:])
     #if Services || Tracing
     /// Creates the spans of lock requests; nil if the client is not traced.

@@ -132,7 +132,8 @@ public struct RedlockError: Error, Sendable {
 }
 
 extension RedlockError {
-    /// Whether a call that still has time to wait retries after this error.
+    /// Whether this error is worth retrying if the call has time left: true for `contended`, `unreachable` and
+    /// `expired`.
     var isRetryable: Bool { [.contended, .unreachable, .expired].contains(code) }
 
     /// Returns a copy with `clause` appended to the message.

@@ -16,7 +16,7 @@ public typealias Leader = Redlock.Leader
 public typealias LeaderTerm = Redlock.LeaderTerm
 /// The name that operators see as the holder of a client's locks; short for ``Redlock/HolderName``.
 public typealias HolderName = Redlock.HolderName
-/// One node's part in a failed attempt; short for ``Redlock/NodeReport``.
+/// How one node answered a failed lock request; short for ``Redlock/NodeReport``.
 public typealias NodeReport = Redlock.NodeReport
 
 extension Redlock {

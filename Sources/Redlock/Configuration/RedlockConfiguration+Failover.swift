@@ -5,7 +5,8 @@ extension RedlockConfiguration {
     /// The key prefix for a Cluster if the user has set none. Its hash tag puts all keys of all locks into one slot.
     package static let defaultClusterPrefix = "{redlock}"
 
-    /// Applies the `failover` setting to these nodes, chooses the key prefix for a Cluster, and checks what failover needs.
+    /// Copies the `failover` delay to the nodes that need one, and chooses the key prefix for a Redis Cluster.
+    /// Throws if a failover node lacks what it requires, such as scripts or the restart quarantine.
     package mutating func applyFailover(to endpoints: inout [NodeEndpoint]) throws(RedlockError) {
         let delay = failover.map { Nanoseconds($0) }
         if let delay, !(Nanoseconds.zero...NodeEndpoint.Failover.longestDelay).contains(delay) {

@@ -6,11 +6,13 @@ enum CoordinatorRequest {
     case cancel(LeaseRecord)
     /// Extends a held lease, or raises its fencing token, as the event says.
     case change(LeaseRecord, LeaseEvent, SuspendedCall<Result<Void, RedlockError>>)
-    /// Releases a lease. `isUnused` means that no work ran under it, so that `atLeast` does not keep the lock taken.
+    /// Releases a lease. `isUnused` means that no work ran under it, so the lock is freed at once, despite the
+    /// minimum hold time `atLeast`.
     case release(LeaseRecord, isUnused: Bool, SuspendedCall<Void>?)
     /// Releases a lease whose `Lease` object was deallocated without a release, and logs a warning.
     case drop(LeaseRecord)
-    /// Resumes the call once all earlier requests have been written to the nodes.
+    /// Resumes the waiting caller once all requests that the coordinator received earlier have been written to the
+    /// nodes.
     case whenWritten(SuspendedCall<Void>)
     /// Records a metrics event that belongs to no single lease, such as the end of a call for several locks.
     case note(MetricsReport.Event)

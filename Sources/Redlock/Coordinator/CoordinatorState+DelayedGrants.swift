@@ -1,7 +1,8 @@
 import RedlockCore
 import RedlockNode
 
-/// A node's grant that counts only from `dueAt`, because the node's clock was stepped forward.
+/// A node's grant of a lock that counts only from `dueAt`, because the node's clock jumped forward and may have
+/// expired another holder's key early.
 struct DelayedGrant {
     let event: LeaseEvent
     let round: RoundID
@@ -13,7 +14,8 @@ struct DelayedGrant {
 /// To the `LeaseMachine`, such a node is merely slow, and its own timer is late: the round does not time out while a grant for it is held
 /// back. If the other nodes decide the round first, the grant is dropped.
 extension CoordinatorState {
-    /// Passes a grant for a new lock to its lease, at once or after the node's delay.
+    /// Passes a node's grant of a new lock to its lease: at once, or after a delay if that node's clock has
+    /// recently jumped forward.
     mutating func deliver(grant event: LeaseEvent, of node: NodeID, to record: LeaseRecord, at now: Instant) {
         let delay = nodeGroup.nodes[node.index].grantDelay(at: now)
         guard delay > .zero, !record.runtime.status.isHeld, let round = record.runtime.status.openRound else {

@@ -5,7 +5,8 @@ import Synchronization
 
 /// Passes events to a lease's `LeaseMachine`, and performs the effects that it returns.
 extension CoordinatorState {
-    /// Applies one event to a lease, and performs the resulting effects. Must run inside a tick, which writes the requests.
+    /// Passes one event to a lease's state machine, and performs the effects that it returns. Must be called inside
+    /// `tick`, which afterwards writes the resulting requests to the nodes.
     ///
     /// - Parameter availability: overrides which nodes the lease may ask.
     mutating func step(_ record: LeaseRecord, _ event: LeaseEvent, at now: Instant, availability: NodeAvailability? = nil) {

@@ -4,12 +4,14 @@ import RedlockNode
 
 /// Handles what the node clients report: votes, handovers, reconnections and clock steps.
 extension CoordinatorState {
-    /// The time between two leases' restores after a node has returned, which limits them to 20,000 a second.
+    /// When a node has returned, the held leases restore their keys there one after another, at this interval. That
+    /// limits them to 20,000 a second.
     private static let restoreSpacing = Nanoseconds(50_000)
 
     // MARK: Replies
 
-    /// Routes a node's replies to their leases. A reply without a vote is a `NOSCRIPT` error.
+    /// Passes a node's replies to the leases that sent the requests. A reply without a vote stands for Redis'
+    /// `NOSCRIPT` error, and its request is resent with the script's source.
     mutating func receive(_ answers: [NodeAnswer], from id: NodeID) {
         requests.busySince = nil
         nodeGroup.health.recordAnswer(from: id)
@@ -104,7 +106,8 @@ extension CoordinatorState {
         }
     }
 
-    /// Lets the leases that a node that fails over has announced a handover to ask for their locks again.
+    /// Makes each lease named in these handover messages request its lock again. The messages come from a node
+    /// whose primary server can be replaced by a replica, so they do not count as votes.
     mutating func claim(_ handovers: [Handover]) {
         tick { state in
             for handover in handovers {

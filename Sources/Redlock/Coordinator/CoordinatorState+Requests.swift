@@ -5,7 +5,8 @@ import RedlockNode
 
 /// Handles the requests that callers post to the mailbox.
 extension CoordinatorState {
-    /// Handles the mailbox's requests in one tick, pausing now and then so that the event loop can read replies.
+    /// Handles the requests that callers have posted to the coordinator as one batch, pausing now and then so that
+    /// the event loop can read the nodes' replies.
     mutating func drainMailbox() {
         guard !requests.isPaused else { return }
         tick { state in
@@ -20,7 +21,8 @@ extension CoordinatorState {
         }
     }
 
-    /// Continues with the mailbox after a short timer, because the event loop reads sockets only when it has no task to run.
+    /// Schedules the handling of the callers' remaining requests after a short delay, because the event loop reads
+    /// sockets only when it has no task to run.
     private func resumeDrainingAfterReads() {
         coordinator.onLoop(in: .microseconds(100)) { state in
             state.requests.isPaused = false

@@ -2,7 +2,8 @@ import DequeModule
 import RedlockCore
 import RedlockNode
 
-/// Decides when each lease takes its next step: after flow control, at a deadline, or when its turn has come.
+/// Decides when each lease acts next: once the nodes have capacity for its attempt, at its deadline, or when
+/// its turn in a queue has come.
 extension CoordinatorState {
     // MARK: Attempts
 
@@ -17,7 +18,8 @@ extension CoordinatorState {
         }
     }
 
-    /// Begins postponed attempts, oldest first, for as long as the nodes keep up and the tick has time.
+    /// Begins the lock attempts that were postponed while the client connected or the nodes were overloaded, oldest
+    /// first. Stops when the nodes accept no more, or after a few milliseconds.
     mutating func beginPostponedAttempts() {
         guard !leases.postponed.isEmpty else { return }
         var now = environment.now()
@@ -37,7 +39,8 @@ extension CoordinatorState {
 
     // MARK: Deadlines
 
-    /// Handles a lease whose deadline in the timer wheel has come.
+    /// Does what is due for a lease whose deadline has come: drops its expired releases, counts its delayed grants,
+    /// and begins its attempt or wakes its state machine.
     mutating func wake(_ record: LeaseRecord, at now: Instant) {
         record.runtime.dropExpiredReleases(at: now)
         deliverDueGrants(to: record, at: now)
@@ -66,10 +69,12 @@ extension CoordinatorState {
         }
     }
 
-    /// Whether a locally queued lease waits behind one whose requests healthy nodes answer with errors.
+    /// Whether a lease waits in its client's queue for a lock, and the head of that queue gets errors from nodes
+    /// that are otherwise healthy.
     ///
-    /// Nodes can fail for one lock alone, as when an ACL forbids its key. The nodes' health does not show that, and a
-    /// queued lease sends nothing, so it must give up as `unreachable` for the same reason as the head of its queue.
+    /// Nodes can fail for one lock alone, as when an ACL forbids its key. The nodes' health does not show that, and
+    /// a queued lease sends nothing, so it must give up as `unreachable` for the same reason as the head of its
+    /// queue.
     private mutating func isBehindRejectedHead(_ record: LeaseRecord, at now: Instant) -> Bool {
         guard record.runtime.status.isQueuedLocally, let head = leases.head(of: record.key)?.runtime.machine else { return false }
         // Answers that were merely lost say nothing about the nodes now.
@@ -80,8 +85,8 @@ extension CoordinatorState {
 
     // MARK: Turns
 
-    /// Resumes the leases that another step has unblocked: calls behind a first attempt, new heads of wait queues, and
-    /// leases whose holder has requested another extension.
+    /// Resumes the leases that no longer have to wait: calls that waited for an earlier call's first attempt on the
+    /// same lock, new heads of wait queues, and leases whose holder has requested another extension.
     mutating func resumeUnblockedLeases() {
         while true {
             if let record = leases.finishedFirstAttempts.popFirst() {
@@ -102,7 +107,8 @@ extension CoordinatorState {
         }
     }
 
-    /// Resumes the calls that waited for the result of the first attempt of `first`.
+    /// Resumes the calls that held back their own attempts until `first`, an earlier call for the same lock, had
+    /// the result of its first attempt.
     private mutating func resumeFollowers(of first: LeaseRecord, at now: Instant) {
         let isTaken = first.runtime.heldSince != nil || leases.head(of: first.key) != nil
         if isTaken {
@@ -128,7 +134,8 @@ extension CoordinatorState {
         step(record, .promotedToHead(fresh: tokens.next()), at: now)
     }
 
-    /// Begins the holder's oldest requested extension or raise, unless one is in flight.
+    /// Begins the holder's oldest waiting request to extend the lease or raise its fencing token, unless such a
+    /// request is in flight.
     mutating func beginNextChange(of record: LeaseRecord, at now: Instant) {
         guard let next = record.runtime.changeRequests.first, !record.runtime.status.isExtending else { return }
         step(record, next.event, at: now)

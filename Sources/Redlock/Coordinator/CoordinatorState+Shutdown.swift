@@ -24,7 +24,8 @@ extension CoordinatorState {
         }
     }
 
-    /// Advances a shutdown to its next stage when the current one is done or has run out of time. Runs in every tick.
+    /// Advances the coordinator's shutdown to its next stage when the current one is done or has run out of time.
+    /// Called after every batch of events.
     mutating func closeIfDrained(at now: Instant) {
         if case .awaitingHolders(let end) = shutdown.stage, leases.openCount == 0 || now >= end {
             shutdown.stage = .awaitingReleases(now + configuration.attemptTimeout)

@@ -29,7 +29,8 @@ struct CoordinatorState {
     var metrics: MetricsCollector?
     var tokens: TokenSource
     var jitter: Jitter
-    /// The effects of the current lease step. Kept here so that its storage is reused.
+    /// The effects that a lease's state machine has returned for the current event. Kept here so that the array's
+    /// storage is reused.
     var effects: [LeaseEffect] = []
     var pauses = PauseDetector()
     var shutdown = ShutdownProgress()
@@ -60,13 +61,15 @@ struct CoordinatorState {
 
     // MARK: Ticks
 
-    /// Runs `body`, which may step any number of leases, and then writes the requests that they made.
+    /// Runs `body`, which may pass events to any number of leases, and then writes all requests that they made to
+    /// the nodes together.
     mutating func tick(_ body: QuorumCoordinator.Event = { _ in }) {
         body(&self)
         flush()
     }
 
-    /// Ends a tick: resumes the leases that can go on, writes the collected requests, and sets the timer.
+    /// Finishes a batch of the coordinator's work: resumes the leases that can go on, writes the collected requests
+    /// to the nodes, and sets the timer.
     private mutating func flush() {
         let now = environment.now()
         beginPostponedAttempts()
@@ -116,7 +119,8 @@ struct CoordinatorState {
 
     // MARK: Periodic work
 
-    /// Probes the nodes periodically, so that an idle client notices an outage, and only a small clock step can pass for slewing.
+    /// Checks the nodes and reads their clocks periodically. So even an idle client notices an outage, and only a
+    /// small jump of a node's clock can be mistaken for gradual correction by a time daemon.
     private mutating func heartbeat() {
         guard !shutdown.isOver else { return }
         nodeGroup.sendHeartbeats()

@@ -9,14 +9,17 @@ struct CoordinatorTimer {
     /// The deadline to which the timer is set. The timer may fire later, because it does not count time in which the
     /// machine is suspended.
     private var deadline = Instant.distantFuture
-    /// Whether `fireIfDue` has already scheduled the callback, so that no other timer is needed.
+    /// Whether the timer's deadline has passed and `fireIfDue` has already scheduled its callback, so that no other
+    /// timer needs to be set.
     private var isAboutToFire = false
     private var task: Scheduled<Void>?
 
-    /// Schedules `fire` if the deadline has passed, and returns whether it is about to run.
+    /// Schedules the timer's callback, `fire`, if the deadline has passed, and returns whether the callback is
+    /// about to run.
     ///
-    /// Every tick checks this, because timers are late after a suspension. The short delay lets the event loop first read
-    /// the replies that arrived in time.
+    /// The coordinator calls this after every batch of events, because timers are late after the machine was
+    /// suspended. The callback has a short delay, which lets the event loop first read the replies that arrived in
+    /// time.
     mutating func fireIfDue(at now: Instant, on eventLoop: any EventLoop, _ fire: @escaping @Sendable () -> Void) -> Bool {
         guard !isAboutToFire, now >= deadline else { return isAboutToFire }
         isAboutToFire = true

@@ -8,9 +8,10 @@ import RedlockCore
 /// they come, so this usually costs one write.
 struct DeadlineWheel {
     private struct Entry {
-        /// The entry's deadline, or `distantFuture` while it is disarmed.
+        /// The lease's deadline in the timing wheel, or `distantFuture` while it has none.
         var deadline = Instant.distantFuture
-        /// The wheel tick whose bucket holds this entry, or −1 if it is in no bucket.
+        /// The number of the time interval, about a millisecond long, whose bucket of the timing wheel holds this
+        /// entry; −1 if the entry is in no bucket.
         var tick: Int64 = -1
         /// The neighbours in the bucket's doubly linked list, as indices of entries; −1 at its ends.
         var next: Int32 = -1
@@ -44,7 +45,7 @@ struct DeadlineWheel {
         entries[Int(id)].deadline = .distantFuture
     }
 
-    /// Disarms every ID whose deadline has come and appends it to `due`.
+    /// Appends the ID of every lease whose deadline has come to `due`, and clears those deadlines.
     mutating func sweep(at now: Instant, into due: inout [UInt32]) {
         let tick = now.nanoseconds >> Self.tickBits
         guard tick > sweptTick else { return }
@@ -75,7 +76,8 @@ struct DeadlineWheel {
         }
     }
 
-    /// When to call `sweep` next: the start of the first occupied bucket, whose entries may have been postponed since.
+    /// When to check the timing wheel for due deadlines next: the start of its first non-empty bucket. The
+    /// deadlines in that bucket may have been postponed since.
     var nextSweep: Instant? {
         var step: Int64 = 1
         while step <= Int64(Self.bucketCount) {
@@ -91,7 +93,8 @@ struct DeadlineWheel {
 
     private static func bucket(_ tick: Int64) -> Int { Int(truncatingIfNeeded: tick) & (bucketCount - 1) }
 
-    /// Puts `index` into a bucket that is checked in time for its deadline.
+    /// Puts the entry at `index` into a bucket of the timing wheel that is checked in time for the entry's
+    /// deadline.
     private mutating func place(_ index: Int) {
         // The first bucket that begins after the deadline. One that was already checked would wait for a whole turn.
         let due = max(((entries[index].deadline - Nanoseconds(1)).nanoseconds >> Self.tickBits) + 1, sweptTick + 1)

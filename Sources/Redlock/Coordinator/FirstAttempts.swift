@@ -14,12 +14,15 @@ struct FirstAttempts {
 
     private var groups: [LockKey: Group] = [:]
 
-    /// Whether calls for this lock must go through `join`, because they would overtake an earlier one otherwise.
+    /// Whether an earlier call's first attempt for this lock is in flight, or calls still wait for its result. A
+    /// new call must then register with `join`, so that it does not overtake them.
     func contains(_ key: LockKey) -> Bool { !groups.isEmpty && groups[key] != nil }
 
-    /// Registers a call that is willing to wait for its lock.
+    /// Registers a call that is willing to wait for its lock, so that this client's calls for that lock stay in
+    /// order.
     ///
-    /// - Returns: whether the call may begin its attempt. If not, it has become a follower.
+    /// - Returns: whether the call may begin its attempt. If not, it now waits for the result of an earlier call's
+    ///   first attempt.
     mutating func join(_ record: LeaseRecord) -> Bool {
         guard let index = groups.index(forKey: record.key) else {
             groups[record.key] = Group(isShared: record.isShared)
@@ -35,12 +38,14 @@ struct FirstAttempts {
         return true
     }
 
-    /// Removes a follower that was cancelled, or has no time left to wait.
+    /// Removes a call from those that wait for an earlier call's first attempt on the same lock, because it was
+    /// cancelled or has no time left to wait.
     mutating func removeFollower(_ record: LeaseRecord) { groups[record.key]?.followers.remove(record) }
 
-    /// Records that a first attempt is over.
+    /// Records that a call's first attempt to acquire its lock is over.
     ///
-    /// - Returns: whether that was the last one in flight for its lock, and followers must now be resumed.
+    /// - Returns: whether that was the last first attempt in flight for the lock, and later calls that waited for
+    ///   the result must now be resumed.
     mutating func finish(_ record: LeaseRecord) -> Bool {
         record.runtime.isFirstAttempt = false
         guard let index = groups.index(forKey: record.key) else { return false }
@@ -51,7 +56,8 @@ struct FirstAttempts {
         return false
     }
 
-    /// Makes the oldest follower the one whose attempt the others wait for; nil if the lock has no follower to resume.
+    /// Returns the oldest of the calls that waited for an earlier call's first attempt on this lock. The others now
+    /// wait for the returned call's attempt. Returns nil if no call waits, or an attempt is still in flight.
     mutating func promoteFollower(of key: LockKey) -> LeaseRecord? {
         guard let index = groups.index(forKey: key), groups.values[index].attemptsInFlight == 0 else { return nil }
         guard let record = groups.values[index].followers.popFirst() else {
@@ -64,7 +70,8 @@ struct FirstAttempts {
         return record
     }
 
-    /// Removes and returns all followers of a lock whose first attempts are over, oldest first.
+    /// Removes and returns, oldest first, all calls that waited for earlier calls' first attempts on this lock.
+    /// Returns none while such an attempt is in flight.
     mutating func removeFollowers(of key: LockKey) -> [LeaseRecord] {
         guard groups[key]?.attemptsInFlight == 0, var followers = groups.removeValue(forKey: key)?.followers else { return [] }
         return Array(AnyIterator { followers.popFirst() })

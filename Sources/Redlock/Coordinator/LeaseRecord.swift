@@ -20,7 +20,8 @@ final class LeaseRecord: Sendable {
     let startedAt: Instant
     /// When the call made this lock request.
     let requestedAt: Instant
-    /// Whether this is one of several requests of a call. That call then reports its own outcome to the metrics.
+    /// Whether this lock request is one of several that a single call makes, as for several resources or a
+    /// semaphore. That call then reports its own outcome to the metrics.
     let isPartOfCall: Bool
     /// Until when the first attempt may be postponed while the client connects or the nodes are overloaded.
     let firstAttemptBy: Instant
@@ -79,7 +80,8 @@ final class LeaseRecord: Sendable {
 
     // MARK: Written by the coordinator
 
-    /// Publishes the machine's validity and fencing token to other threads, after a grant, an extension or a raise.
+    /// Copies the lease's validity and fencing token from its state machine to where other threads can read them.
+    /// Called after a grant, an extension or a raise of the fencing token.
     func publishValidity() {
         guard let holding = runtime.machine.holding else { return }
         validUntilBox.store(holding.validUntil.nanoseconds, ordering: .releasing)

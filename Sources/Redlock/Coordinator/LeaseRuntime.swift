@@ -5,9 +5,11 @@ import RedlockCore
 /// Each suspended call is stored in exactly one property, and is removed from it before it is resumed.
 struct LeaseRuntime {
     var machine: LeaseMachine
-    /// A copy of the machine's status after its latest event, which is cheaper to read than the machine.
+    /// A copy of the status of the lease's state machine after its latest event, which is cheaper to read than the
+    /// state machine itself.
     private(set) var status: LeaseMachine.Status
-    /// The lease's slot in the `LeaseSchedule`; nil before its admission, and once nothing of it is left on the nodes.
+    /// The lease's ID in the coordinator's `LeaseSchedule`; nil before the coordinator has accepted the request,
+    /// and once the lease has ended and has no release pending.
     var id: UInt32?
     /// Whether the caller's task was cancelled, possibly before its request reached the coordinator.
     var isCancelled = false
@@ -27,7 +29,8 @@ struct LeaseRuntime {
     var otherHolderName: String?
     /// The nodes that refused the latest request because the key belongs to another program: it never expires, or is no string.
     var nodesWithForeignKey = NodeSet.empty
-    /// Grants for the open round that are held back because their node's clock was stepped forward.
+    /// The nodes' grants for the lease's current request that do not count yet, because the granting node's clock
+    /// jumped forward.
     var delayedGrants: [DelayedGrant] = []
     /// When the lock was granted; nil if it never was.
     var heldSince: Instant?
@@ -56,7 +59,8 @@ struct LeaseRuntime {
     /// Whether the lease is being acquired or is held.
     var isOpen: Bool { id != nil && !status.isEnded }
 
-    /// When the lease acts next, if no reply comes first. A round does not time out while grants for it are held back.
+    /// When the lease acts next, if no reply comes first. Its request does not time out while a grant for it is
+    /// being delayed because a node's clock jumped forward.
     var wakeAt: Instant? { delayedGrants.isEmpty ? status.wakeAt : delayedGrants.map(\.dueAt).min() }
 
     mutating func begin(as id: UInt32, at firstRound: RoundID) {
@@ -96,7 +100,8 @@ struct LeaseRuntime {
         releaseCall.take()?.resume()
     }
 
-    /// Answers the oldest of `changeRequests`, if there is one.
+    /// Resumes, with `result`, the oldest call that waits for an extension or a larger fencing token, if there is
+    /// one.
     mutating func resumeChangeCall(with result: Result<Void, RedlockError>) {
         guard !changeRequests.isEmpty else { return }
         changeRequests.removeFirst().call.resume(returning: result)

@@ -5,7 +5,7 @@ import RedlockCore
 ///
 /// A lease stays here for as long as anything is left of it: a waiting call, a holder, or an unconfirmed release.
 struct LeaseSchedule {
-    /// How many empty release arrays are kept for reuse.
+    /// The most empty arrays of `PendingRelease` that are kept for later leases to reuse.
     private static let releaseBufferLimit = 1_024
 
     private var records = Slab<LeaseRecord>()
@@ -13,7 +13,8 @@ struct LeaseSchedule {
     private(set) var openCount = 0
     private(set) var heldCount = 0
     private var deadlines: DeadlineWheel
-    /// The result of `takeDue`, kept so that its storage is reused.
+    /// The IDs of the leases whose deadline has come, as `takeDue` last returned them. Kept so that the array's
+    /// storage is reused.
     private var due: [UInt32] = []
     /// The leases whose next attempt waits for connections, or for overloaded nodes to catch up.
     var postponed = LeaseQueue(\.isPostponed)
@@ -21,10 +22,11 @@ struct LeaseSchedule {
     var firstAttempts = FirstAttempts()
     /// Leases whose first attempt is over, and for whose result other calls wait.
     var finishedFirstAttempts = Deque<LeaseRecord>()
-    /// Leases that a step has unblocked. They are resumed at the end of the tick and not within that step, because
+    /// Leases that can go on because their turn in a queue has come, or their holder has requested another
+    /// extension. They are resumed after the coordinator's current batch of events and not at once, because
     /// thousands of calls that fail one after the other would overflow the stack.
     private var unblocked = Deque<LeaseRecord>()
-    /// Empty release arrays of finished leases. Reusing them saves one allocation for each lease.
+    /// Empty arrays of `PendingRelease` left by finished leases. Reusing them saves one allocation for each lease.
     private var releaseBuffers: [[PendingRelease]] = []
 
     init(startingAt now: Instant) { deadlines = DeadlineWheel(startingAt: now) }
@@ -45,7 +47,8 @@ struct LeaseSchedule {
         heldCount += 1
     }
 
-    /// Brings the counts, the deadline and the queues up to date after a step of a lease.
+    /// Updates the coordinator's lease counts, the lease's deadline and its place in the queues, after the lease
+    /// has handled an event.
     ///
     /// - Returns: the length of the lock's wait queue if the lease has just joined it; nil otherwise.
     mutating func settle(_ record: LeaseRecord) -> Int? {
@@ -64,7 +67,7 @@ struct LeaseSchedule {
 
     // MARK: Deadlines
 
-    /// Arms the lease's next deadline, or removes the lease if nothing is left of it.
+    /// Schedules the lease's next deadline, or removes the lease if it has ended and has no release pending.
     mutating func reschedule(_ record: LeaseRecord) {
         guard let id = record.runtime.id else { return }
         if record.runtime.status.isEnded, record.runtime.releases.isEmpty {
@@ -83,7 +86,7 @@ struct LeaseSchedule {
         swap(&releaseBuffers[releaseBuffers.count - 1], &record.runtime.releases)
     }
 
-    /// Disarms and returns the IDs of all leases whose deadline has come.
+    /// Returns the IDs of all leases whose deadline has come, and clears those deadlines.
     mutating func takeDue(at now: Instant) -> [UInt32] {
         due.removeAll(keepingCapacity: true)
         deadlines.sweep(at: now, into: &due)

@@ -6,7 +6,8 @@ import RedlockCore
 /// Only the head is enqueued at the nodes, so a thousand waiting calls load them no more than one does. When the head
 /// gets the lock or gives up, the next call is promoted. Consecutive shared requests are promoted together.
 struct LocalWaitQueue {
-    /// How many shared requests are promoted beside the head at most, because each of them sends requests to the nodes.
+    /// The most requests for a shared lock that leave the client's local queue together with its new head and
+    /// enqueue at the nodes. The number is limited because each of them sends requests to the nodes.
     private static let sharedBatchLimit = 64
 
     /// The lease that is enqueued at the nodes for this queue. Of several shared requests that were promoted together, the last.

@@ -2,9 +2,9 @@ import Synchronization
 
 /// The thread-safe queue through which callers send requests to a coordinator, which takes them in the same order.
 final class Mailbox: Sendable {
-    /// What became of a posted request.
+    /// The result of posting a request to a coordinator's queue, which tells the sender what it must do next.
     enum Receipt {
-        /// The mailbox was empty, so the sender must wake the event loop.
+        /// No other request was waiting for the coordinator, so the sender must wake the event loop.
         case first
         /// An earlier request has already woken the event loop.
         case behindOthers
@@ -32,7 +32,7 @@ final class Mailbox: Sendable {
 
     var isClosed: Bool { state.withLock { $0.isClosed } }
 
-    /// Closes the mailbox for good, and returns the requests that are still in it.
+    /// Closes the coordinator's request queue for good, and returns the requests that are still in it.
     func close() -> [CoordinatorRequest] {
         state.withLock { state in
             defer { state = State(isClosed: true) }

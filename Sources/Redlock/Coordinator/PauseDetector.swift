@@ -4,11 +4,13 @@ import RedlockCore
 ///
 /// The process may have been stopped, its machine suspended, or the event loop blocked.
 struct PauseDetector {
-    /// The shortest gap between two ticks that is remembered as a possible pause.
+    /// The shortest time without any activity of the coordinator that is remembered as a possible pause of the
+    /// process.
     private static let shortestGap = Nanoseconds.milliseconds(100)
 
     private var lastTickAt: Instant?
-    /// The latest gap between two ticks that exceeded `shortestGap`.
+    /// The latest period in which the coordinator did nothing for longer than `shortestGap`, so that the process
+    /// may have been paused.
     private var latestGap: Range<Instant>?
 
     mutating func recordTick(at now: Instant) {

@@ -34,7 +34,8 @@ final class QuorumCoordinator: Sendable {
     let jitter: Jitter
     /// The coordinator's mutable state; nil until `connect` is called.
     private let state: NIOLoopBoundBox<CoordinatorState?>
-    /// Events that were raised while another event was running; nil while none is running.
+    /// The changes to the coordinator's state that were triggered while another change was running, and wait for it
+    /// to finish; nil while none is running.
     private let deferredEvents: NIOLoopBoundBox<[Event]?>
 
     /// A change of the coordinator's state, which runs on its event loop.
@@ -105,10 +106,11 @@ final class QuorumCoordinator: Sendable {
         deferredEvents.withValue { $0?.isEmpty == false ? $0?.removeFirst() : nil }
     }
 
-    /// Schedules an event from any thread.
+    /// Schedules a change of the coordinator's state to run on its event loop. May be called on any thread.
     func onLoop(_ event: @escaping @Sendable (inout CoordinatorState) -> Void) { eventLoop.execute { self.enter(event) } }
 
-    /// Schedules an event from any thread, to run after `delay`.
+    /// Schedules a change of the coordinator's state to run on its event loop after `delay`. May be called on any
+    /// thread.
     func onLoop(in delay: TimeAmount, _ event: @escaping @Sendable (inout CoordinatorState) -> Void) {
         eventLoop.scheduleTask(in: delay) { self.enter(event) }
     }

@@ -17,10 +17,11 @@ struct RequestQueue {
     /// Whether the coordinator takes no requests until the event loop has had a chance to read replies.
     var isPaused = false
 
-    /// Takes the mailbox's requests, unless some are left over from an interrupted tick.
+    /// Fetches the requests that callers have posted to the coordinator's mailbox, unless some that were fetched
+    /// earlier are still unhandled.
     ///
-    /// - Returns: whether there are leftovers. The caller must then come back for the mailbox, because the requests that
-    ///   are still in it do not wake the event loop again.
+    /// - Returns: whether there are such leftovers. The caller must then call this again later, because the
+    ///   requests that are still in the mailbox do not wake the event loop again.
     mutating func refill(from mailbox: Mailbox) -> Bool {
         guard requests.isEmpty else { return true }
         mailbox.moveRequests(into: &requests)
@@ -46,7 +47,7 @@ struct RequestQueue {
         return requests[first..<handled]
     }
 
-    /// Removes and returns the requests that have not been handed out.
+    /// Removes and returns the callers' requests that the coordinator has fetched but not handled yet.
     mutating func takeRest() -> ArraySlice<CoordinatorRequest> {
         let rest = requests[handled...]
         requests = []

@@ -72,7 +72,8 @@ extension LeaseOptions {
 }
 
 extension Lease {
-    /// The reason why the holder must stop, once it must; nil after a release. Use ``waitForLoss()`` instead.
+    /// Waits until the lease is lost, and gives the reason; nil if it is released instead. Use ``waitForLoss()``
+    /// instead.
     @available(*, deprecated, renamed: "waitForLoss()")
     public var loss: LeaseLoss? { get async { await waitForLoss() } }
 }

@@ -5,17 +5,19 @@
 // the messages.
 
 extension Redlock {
-    /// A compiler hint that the method which takes a lock is named `acquire`.
+    /// An unavailable method that makes the compiler tell callers of `lock` to use `acquire`.
     @available(*, unavailable, renamed: "acquire(_:)")
     public func lock(_ resource: String) async throws(RedlockError) -> Lease { fatalError() }
 
-    /// A compiler hint that the ttl belongs to each lock, and not to the client.
+    /// An unavailable initializer that makes the compiler tell callers to pass the ttl to `withLock` or `acquire`,
+    /// and not to the client.
     @available(*, unavailable, message: "use Redlock(nodes:), and give the ttl to withLock or acquire")
     public convenience init(nodes: [String], ttl: Duration) throws(RedlockError) { fatalError() }
 }
 
 extension RedlockError {
-    /// A compiler hint that a wait which times out throws `contended` or `unreachable`, depending on the cause.
+    /// An unavailable error code that makes the compiler tell callers that a wait which times out throws
+    /// `contended` or `unreachable`, depending on the cause.
     @available(*, unavailable, message: "use .contended if another client has the lock, and .unreachable if too few nodes answer")
     public static var timedOut: Code { fatalError() }
 }

@@ -36,7 +36,8 @@ public struct StaleFencingToken: Error, Sendable, Hashable, CustomStringConverti
 /// try guardian.write("orders/42", fencingToken: lease.fencingToken) { file.append(line) }
 /// ```
 public final class FencingGuard: Sendable {
-    /// The guard's state for one resource.
+    /// What a `FencingGuard` keeps for one resource: the largest fencing token, and the running and waiting async
+    /// writes.
     private struct Fence {
         /// The largest fencing token accepted so far.
         var largest: UInt64 = 0

@@ -24,7 +24,7 @@ extension RedlockSemaphore.Permit: Fenced {
 }
 
 extension LeaderTerm: Fenced {
-    /// The fencing token of this term, which is larger than that of every earlier term.
+    /// The fencing token of this leader's term of office, which is larger than that of every earlier term.
     ///
     /// Send it with every write of the leader, as ``Lease/fencingToken`` describes.
     public var fencingToken: UInt64 { lease.fencingToken }

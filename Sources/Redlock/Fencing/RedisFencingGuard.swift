@@ -31,14 +31,16 @@ public final class RedisFencingGuard: Sendable {
     /// The prefix of a *fence*: the key that stores the largest token of a guarded key. Guarded keys may not begin with
     /// it.
     private static let fencePrefix = "redlock.guard:"
-    /// The prefix of a fence in a Redis Cluster, where braces around the guarded key put both into the same hash slot.
+    /// In a Redis Cluster, the prefix of the key that stores a protected key's largest fencing token. Braces around
+    /// the protected key's name put both keys into the same hash slot.
     private static let clusterFencePrefix = "redlock.guard{"
 
-    /// The Lua script that checks a fencing token, raises the fence, and optionally writes the value.
+    /// The Lua script that checks a fencing token, stores it as the largest, and optionally writes the value.
     ///
-    /// `KEYS[1]` is the guarded key and `KEYS[2]` its fence. `ARGV[1]` is the token, and `ARGV[2]` the new value, if
-    /// any. The reply is the guarded key's value; `{largest token}` if the token is stale; or `{}` if the fence is not
-    /// a number. Tokens are compared as text, because Lua rounds large numbers.
+    /// `KEYS[1]` is the protected key, and `KEYS[2]` the key that stores its largest token. `ARGV[1]` is the token,
+    /// and `ARGV[2]` the new value, if any. The reply is the protected key's value; `{largest token}` if the token
+    /// is stale; or `{}` if the stored token is not a number. Tokens are compared as text, because Lua rounds large
+    /// numbers.
     private static let script = """
         local largest, token = redis.call('GET', KEYS[2]), ARGV[1]
         if largest then
@@ -119,7 +121,8 @@ public final class RedisFencingGuard: Sendable {
 
     // MARK: Running the script
 
-    /// Checks `token` against the fence of `key`, stores `value` if there is one, and returns the key's value.
+    /// Checks the fencing token against the largest one that has accessed `key`, stores `value` if there is one,
+    /// and returns the key's value.
     private func access(_ key: String, writing value: String?, token: UInt64) async throws -> RESPValue {
         guard token > 0 else { throw StaleFencingToken(resource: key, token: 0, largest: nil) }
         for prefix in [Self.fencePrefix, Self.clusterFencePrefix] where key.utf8.starts(with: prefix.utf8) {
@@ -153,10 +156,11 @@ public final class RedisFencingGuard: Sendable {
         return try await storage.send(command, toOwnerOf: key, resource: key)
     }
 
-    /// Copies a fence that was migrated into a Cluster with the data, unless the new fence exists. In a Cluster, no
-    /// guard can raise the fence under its old name.
+    /// Copies the key that stores the largest fencing token from its standalone name to its Cluster name, unless
+    /// the new key exists. This is for data that was migrated into a Cluster, where no `RedisFencingGuard` can
+    /// update the key under its old name.
     ///
-    /// - Returns: The server's error reply, or nil if the fence was copied or there was nothing to copy.
+    /// - Returns: The server's error reply, or nil if the key was copied or there was nothing to copy.
     private func copyFence(of key: String, from oldKey: String, to newKey: String) async throws -> RESPValue? {
         let stored = try await storage.send(["GET", oldKey], toOwnerOf: oldKey, resource: key)
         // `MOVED` means that the old fence, if there is one, is on a node that only a `redis+cluster://` URL reaches.

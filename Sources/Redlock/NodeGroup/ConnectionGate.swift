@@ -12,7 +12,7 @@ struct ConnectionGate {
     /// Whether attempts may begin.
     private(set) var isOpen = false
     private var isOpenForGood = false
-    /// When the gate opens at the latest.
+    /// When lock attempts may begin at the latest, even if some nodes are still connecting.
     private(set) var deadline: Instant?
     private var timeout = Nanoseconds.zero
     private var quorum = Quorum(nodes: 1)
@@ -30,7 +30,8 @@ struct ConnectionGate {
 
     /// Records that a node has connected, has failed to connect, or has lost its connection.
     ///
-    /// If a lost connection leaves too few voters, the gate closes again for one attempt to reconnect.
+    /// If a lost connection leaves fewer than a quorum able to vote, new lock attempts are held back again for one
+    /// attempt to reconnect.
     ///
     /// - Parameters:
     ///   - voters: how many nodes can vote now.
@@ -48,12 +49,12 @@ struct ConnectionGate {
         if awaited.isEmpty { isOpen = true }
     }
 
-    /// Opens the gate if its deadline has come.
+    /// Lets lock attempts begin if the time to wait for the nodes' connections is over.
     mutating func check(at now: Instant) {
         if let deadline, now >= deadline { isOpen = true }
     }
 
-    /// Opens the gate for good, because the client is shutting down.
+    /// Stops holding back lock attempts for the nodes' connections, for good, because the client is shutting down.
     mutating func end() {
         isOpen = true
         isOpenForGood = true

@@ -10,7 +10,8 @@ import RedlockNode
 ///
 /// The subscription only saves time. A lease that misses a message learns of the handover when it renews its queue entry.
 final class HandoverSubscription: NodeClientDelegate {
-    /// How often the subscriptions are pinged while a lease waits, because a dead one is as quiet as an idle one.
+    /// How often the Pub/Sub connections to the nodes are pinged while a lease waits for its lock. Without pings, a
+    /// dead connection would look like an idle one.
     private static let pingInterval = Nanoseconds.seconds(5)
 
     /// The ID that names the Pub/Sub channel.
@@ -24,7 +25,8 @@ final class HandoverSubscription: NodeClientDelegate {
 
     init(id: UInt64) { self.id = id }
 
-    /// Subscribes on every node, unless that has been done.
+    /// Opens a Pub/Sub connection to every node, on which the node announces the locks that it hands to this
+    /// client. Does nothing if they were opened before.
     func open(on coordinator: QuorumCoordinator) {
         guard subscriptions.isEmpty else { return }
         self.coordinator = coordinator
@@ -40,10 +42,12 @@ final class HandoverSubscription: NodeClientDelegate {
         for subscription in subscriptions { subscription.close() }
     }
 
-    /// When `check` must next look at a subscription that has left a request unanswered.
+    /// When a Pub/Sub connection that has left a request unanswered must next be checked, to replace it if it is
+    /// dead.
     var checkAt: Instant { subscriptions.reduce(.distantFuture) { min($0, $1.checkAt ?? .distantFuture) } }
 
-    /// Replaces dead subscriptions, and pings them periodically while `isNeeded`.
+    /// Replaces dead Pub/Sub connections to the nodes. While `isNeeded`, which means that a lease waits for its
+    /// lock, also pings the connections periodically.
     func check(at now: Instant, isNeeded: Bool) {
         for subscription in subscriptions { subscription.check(at: now) }
         guard isNeeded, now - pingedAt > Self.pingInterval else { return }

@@ -7,17 +7,17 @@ struct HealthReporter {
     enum Level { case safe, fragile, down }
 
     private(set) var level = Level.safe
-    /// When the next report is due.
+    /// When changes in the nodes' health are next logged.
     private(set) var dueAt = Instant.distantFuture
     /// Whether the log has warned that the nodes' clocks are too far apart for fencing.
     var areClocksApart = false
     /// The nodes that were logged as connected but unable to vote.
     private var failing = NodeSet.empty
 
-    /// Schedules a report for `instant`, unless an earlier one is scheduled.
+    /// Schedules the logging of changes in the nodes' health for `instant`, unless it is scheduled earlier already.
     mutating func schedule(by instant: Instant) { dueAt = min(dueAt, instant) }
 
-    /// Returns whether a report is due, and unschedules it if so.
+    /// Returns whether it is time to log changes in the nodes' health, and clears the scheduled time if so.
     mutating func takeIfDue(at now: Instant) -> Bool {
         guard now >= dueAt else { return false }
         dueAt = .distantFuture
@@ -30,7 +30,8 @@ struct HealthReporter {
         return !failing.contains(node)
     }
 
-    /// Records that a node serves, and returns whether its failure was logged, so that its recovery must be too.
+    /// Records that a node answers and accepts writes. Returns whether it was logged as failing before, so that its
+    /// recovery must be logged too.
     mutating func noteRecovery(of node: NodeID) -> Bool {
         defer { failing.remove(node) }
         return failing.contains(node)

@@ -33,7 +33,8 @@ extension NodeGroup {
         }
     }
 
-    /// The key of the write probe. It has the key prefix, so the ACL allows it, and nobody locks it.
+    /// The key with which the client tests whether a node accepts writes. It has the client's key prefix, so the
+    /// ACL allows it, and nobody locks it.
     private var probeKey: String { "\(configuration.settings.keyPrefix)redlock.probe:\(String(handovers.id, radix: 16))" }
 
     func warnOfClockStep(on id: NodeID, by step: Nanoseconds) {
@@ -74,7 +75,8 @@ extension NodeGroup {
 
     // MARK: Other clients
 
-    /// About how many of a node's clients run `CLIENT LIST` at most, however many connect at the same time.
+    /// Roughly the most clients of one node that run `CLIENT LIST` to compare their settings with the other
+    /// clients', however many connect at the same time.
     private static let comparingClientsLimit = 100
 
     /// Requests `CLIENT LIST` from the first node that connects, to compare the settings of its other clients with ours.

@@ -104,7 +104,8 @@ extension Nanoseconds {
 }
 
 extension LeaseRuntime {
-    /// The reason for a loss as far as the lease itself knows it, from its last extension.
+    /// Why a lease was lost, judged only by its last extension and its own settings, without regard to the nodes'
+    /// faults or a pause of the process.
     fileprivate func loss(at now: Instant) -> LeaseLoss {
         switch lastExtensionFailure {
         case .refused: return .refused

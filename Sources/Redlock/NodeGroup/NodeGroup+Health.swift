@@ -10,11 +10,13 @@ struct NodeGroupHealth {
     var lagging = NodeSet.empty
     /// The nodes that have answered nothing for a whole attempt timeout. They count as down until they answer.
     var silent = NodeSet.empty
-    /// When to check again for silent nodes, after a timer was so late that replies may be waiting unread; nil otherwise.
+    /// When to check again whether nodes have stopped answering. Set after the timer fired so late that their
+    /// replies may only be waiting unread; nil otherwise.
     var confirmsSilenceAt: Instant?
     /// The nodes that are connected, responsive, writable and not quarantined.
     var voters = NodeSet.empty
-    /// Since when the voters are fewer than a quorum; nil if they are enough, or the `ConnectionGate` still waits for connections.
+    /// Since when fewer than a quorum of nodes can vote; nil if enough can, or lock attempts are still held back
+    /// while the client connects.
     var outageSince: Instant?
     /// When the next node's quarantine ends, so that the voters must be counted again.
     var nextQuarantineEnd = Instant.distantFuture
@@ -47,14 +49,16 @@ extension NodeGroup {
     /// Why a node cannot vote or accepts no more requests; nil if it is healthy.
     func fault(of node: NodeClient) -> NodeFault? { servingFault(of: node) ?? node.fault }
 
-    /// Why a connected node does not serve: it is silent or refuses writes. Nil if it serves, or is not connected.
+    /// Why a connected node is unusable: it has stopped answering, or refuses writes. Nil if neither is the case,
+    /// or the node is not connected.
     func servingFault(of node: NodeClient) -> NodeFault? {
         guard node.isUp, node.refusal == nil else { return nil }
         guard health.silent.contains(node.id) else { return node.writeFault }
         return NodeFault(.stalled, "is connected and does not answer: it is frozen, overloaded or cut off; check it with `redlock status`")
     }
 
-    /// Counts the voters, and publishes a change before any caller can learn of it from an error.
+    /// Recounts the nodes that can vote, and updates `Redlock.outage` if they have changed, before any caller can
+    /// learn of the change from an error.
     mutating func reviewHealth(at now: Instant) {
         if now >= health.nextQuarantineEnd { reporter?.schedule(by: now) }
         health.nextQuarantineEnd = .distantFuture
@@ -82,10 +86,11 @@ extension NodeGroup {
         coordinator.outage.withLock { $0 = error }
     }
 
-    /// The nodes that are not asked for new locks, so that no tie waits for them.
+    /// The nodes that are not asked for new locks because they are slow to answer, so that an attempt with split
+    /// votes does not wait for them.
     ///
-    /// If the others are no quorum, nothing is gained by skipping a node, and it may answer in the next moment. Only when an outage has
-    /// lasted as long as connecting may take do calls fail without asking.
+    /// If the others are no quorum, nothing is gained by skipping a node, and it may answer in the next moment.
+    /// Only when an outage has lasted as long as connecting may take do calls fail without asking.
     func skippedNodes(at now: Instant) -> NodeSet {
         if health.voters.subtracting(health.lagging).count >= configuration.quorum.needed { return health.lagging }
         guard let since = health.outageSince, now - since >= configuration.client.connectTimeout else { return .empty }
@@ -97,7 +102,8 @@ extension NodeGroup {
     /// How late a timer may fire before this process, and not the node, is suspected of having been paused.
     private static let longestLateness = Nanoseconds.milliseconds(100)
 
-    /// Marks unresponsive nodes as lagging or silent. Called from the timer, so the event loop has just read all replies.
+    /// Marks nodes that leave requests unanswered: first as lagging, which new attempts may skip, and later as
+    /// silent, which counts as down. Called from the timer, so the event loop has just read all replies.
     mutating func detectSilence(at now: Instant) {
         let dueAt = silenceDueAt
         guard now >= dueAt else { return }
@@ -113,7 +119,8 @@ extension NodeGroup {
         }
     }
 
-    /// When the next node will count as lagging or silent, if no reply comes first.
+    /// When the next node will have left a request unanswered for so long that it counts as slow (`lagging`) or
+    /// down (`silent`), if no reply comes first.
     var silenceDueAt: Instant {
         if let instant = health.confirmsSilenceAt { return instant }
         var next = Instant.distantFuture

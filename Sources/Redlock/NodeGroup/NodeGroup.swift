@@ -4,7 +4,8 @@ import RedlockNode
 
 /// The N node clients of a coordinator, seen as one: which nodes accept requests, and the batch that goes to them next.
 struct NodeGroup {
-    /// How many requests are batched at most before the nodes' availability is computed again.
+    /// The most requests that are added to a batch of commands before the coordinator checks again which nodes can
+    /// accept more.
     private static let largestBatch = 256
     private static let shortestReplacementTimeout = Nanoseconds.milliseconds(20)
 
@@ -15,19 +16,22 @@ struct NodeGroup {
     let configuration: ValidatedConfiguration
     let logger: LogQueue
 
-    /// The requests of the current tick, which are written together with one write to each node.
+    /// The commands that the coordinator has collected for the nodes since its last write. They go out together,
+    /// with one write to each node.
     var batch: CommandBatch
     /// Which nodes accept which requests, as of the last `updateAvailability`.
     private(set) var availability = NodeAvailability.nobody
     /// Whether a quorum can vote, but no quorum would answer a new attempt promptly because of its backlog.
     private(set) var isOverloaded = false
-    /// How many more requests may be batched before `availability` must be computed again.
+    /// How many more requests may be added to the batch of commands before the coordinator must check again which
+    /// nodes can accept more.
     var capacity = 0
     var health = NodeGroupHealth()
     var connectionGate = ConnectionGate()
     /// When to read the nodes' clocks next, if a lease is held then.
     private(set) var nextClockReading = Instant.distantPast
-    /// The preflight warnings that have been logged, so that each is logged once.
+    /// The warnings about unsafe server settings that were logged when a node connected, so that each is logged
+    /// once.
     var loggedWarnings: Set<String> = []
     /// Whether the settings of the nodes' other clients still have to be compared with ours. Only the first coordinator does that, once.
     var comparesClients: Bool
@@ -72,7 +76,7 @@ struct NodeGroup {
         return offsets.isEmpty ? nil : offsets[offsets.count / 2]
     }
 
-    /// Writes the batch to all nodes, with one write to each.
+    /// Sends the collected commands to the nodes, with one write to each node.
     mutating func write() {
         guard !batch.isEmpty else { return }
         batch.end()
@@ -82,7 +86,8 @@ struct NodeGroup {
 
     // MARK: Flow control
 
-    /// Recomputes which nodes accept requests and how many, if the `capacity` from the last time is used up.
+    /// Recomputes which nodes accept requests, and how many more requests may be sent. Does nothing until the
+    /// number that was computed last time, `capacity`, is used up.
     mutating func updateAvailability(at now: Instant) {
         guard capacity == 0 else { return }
         // The batch is written first, because its requests count against the nodes' limits too.
@@ -105,7 +110,8 @@ struct NodeGroup {
         isOverloaded = voters >= configuration.quorum.needed && promptVoters < configuration.quorum.needed
     }
 
-    /// Adds a node to the sets of `availability` for which it qualifies, and lowers `capacity` to what it can take.
+    /// Records in `availability` which kinds of requests a node accepts, and lowers `capacity` to the number of
+    /// requests that the node can still take.
     ///
     /// - Returns: whether the node would answer a new attempt within half of the attempt timeout.
     private mutating func addToAvailability(_ node: NodeClient, isSkipped: Bool, at now: Instant) -> Bool {

@@ -12,7 +12,8 @@ struct LeaseTracer: Sendable {
     private let tracer: any Tracer
     private let nodeURLs: [String]
 
-    /// Captures the tracer of the process. Fails if none was bootstrapped.
+    /// Creates a `LeaseTracer` that uses the process's global tracer. Returns nil if the process has not
+    /// bootstrapped one.
     init?(nodes endpoints: [NodeEndpoint]) {
         tracer = InstrumentationSystem.tracer
         guard !(tracer is NoOpTracer) else { return nil }
@@ -52,7 +53,8 @@ struct LeaseTracer: Sendable {
         now - min(UInt64(max(age.count, 0)), now)
     }
 
-    /// Adds the entries of the record's journal to `span`, with their times converted to the tracer's wall clock.
+    /// Adds the events that were recorded for a lock request to its tracing span, with their times converted to the
+    /// tracer's wall clock.
     private func addEvents(of record: LeaseRecord, to span: any Span) {
         let now = record.coordinator.environment.now()
         let wallClockNow = DefaultTracerClock.now.nanosecondsSinceEpoch

@@ -7,7 +7,8 @@ struct MetricsReport: Sendable {
         /// A call for a lock has ended, with a grant if `failure` is nil. `wasTaken` says whether it found the lock
         /// held by someone else.
         case acquired(failure: RedlockError.Code?, after: Nanoseconds, attempts: Int, wasTaken: Bool)
-        /// A call has joined this process's wait queue for a lock. `length` includes the new entry.
+        /// A call has joined its client's local wait queue for a lock. `length` is the length of that queue, including
+        /// the new entry.
         case joinedWaitQueue(length: Int)
         /// A lease has ended, by its release or by a loss, after being held for the given time.
         case ended(after: Nanoseconds)
@@ -45,7 +46,7 @@ struct MetricsReport: Sendable {
 
     var events: [Event] = []
     var levels: Levels
-    /// The gauges as of the previous report. All coordinators and clients share the same metrics, so each adds only the
-    /// difference.
+    /// The values of the coordinator's gauges in its previous report. All coordinators and clients share the same
+    /// metrics, so each adds only the change since its own previous report.
     var before: Levels
 }

@@ -1,15 +1,18 @@
 import RedlockCore
 import Synchronization
 
-/// The FIFO queue of one client's calls for a semaphore, and their shared knowledge of its permits.
+/// The FIFO queue of one client's calls for a semaphore, and what they know about its permits.
 ///
-/// The calls share their surveys and refusals, so a thousand waiting calls load the nodes no more than one. Each fact
-/// carries a logical time, which shows a call whether the fact is newer than the call. `PermitSearch` has the algorithm.
+/// The calls share what they have read from the nodes about free permits, and which requests were refused, so a
+/// thousand waiting calls load the nodes no more than one. Each fact carries the value of a rising counter, its
+/// logical time, which shows a call whether the fact is newer than the call. `PermitSearch` has the algorithm.
 ///
-/// The *head* is the oldest call that is not requesting a claimed permit. A requesting call keeps its position, but lets
-/// the next call be the head meanwhile, so several free permits are requested concurrently.
+/// The *head* is the oldest call that is not requesting a permit that it has reserved in this queue. A
+/// requesting call keeps its position, but lets the next call be the head meanwhile, so several free permits
+/// are requested concurrently.
 final class PermitQueue: Sendable {
-    /// A counter that orders the starts of calls, requests and surveys, even where the clock shows the same instant.
+    /// A counter that orders the starts of semaphore calls, their lock requests and their reads of which permits
+    /// are free, even where the clock shows the same instant.
     typealias LogicalTime = UInt64
 
     /// A call's local reservation of the permit that it is about to request, so that other calls choose different ones.
@@ -20,22 +23,26 @@ final class PermitQueue: Sendable {
 
     private struct State {
         var clock: LogicalTime = 0
-        /// All calls, oldest first.
+        /// This client's calls that are acquiring a permit of the semaphore, oldest first.
         var entries: [(waiter: PermitWaiter, isRequesting: Bool)] = []
-        /// The calls in the verifying step. Every change to the knowledge of permits wakes them.
+        /// The semaphore calls that do not wait for a holder, or no longer do, and must find a free permit or prove
+        /// that there is none. They are woken whenever the client learns something about the permits.
         var verifying: [PermitWaiter] = []
         /// Permits that are probably free, as a stack: the last one is requested first.
         var free: [Int] = []
-        /// Permits whose key was on only some of the nodes in the last survey.
+        /// Permits whose key was on some, but not all, of the answering nodes when the client last read the permits'
+        /// keys.
         var ambiguous: [Int] = []
         /// Permits that a call of this client is requesting.
         var claimed: Set<Int> = []
         /// Permits that this client holds.
         var held: Set<Int> = []
-        /// For each permit, the latest logical time at or after which it is known to have had a holder.
+        /// For each permit, the latest value of the queue's logical clock at or after which the permit is known to have
+        /// had a holder.
         var takenAt: [Int: LogicalTime] = [:]
         var isSurveying = false
-        /// The logical time at which the last finished survey began or, if it got no quorum, ended.
+        /// The value of the queue's logical clock when the last finished read of the permits' keys began or, if no
+        /// quorum answered it, ended.
         var surveyedAt: LogicalTime = 0
         var lastSurveyEndedAt: Instant?
         var fullSince: Instant?
@@ -66,7 +73,8 @@ final class PermitQueue: Sendable {
 
         func isHeldOrClaimed(_ slot: Int) -> Bool { held.contains(slot) || claimed.contains(slot) }
 
-        /// Adopts a survey's result, except for permits that this client has learned more about since the survey began.
+        /// Updates which permits count as free or taken from a read of their keys on the nodes, except for permits that
+        /// this client has learned more about since that read began.
         mutating func merge(_ survey: PermitSurvey, startedAt: LogicalTime) {
             let releasedSince = free.filter { wasTaken($0, since: startedAt) }
             let stillFree = survey.free.filter { !wasTaken($0, since: startedAt) && !claimed.contains($0) }
@@ -81,7 +89,8 @@ final class PermitQueue: Sendable {
 
     init(permits: Int) { self.permits = permits }
 
-    /// Changes the queue of calls, and wakes the head if it has just become the head or the oldest call.
+    /// Changes the queue of semaphore calls, and wakes the call whose turn it is to request a permit if its turn
+    /// has just come, or it has just become the oldest call.
     private func updateQueue<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
         let (value, promoted) = state.withLock { state in
             let previousHead = state.head
@@ -95,7 +104,8 @@ final class PermitQueue: Sendable {
         return value
     }
 
-    /// Changes the knowledge of permits, and wakes the calls that act on it: the head and all verifying calls.
+    /// Changes what the client knows about the permits, and wakes the calls that depend on it: the call whose turn
+    /// it is to request a permit, and all calls that are checking whether every permit is taken.
     private func updatePermits(_ body: (inout State) -> Void) {
         let (head, verifying) = state.withLock { state in
             body(&state)
@@ -129,28 +139,33 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Whether every older call is requesting a claimed permit, and this call is not.
+    /// Whether it is this call's turn to request a permit: every older call of the client is already requesting
+    /// one, and this call is not.
     func isHead(_ waiter: PermitWaiter) -> Bool { state.withLock { $0.head === waiter } }
 
     /// Whether the queue has no older call, not even one that is requesting a permit.
     func isOldest(_ waiter: PermitWaiter) -> Bool { state.withLock { $0.oldest === waiter } }
 
-    /// Registers a call to be woken by every change to the knowledge of permits, even if it is not the head.
+    /// Registers a call that is checking whether every permit is taken. It is then woken whenever the client learns
+    /// something about the permits, even if older calls are ahead of it.
     func beginVerifying(_ waiter: PermitWaiter) {
         state.withLock { state in
             if !state.verifying.contains(where: { $0 === waiter }) { state.verifying.append(waiter) }
         }
     }
 
-    /// Returns a logical time that is later than everything recorded so far.
+    /// Advances the counter that orders the semaphore's calls and requests, and returns a value that is later than
+    /// everything recorded so far.
     func advanceClock() -> LogicalTime { state.withLock { $0.advanceClock() } }
 
     // MARK: Knowledge of permits
 
-    /// Whether a survey or a local release has shown a permit to be free, and no call has claimed it.
+    /// Whether a permit is probably free, because the nodes had no key for it or this client released it, and no
+    /// call has reserved it yet.
     var hasFreePermit: Bool { state.withLock { !$0.free.isEmpty } }
 
-    /// Since when surveys have found no free permit. Nil if this client has since acquired, released or found one.
+    /// Since when reads of the permits' keys have found no free permit. Nil if this client has since acquired,
+    /// released or found one.
     var fullSince: Instant? { state.withLock { $0.fullSince } }
 
     /// Whether every permit has had a holder since the call began, and older calls will take any that are free again.
@@ -168,9 +183,10 @@ final class PermitQueue: Sendable {
         state.withLock { state in (0..<permits).filter { !state.wasTaken($0, since: waiter.joinedAt) } }
     }
 
-    /// Chooses up to `count` permits whose wait queues to join, leaving out those that this client holds or has claimed.
+    /// Chooses up to `count` permits whose wait queues to join, leaving out those that this client holds or is
+    /// requesting.
     ///
-    /// Permits that the last survey left ambiguous come first, because they may be free.
+    /// Permits whose key was last seen on only some of the nodes come first, because they may be free.
     func slotsToWaitFor(count: Int, startingAt start: Int) -> [Int] {
         state.withLock { state in
             var chosen: [Int] = []
@@ -183,9 +199,9 @@ final class PermitQueue: Sendable {
 
     // MARK: Claims
 
-    /// Claims a permit that is probably free, if the call is the head or `outOfTurn` is true.
+    /// Reserves a probably free permit for a call to request, if it is that call's turn or `outOfTurn` is true.
     ///
-    /// The next call becomes the head, and can claim another permit at once.
+    /// The turn passes to the next call, which can reserve another permit at once.
     func claimFreePermit(for waiter: PermitWaiter, outOfTurn: Bool = false) -> Claim? {
         updateQueue { state in
             guard outOfTurn || state.head === waiter, let slot = state.free.popLast() else { return nil }
@@ -194,7 +210,8 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Claims a permit that is probably free for the call that waits at the nodes, which remains the head meanwhile.
+    /// Reserves a probably free permit for the call that waits in the nodes' wait queues. That call stays the head
+    /// of the client's own queue while it requests the permit.
     func claimFreePermitKeepingHead() -> Claim? {
         state.withLock { state in
             guard let slot = state.free.popLast() else { return nil }
@@ -202,7 +219,7 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Claims a permit that is not known to have had a holder since the call began.
+    /// Reserves, for a call to request, a permit that is not known to have had a holder since the call began.
     ///
     /// - Parameter evenIfClaimed: whether to fall back on a permit that another call is already requesting.
     func claimUnverifiedPermit(for waiter: PermitWaiter, startingAt start: Int, evenIfClaimed: Bool) -> Claim? {
@@ -215,7 +232,8 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Claims an arbitrary permit for a lock request that tests whether a quorum can vote. The head does not change.
+    /// Reserves an arbitrary permit for a lock request that tests whether a quorum can vote. The turn to request
+    /// free permits does not pass to the next call.
     func claimAnyPermit(startingAt start: Int) -> Claim {
         state.withLock { state in
             let slot = slots(startingAt: start).first { !state.isHeldOrClaimed($0) } ?? start
@@ -224,19 +242,20 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Ends a claim without recording whether its permit is taken.
+    /// Ends a call's reservation of a permit, without recording whether the permit is taken.
     func withdraw(_ claim: Claim) {
         updatePermits { $0.claimed.remove(claim.slot) }
     }
 
     // MARK: Results of lock requests
 
-    /// Ends a claim whose lock request got no permit.
+    /// Ends a call's reservation of a permit after its lock request did not get that permit.
     ///
-    /// Other permits that seemed free are forgotten, because that knowledge is just as stale. Only permits that this
-    /// client has released since the claim remain free.
+    /// Other permits that seemed free are forgotten, because that knowledge is just as stale. Only permits that
+    /// this client has released since the reservation remain free.
     ///
-    /// - Parameter wasRefused: true if the nodes refused the request, which verifies the permit; false after an error.
+    /// - Parameter wasRefused: true if the nodes refused the request, which proves that the permit was taken; false
+    ///   after an error.
     func recordNotGranted(_ claim: Claim, to waiter: PermitWaiter, wasRefused: Bool) {
         updatePermits { state in
             state.claimed.remove(claim.slot)
@@ -246,7 +265,7 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Records that this client holds the permit, and ends any claim on it.
+    /// Records that this client holds the permit, and ends any call's reservation of it.
     func recordGranted(_ slot: Int) {
         updatePermits { state in
             state.claimed.remove(slot)
@@ -269,13 +288,16 @@ final class PermitQueue: Sendable {
 
     // MARK: Surveys
 
-    /// When the last survey ended, so that successive heads of the queue follow one survey schedule.
+    /// When the client last finished reading which permits are free, so that the next waiting call continues the
+    /// same polling schedule.
     var lastSurveyEndedAt: Instant? { state.withLock { $0.lastSurveyEndedAt } }
 
-    /// Whether a finished survey began after `time`, or failed after it.
+    /// Whether the client has finished a read of the permits' keys that began after the logical time `time`, or
+    /// failed after it.
     func hasSurvey(since time: LogicalTime) -> Bool { state.withLock { $0.surveyedAt > time } }
 
-    /// Marks a survey as in flight, and returns its logical start time. Returns nil if another survey is in flight.
+    /// Records that a read of the permits' keys is in flight, and returns the logical time of its start. Returns
+    /// nil if another such read is in flight.
     func beginSurvey() -> LogicalTime? {
         state.withLock { state in
             guard !state.isSurveying else { return nil }
@@ -284,14 +306,16 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Discards the survey of a cancelled call, and wakes the calls that can start another one.
+    /// Records that a cancelled call has given up reading the permits' keys, and wakes the calls that can start
+    /// another read.
     func abandonSurvey() {
         updatePermits { $0.isSurveying = false }
     }
 
-    /// Records the result of the survey in flight.
+    /// Records the result of reading the permits' keys from the nodes.
     ///
-    /// - Parameter survey: nil if no quorum answered. The calls that waited for this survey then start no other one.
+    /// - Parameter survey: which permits are free and which are taken; nil if no quorum answered. The calls that
+    ///   waited for this read then start no other one.
     func endSurvey(_ survey: PermitSurvey?, startedAt: LogicalTime, now: Instant) {
         updatePermits { state in
             state.isSurveying = false

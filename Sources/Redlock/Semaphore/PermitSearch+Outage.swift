@@ -1,26 +1,31 @@
 import RedlockCore
 
-/// The outage step of a permit search: too few nodes can vote, and the call has a `waitingForNodes` limit for that case.
+/// What a call for a semaphore permit does while too few nodes can vote, if it has a `waitingForNodes` limit
+/// for that case.
 ///
-/// The search does not track the health of nodes. It reads `Redlock.outage`, and every `unreachable` that it throws is
-/// the error of a real lock request.
+/// The call does not track the health of nodes. It reads `Redlock.outage`, and every `unreachable` that it
+/// throws is the error of a real lock request.
 extension PermitSearch {
     /// How often a call with a `waitingForNodes` reads `Redlock.outage` while it sleeps behind another call.
     static let outageCheckInterval = Nanoseconds.milliseconds(100)
 
-    /// Whether the client reports an outage that no recent vote on this call's requests contradicts.
+    /// Whether `Redlock.outage` says that too few nodes can vote, and no quorum has just voted on one of this
+    /// call's requests.
     var isOutageReported: Bool { redlock.now >= ignoresReportedOutageUntil && redlock.outage != nil }
 
-    /// Whether the next step is an outage step, whose time counts against `waitingForNodes` instead of `waiting`.
+    /// Whether the semaphore call must next wait for a quorum of nodes to return. That time counts against its
+    /// `waitingForNodes` limit instead of `waiting`.
     var mustWaitOutOutage: Bool {
         limits.outageBudget != nil && !redlock.waitsNoLonger && (lastRequestMetOutage || isOutageReported)
     }
 
-    /// Waits for a quorum to return, and charges that time to the call's outage budget.
+    /// Makes a semaphore call wait for a quorum of nodes to return, and counts that time against its
+    /// `waitingForNodes` limit.
     ///
-    /// The head of the queue waits inside a lock request while the other calls sleep, which preserves their order.
+    /// The head of the client's queue waits inside a lock request while the other calls sleep, which preserves
+    /// their order.
     ///
-    /// - Returns: the permit, or nil if the search needs another step.
+    /// - Returns: the permit, or nil if the call has none yet and must go on.
     mutating func outageStep() async throws(RedlockError) -> Permit? {
         let startedAt = redlock.now
         let budget = limits.outageBudget ?? .zero

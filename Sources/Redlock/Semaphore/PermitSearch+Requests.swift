@@ -1,13 +1,15 @@
 import RedlockCore
 
-/// The surveys and lock requests that all steps of a permit search use.
+/// The operations that a call for a semaphore permit uses in all of its phases: reading which permits are free,
+/// and requesting their locks.
 extension PermitSearch {
     // MARK: Surveys
 
-    /// Whether the call lacks a survey that is recent enough. During an outage, a survey would get no quorum.
+    /// Whether the call must read from the nodes which permits are free, because the client's last reading is too
+    /// old for it. False during an outage, when no quorum would answer.
     var needsSurvey: Bool { !isOutageReported && !queue.hasSurvey(since: surveyCutoff ?? waiter.joinedAt) }
 
-    /// Surveys the permits, or waits for the survey that another call has in flight.
+    /// Reads from the nodes which permits are free, or waits for the result if another call is already doing that.
     func surveyOrAwaitSurvey() async {
         let didSurvey = await semaphore.survey()
         if !didSurvey { await sleep(until: redlock.now + attemptTimeout) }
@@ -15,9 +17,10 @@ extension PermitSearch {
 
     // MARK: Single requests
 
-    /// Requests a claimed permit once, and recovers from errors where the call's limits allow that.
+    /// Requests the lock of the permit that the call has reserved, once, and recovers from errors where the call's
+    /// time limits allow that.
     ///
-    /// - Returns: the permit, or nil if it is taken or the search should retry.
+    /// - Returns: the permit, or nil if it is taken or the call should retry.
     mutating func request(_ claim: PermitQueue.Claim) async throws(RedlockError) -> Permit? {
         let requestedAt = redlock.now
         do throws(RedlockError) {
@@ -29,7 +32,8 @@ extension PermitSearch {
         }
     }
 
-    /// Requests a claimed permit once, and records the result in the client's queue.
+    /// Requests the lock of the permit that the call has reserved, once, and records the result in the client's
+    /// `PermitQueue`.
     ///
     /// - Returns: the permit, or nil if it is taken.
     mutating func request(_ claim: PermitQueue.Claim, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
@@ -71,17 +75,18 @@ extension PermitSearch {
     /// One of several concurrent ways for a call to get a permit.
     typealias Branch = @Sendable () async -> BranchResult
 
-    /// How one branch of a `race` ended.
+    /// The result of one of the concurrent tasks with which a call tries to get a semaphore permit.
     enum BranchResult {
         case granted(Permit)
-        /// This branch got no permit, and the other branches continue.
+        /// This task got no permit, and the call's other concurrent tasks keep trying.
         case refused
-        /// The whole race ends without a permit.
+        /// This task got no permit, and the call's other concurrent tasks for getting one are cancelled.
         case stop
         case failed(RedlockError)
     }
 
-    /// Tries once to acquire the lock of a permit, and returns the outcome in the form that `race` expects.
+    /// Tries once to acquire the lock of a permit, as one of a call's concurrent tasks, and returns the outcome
+    /// instead of throwing.
     func attemptAsBranch(_ slot: Int) async -> BranchResult {
         do {
             guard let permit = try await attempt(slot, waitingForNodes: limits.reportingOutages) else { return .refused }
@@ -91,7 +96,8 @@ extension PermitSearch {
         }
     }
 
-    /// Runs `branches` concurrently, and cancels the rest as soon as one gets a permit, stops or fails.
+    /// Runs several tasks that try to get a permit concurrently, and cancels the rest as soon as one gets a permit,
+    /// returns `stop` or fails.
     ///
     /// - Returns: the first permit that was granted, or nil if none was. Any further permits are released.
     func race(_ branches: [Branch]) async throws(RedlockError) -> Permit? {

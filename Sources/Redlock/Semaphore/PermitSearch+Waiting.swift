@@ -1,9 +1,9 @@
 import RedlockCore
 
-/// The waiting step of a permit search: the call still has time to wait for a holder to release a permit.
+/// What a call for a semaphore permit does while it still has time to wait for a holder to release one.
 ///
-/// Only the client's oldest call enqueues at the nodes. That keeps the client's calls in order, and makes the load on
-/// the nodes independent of their number.
+/// Only the client's oldest call enqueues at the nodes. That keeps the client's calls in order, and makes the
+/// load on the nodes independent of their number.
 extension PermitSearch {
     /// How many permits' wait queues a client joins at once. Each entry costs the nodes a few commands per second.
     private static let nodeQueuesAtOnce = 2
@@ -12,9 +12,10 @@ extension PermitSearch {
     private static let shortestSurveyInterval = Nanoseconds.milliseconds(10)
     private static let longestSurveyInterval = Nanoseconds.milliseconds(500)
 
-    /// Takes the next action of a waiting call: a request for a free permit, a sleep, a survey, or a wait at the nodes.
+    /// Performs the next action of a call that waits for a permit: it requests a free permit, sleeps behind older
+    /// calls, reads which permits are free, or waits in the nodes' wait queues.
     ///
-    /// - Returns: the permit, or nil if the search needs another step.
+    /// - Returns: the permit, or nil if the call has none yet and must go on.
     mutating func waitingStep() async throws(RedlockError) -> Permit? {
         let mayRace = refusals < Self.maxConsecutiveRefusals
         if mayRace, let claim = queue.claimFreePermit(for: waiter) { return try await request(claim) }
@@ -80,11 +81,13 @@ extension PermitSearch {
         }
     }
 
-    /// Surveys periodically, and acts on each permit that a survey or a local release shows to be free.
+    /// Reads periodically which permits are free, and reacts when that, or a release by this client, shows a free
+    /// one.
     ///
     /// - Parameter hasQueueEntries: whether the call is in a wait queue at the nodes. If so, the free permit is
-    ///   requested here, beside those entries: under contention, the nodes have usually handed it to another client, and
-    ///   leaving the queues would cost the call its positions. If not, the result is `stop`, and the next step requests it.
+    ///   requested here, while the call stays in those queues: under contention, the nodes have usually handed it
+    ///   to another client, and leaving the queues would cost the call its positions. If not, the result is `stop`,
+    ///   and the call requests the permit next.
     private func watchForFreePermit(until deadline: Instant, hasQueueEntries: Bool) async -> BranchResult {
         var mustStop: Bool {
             redlock.now >= deadline || Task.isCancelled || queue.isClosed || mustWaitOutOutage || redlock.waitsNoLonger
@@ -112,7 +115,8 @@ extension PermitSearch {
         return .stop
     }
 
-    /// When the next survey is due. The interval backs off: it is a quarter of the time without a free permit.
+    /// When a waiting call next reads which permits are free. The interval backs off: it is a quarter of the time
+    /// for which no permit has been free.
     private func timeOfSurvey(after lastSurveyAt: Instant) -> Instant {
         let fullFor = lastSurveyAt - (queue.fullSince ?? lastSurveyAt)
         return lastSurveyAt + min(max(fullFor / 4, Self.shortestSurveyInterval), Self.longestSurveyInterval)

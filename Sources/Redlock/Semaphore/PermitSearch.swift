@@ -42,11 +42,14 @@ struct PermitSearch {
 
     /// Whether the call has waited behind another call or at the nodes. The metrics count such a call as contended.
     var hasWaited = false
-    /// How many lock requests were refused since the call last enqueued at the nodes, or began verifying.
+    /// How many of the call's requests for permits were refused since it last joined the nodes' wait queues, or
+    /// began to check whether every permit is taken.
     var refusals = 0
-    /// The call ignores surveys that began before this logical time. Nil until the call first needs a survey.
+    /// The call ignores readings of the permits' keys that began before this value of the queue's logical clock.
+    /// Nil until the call first needs such a reading.
     var surveyCutoff: PermitQueue.LogicalTime?
-    /// When a verifying call stops waiting for other calls' requests, and makes its own. Nil until verification begins.
+    /// When a call that checks whether every permit is taken stops waiting for other calls' requests, and makes its
+    /// own. Nil until that check begins.
     var verificationDeadline: Instant?
     /// Whether the call's last lock request threw `unreachable`.
     var lastRequestMetOutage = false
@@ -57,7 +60,8 @@ struct PermitSearch {
     var queue: PermitQueue { semaphore.line }
     var attemptTimeout: Nanoseconds { redlock.configuration.attemptTimeout }
 
-    /// Whether the call waits for holders, and its `waiting` has not run out.
+    /// Whether the semaphore call is one that waits while all permits are taken, and its `waiting` limit has not
+    /// run out.
     var hasTimeToWait: Bool { waitsForHolders && redlock.now < limits.giveUpAt }
 
     /// Acquires a permit of `semaphore`.
@@ -81,7 +85,8 @@ struct PermitSearch {
         return try await search.run()
     }
 
-    /// Runs the search, reports its outcome to the metrics, and detects a call that waits for its own enclosing calls.
+    /// Acquires a permit, and reports the outcome to the metrics. Throws `nested` if the call would wait for
+    /// permits that its own enclosing `withPermit` calls all hold.
     private mutating func run() async throws(RedlockError) -> Permit {
         if waitsForHolders, try enclosingCallsHoldAllPermits(where: \.isSurelyWaiting) {
             throw error(
@@ -164,7 +169,8 @@ struct PermitSearch {
         return "\(permits) of \"\(NodeFault.safe(semaphore.name))\""
     }
 
-    /// Whether every permit is held by a call that encloses this one, and whose scope satisfies `condition`.
+    /// Whether every permit is held by a `withPermit` call that encloses this call, and the `HeldScope` of each
+    /// such call satisfies `condition`.
     private func enclosingCallsHoldAllPermits(where condition: (HeldScope) -> Bool = { _ in true }) throws(RedlockError) -> Bool {
         guard HeldScope.open != nil else { return false }
         for slot in 0..<semaphore.permits {

@@ -10,7 +10,7 @@ final class PermitWaiter: Sendable {
         var sleeper: UnsafeContinuation<Void, Never>?
     }
 
-    /// The logical time at which the call joined the queue.
+    /// The value of the `PermitQueue`'s logical clock when the call joined that queue.
     let joinedAt: PermitQueue.LogicalTime
     private let signal = Mutex(Signal())
 

@@ -11,14 +11,15 @@ struct PermitSurvey {
     var taken: [Int] = []
 }
 
-/// Surveys: read-only `EXISTS` commands that find free permits without acquiring them.
+/// Finds a semaphore's free permits without acquiring them, with read-only `EXISTS` commands. Such a read is
+/// called a *survey*.
 ///
 /// Safety does not depend on a survey: a permit is held only if its lock was granted.
 extension RedlockSemaphore {
     /// Reads which permits are free from a quorum, and records the result in the client's `PermitQueue`.
     ///
-    /// - Returns: false at once if another call's survey is in flight. When that survey ends, the queue wakes its head
-    ///   and all verifying calls.
+    /// - Returns: false at once if another call is already reading that. When that read ends, the queue wakes its
+    ///   head, and all calls that are checking whether every permit is taken.
     @discardableResult
     func survey() async -> Bool {
         guard let startedAt = line.beginSurvey() else { return false }
@@ -31,7 +32,8 @@ extension RedlockSemaphore {
         return true
     }
 
-    /// Classifies every permit by its keys. Returns nil if no quorum answers, or ACL permissions forbid `EXISTS`.
+    /// Reads the permits' keys from a quorum, and classifies each permit as free, taken or ambiguous. Returns nil
+    /// if no quorum answers, or ACL permissions forbid `EXISTS`.
     private func readPermits() async -> PermitSurvey? {
         let keys = (0..<permits).map { slot in Array("\(redlock.configuration.settings.keyPrefix)\(name)#\(slot)".utf8) }
         // While the semaphore stays full, one command with all keys confirms that.
@@ -53,7 +55,8 @@ extension RedlockSemaphore {
         return survey
     }
 
-    /// Rotates `slots` by a random offset, so that clients that survey simultaneously request different permits first.
+    /// Rotates a list of permit numbers by a random offset, so that clients that find the same free permits at the
+    /// same time request different ones first.
     private func rotatedAtRandom(_ slots: [Int]) -> [Int] {
         guard slots.count > 1 else { return slots }
         let first = Int(redlock.randomNumber() % UInt64(slots.count))

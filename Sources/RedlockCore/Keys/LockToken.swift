@@ -13,7 +13,7 @@ package struct LockToken: Hashable, Sendable {
     /// The length of a token on the wire, in bytes.
     @inlinable package static var wireLength: Int { 32 }
 
-    /// Writes the wire form into the first `wireLength` bytes of `memory`.
+    /// Writes the lock token as 32 hexadecimal digits into the first `wireLength` bytes of `memory`.
     @inlinable
     package func writeWireForm(to memory: UnsafeMutableRawBufferPointer) {
         memory.storeBytes(of: Self.digits(UInt32(truncatingIfNeeded: high >> 32)), toByteOffset: 0, as: UInt64.self)
@@ -41,7 +41,7 @@ extension LockToken: CustomStringConvertible, CustomDebugStringConvertible, Cust
     package var debugDescription: String { description }
     package var customMirror: Mirror { Mirror(self, children: []) }
 
-    /// The wire form, for tests and tools that compare it with what a node stores.
+    /// The lock token as 32 hexadecimal digits, for tests and tools that compare it with what a node stores.
     package var wireForm: String {
         withUnsafeTemporaryAllocation(byteCount: Self.wireLength, alignment: 8) { memory in
             writeWireForm(to: memory)

@@ -15,7 +15,8 @@ package struct AutoExtension: Hashable, Sendable {
         ttl / 3 - (ttl / 30).randomPart(using: random)
     }
 
-    /// Rounds `instant` down to a multiple of ttl/512, so that leases that are due together are extended in one batch.
+    /// Rounds the planned time of an extension down to a multiple of ttl/512, so that leases that are due at about
+    /// the same time are extended in one batch.
     package func inStep(_ instant: Instant, ttl: Nanoseconds) -> Instant {
         instant - Nanoseconds(instant.nanoseconds % max(ttl.count / 512, 1))
     }

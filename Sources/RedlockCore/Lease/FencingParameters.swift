@@ -1,11 +1,14 @@
 /// The constants of fencing, all derived from the restart quarantine Q (Protocol.md#fencing-tokens).
 package struct FencingParameters: Hashable, Sendable {
-    /// S: how far a proposed fencing token may be from the node's own clock. One second, or Q/4 if that is less.
+    /// How far a fencing token that a node proposes may be from that node's own clock. Protocol.md calls this S. It
+    /// is one second, or a quarter of the restart quarantine Q if that is less.
     ///
-    /// After counters are lost, tokens rise only because clocks do. That needs Q to exceed 2 S plus the difference of
-    /// the nodes' clocks (C11b). With S at most Q/4, half of even a short quarantine is left for that difference.
+    /// After fencing counters are lost, tokens rise only because clocks do. That needs Q to exceed 2 S plus the
+    /// difference of the nodes' clocks (C11b). With S at most Q/4, half of even a short quarantine is left for that
+    /// difference.
     package var hintClamp: Nanoseconds
-    /// How long a node keeps an unused fencing counter. Q suffices if the nodes' clocks agree; the rest tolerates worse clocks.
+    /// How long a node keeps an unused fencing counter. The length of the restart quarantine would suffice if the
+    /// nodes' clocks agreed; the extra time tolerates clocks that are further apart.
     package var timeToLive: Nanoseconds
     /// How far two nodes' clocks may be apart, because clocks replace the counters that a restarted node has lost (A5).
     ///

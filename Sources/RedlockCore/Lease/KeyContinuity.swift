@@ -10,23 +10,27 @@
 ///
 /// A key that is lost while its client is still acquiring the lock cannot be detected.
 package struct KeyContinuity: Hashable, Sendable {
-    /// The nodes that have held our key continuously since exclusivity was last proved.
+    /// The nodes that have stored the lease's key without interruption since it was last proved that no other
+    /// client has held the lock.
     private var continuous: NodeSet
-    /// Whether a node of `continuous` has lost the key, so that another client may have held the lock.
+    /// Whether a node that had stored the lease's key without interruption has lost it, so that another client may
+    /// have held the lock.
     private(set) var isInDoubt = false
     /// The nodes that store our key, as far as we know.
     private var storing: NodeSet
-    /// The nodes that reported our key in the latest round.
+    /// The nodes that reported having the lease's key in their answer to its latest extension or, before the first
+    /// extension, to the lock request.
     private var confirmed: NodeSet
-    /// The nodes of which the latest round proves that they gave no other client a vote: each has held our key
-    /// continuously, or is quarantined.
+    /// The nodes whose answer to the latest extension proves that they gave no other client a vote: each has stored
+    /// the lease's key without interruption, or is quarantined.
     private var cleared: NodeSet
-    /// The round that granted the lease.
+    /// The ID of the round of votes that granted the lease.
     let grantRound: RoundID
     /// The latest extension round, or `grantRound` before the first extension.
     private var latestRound: RoundID
     private let quorum: Quorum
-    /// When the key may expire on a node that has missed the extensions. After that, a missing key raises no doubt.
+    /// When the lease's key may expire on a node that has missed the extensions. After that, a missing key is no
+    /// longer taken as a sign that another client may have held the lock.
     private var earliestExpiry: Instant
 
     init(_ grant: VotingRound, validUntil: Instant) {
@@ -40,7 +44,8 @@ package struct KeyContinuity: Hashable, Sendable {
         earliestExpiry = validUntil
     }
 
-    /// Whether the latest round proves exclusivity, because the nodes that are not cleared are fewer than a quorum.
+    /// Whether the answers to the latest extension prove that no other client has held the lock: the nodes that
+    /// might have voted for another client are fewer than a quorum.
     private var isProved: Bool { quorum.nodes - cleared.count < quorum.needed }
 
     /// Begins to track an extension round, whose answers count until `deadline`.
@@ -61,7 +66,8 @@ package struct KeyContinuity: Hashable, Sendable {
         cleared = .empty
     }
 
-    /// Records that a node has our key. A late vote in the granting round counts like the votes that formed the quorum.
+    /// Records that a node has the lease's key. A grant of the original lock request that arrives after the quorum
+    /// was reached counts like the grants that formed the quorum.
     mutating func recordKey(on node: NodeID, in round: RoundID) {
         guard !round.isBefore(grantRound) else { return }
         storing.insert(node)
@@ -71,10 +77,10 @@ package struct KeyContinuity: Hashable, Sendable {
         if continuous.contains(node) { clear(node) }
     }
 
-    /// Records that a node did not have our key when an extension reached it.
+    /// Records that a node did not have the lease's key when an extension reached it.
     ///
-    /// - Parameter isRoundOpen: whether the latest round still waits for answers.
-    /// - Returns: whether the loss puts the lease in doubt.
+    /// - Parameter isRoundOpen: whether the latest extension still waits for answers.
+    /// - Returns: whether the missing key means that another client may have held the lock.
     mutating func recordLostKey(on node: NodeID, in round: RoundID, isRoundOpen: Bool, at now: Instant) -> Bool {
         guard latestRound != grantRound, grantRound.isBefore(round) else { return false }
         storing.remove(node)
@@ -92,7 +98,8 @@ package struct KeyContinuity: Hashable, Sendable {
         if round == latestRound { clear(node) }
     }
 
-    /// Stops relying on a node whose answer was lost, because that answer may have reported a lost key.
+    /// Stops assuming that a node has the lease's key. Used when the node's answer was lost, because that answer
+    /// may have reported that the key is gone.
     mutating func forget(_ node: NodeID) {
         continuous.remove(node)
         storing.remove(node)
@@ -106,7 +113,8 @@ package struct KeyContinuity: Hashable, Sendable {
 }
 
 extension LeaseMachine.State {
-    /// This state with its key continuity erased, so that the explorer can merge states of leases that are never extended.
+    /// The lease's state without its record of which nodes have kept its key, so that the model checker can merge
+    /// states of leases that are never extended.
     package var withoutKeyContinuity: Self {
         guard case .held(var holding) = self else { return self }
         let emptyRound = VotingRound(id: RoundID(0), quorum: Quorum(nodes: 1), asked: .empty)

@@ -1,18 +1,23 @@
 /// An input of `LeaseMachine`: something that has happened to a lease. The time is passed in beside the event.
 package enum LeaseEvent: Hashable, Sendable {
-    /// A caller wants the lock, and its first attempt uses `token`. `seed` initializes the lease's jitter.
+    /// A caller wants the lock, and its first attempt uses `token`. `seed` initializes the generator of the lease's
+    /// random delays.
     case started(token: LockToken, seed: UInt64)
     /// A caller wants the lock, and must queue behind other calls of the same client.
     case queuedLocally(seed: UInt64)
-    /// The lease has become the head of its client's queue, and enqueues at the nodes with the token `fresh`.
+    /// The lease is now the first of its client's leases that wait for the lock, and joins the nodes' wait queues
+    /// with the new token `fresh`.
     case promotedToHead(fresh: LockToken)
-    /// A node has answered the request of a round.
+    /// A node has answered a request that the lease sent to several nodes as one round of voting.
     case voted(NodeID, Vote, RoundID)
     /// A node has handed the lock over to a token in its wait queue.
     case handedOver(NodeID, token: LockToken, Vote)
-    /// A node that fails over has announced a handover to `token`. Its message is no vote, so the lease asks again with `fresh`.
+    /// A node whose primary server can be replaced by a replica has announced that it handed the lock to `token`.
+    /// Such a node's message does not count as a vote, so the lease requests the lock again with the new token
+    /// `fresh`.
     case handoverAnnounced(token: LockToken, fresh: LockToken)
-    /// The machine's `wakeAt` has come. The token `fresh` is used only if a new attempt begins.
+    /// The lease's timer, set for `LeaseMachine.wakeAt`, has fired. The new lock token `fresh` is used only if the
+    /// lease requests the lock again.
     case woke(fresh: LockToken)
     /// A node has reconnected, and may have lost the key. A held lease restores its key there at `restoreAt`.
     case nodeReturned(restoreAt: Instant)
@@ -42,11 +47,11 @@ package enum LeaseEffect: Hashable, Sendable {
     case granted
     /// End the call without the lock.
     case failed(AcquireFailure)
-    /// Publish the lease's later validity. `requested` is false for an automatic extension.
+    /// Make the lease's extended validity visible to its holder. `requested` is false for an automatic extension.
     case extended(requested: Bool)
-    /// Publish the lease's larger fencing token.
+    /// Make the lease's new, larger fencing token visible to its holder.
     case raised
-    /// Report that an extension or a raise has failed. The lease's validity is unchanged.
+    /// Report a failure to extend the lease or to raise its fencing token. The lease's validity is unchanged.
     case extensionFailed(ExtensionFailure, requested: Bool)
     /// Tell the holder to stop its work now, because the lease will not be extended again.
     case mustStop
@@ -54,7 +59,8 @@ package enum LeaseEffect: Hashable, Sendable {
     case lost
 }
 
-/// The request of a round. All nodes of the round get the same one.
+/// A request that a lease sends to the nodes. All nodes that are asked in one round of voting get the same
+/// request.
 package enum NodeRequest: Hashable, Sendable {
     /// Store the token under the lock's key if the lock is free.
     case acquire(token: LockToken, ttl: Nanoseconds, fencing: Bool)
@@ -81,11 +87,12 @@ package enum AcquireFailure: Hashable, Sendable {
     case cancelled
 }
 
-/// Why an extension or a raise failed.
+/// Why a lease could not be extended, or its fencing token could not be raised.
 package enum ExtensionFailure: Hashable, Sendable {
     /// Another client may have the lock, or an operator released it by force. The holder is told to stop.
     case refused
-    /// Some nodes store another client's key, and the others are no quorum. A retry within the validity may succeed.
+    /// The extension failed because some nodes store another client's key, and the remaining nodes are too few for
+    /// a quorum. A retry within the lease's validity may succeed.
     case contended
     /// Too many nodes did not answer or could not vote. A retry within the validity may succeed.
     case unreachable

@@ -31,7 +31,8 @@ extension LeaseMachine {
         .acquire(token: token, ttl: parameters.ttl, fencing: parameters.fencing)
     }
 
-    /// Acts on an attempt's tally after each vote: holds the lock, rolls back, or waits for more votes.
+    /// Checks the votes of an attempt to acquire a lock after each new one, and then grants the lease, first stores
+    /// its fencing token on a quorum, rolls the attempt back, or waits for more votes.
     mutating func decide(_ attempt: Attempt, _ step: inout Step) {
         switch attempt.round.outcome {
         case .pending:
@@ -116,7 +117,8 @@ extension LeaseMachine {
         }
     }
 
-    /// Fails an attempt whose fencing round found no quorum.
+    /// Fails an attempt to acquire a lock because its second round trip could not store the fencing token on a
+    /// quorum.
     private mutating func fail(_ attempt: Attempt, raising round: VotingRound, _ step: inout Step) {
         // Nodes that refused the first round are not asked in the second, but they are not down.
         let answering = attempt.round.refused.union(round.granted).union(round.refused).union(round.outstanding)
@@ -130,7 +132,8 @@ extension LeaseMachine {
     /// When the requests of an attempt were sent.
     func start(of attempt: Attempt) -> Instant { attempt.validUntil - parameters.drift.validity(of: parameters.ttl) }
 
-    /// The end of an attempt's window. A later grant is useless, because the holder would be told to stop at once.
+    /// The instant by which a quorum must have granted an attempt: one safety margin before its validity ends. A
+    /// later grant is useless, because the holder would be told to stop at once.
     func usableUntil(_ attempt: Attempt) -> Instant { attempt.validUntil - parameters.safetyMargin }
 
     /// When to give up a split attempt, which a quorum has answered without deciding it.

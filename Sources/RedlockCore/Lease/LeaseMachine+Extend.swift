@@ -23,7 +23,8 @@ extension LeaseMachine {
         step.effects.append(.send(pending.request(with: holding.token), to: round.asked, round: round.id))
     }
 
-    /// Returns the held lease if its holder may extend or raise it now. Otherwise, reports why not and returns nil.
+    /// Returns the held lease if its holder may now extend it or raise its fencing token. Otherwise, reports why
+    /// not and returns nil.
     private func holdingToChange(_ step: inout Step) -> Holding? {
         guard case .held(let holding) = state, !holding.isToldToStop else {
             step.effects.append(.extensionFailed(.notHeld, requested: true))
@@ -60,7 +61,8 @@ extension LeaseMachine {
 
     // MARK: Counting its votes
 
-    /// Acts on the tally of an extension or a raise after each vote.
+    /// Checks after each vote whether a request to extend the lease, or to raise its fencing token, has succeeded
+    /// or failed, and updates the lease accordingly.
     mutating func decide(_ pending: Extension, of holding: Holding, _ step: inout Step) {
         var holding = holding
         switch pending.round.outcome {
@@ -114,7 +116,8 @@ extension LeaseMachine {
         step.effects.append(.extended(requested: pending.requested))
     }
 
-    /// Ends a round that found no quorum, and plans a retry. The lease stays valid until its old end.
+    /// Ends a request to extend the lease, or to raise its fencing token, that no quorum confirmed. Plans to retry
+    /// an extension if the lease extends itself. The lease stays valid until its old end.
     private mutating func fail(_ pending: Extension, of holding: Holding, _ step: inout Step) {
         var holding = holding
         holding.pending = nil
@@ -166,7 +169,8 @@ extension LeaseMachine {
         return instant < holding.stopAt
     }
 
-    /// Handles whichever deadline of a held lease has come: the order to stop, a round's timeout, or the next round.
+    /// Does whatever is due for a held lease: tells the holder to stop, fails an extension that has timed out, or
+    /// begins the next extension.
     mutating func wake(_ holding: Holding, _ step: inout Step) {
         if !holding.isToldToStop, step.now >= holding.stopAt {
             return tellToStop(holding, &step)

@@ -3,7 +3,8 @@
 /// A lease on a bare quorum is lost with the next node failure. So when a node returns, or reports that it has no key,
 /// the lease sends an extension early, which stores the key there. `KeyContinuity` decides whether that is safe.
 extension LeaseMachine {
-    /// How soon the key is restored on a node that was not asked for it, or where a waiting client briefly had the lock.
+    /// How soon a held lease stores its key on a node that lacks it, because the node was not asked for the lock,
+    /// or a waiting client briefly had the lock there.
     static let restoreDelay = Nanoseconds.milliseconds(500)
 
     /// Plans to restore the key because a node has returned, and may have forgotten the key or let it expire.
@@ -37,9 +38,11 @@ extension LeaseMachine {
         }
     }
 
-    /// Records a vote that arrived after its round was decided. For a held lease, the vote must be a grant.
+    /// Records a node's vote that arrived after the other votes had decided the request. For a held lease, the vote
+    /// must be a grant.
     ///
-    /// Every round has such votes, from the nodes beyond the quorum, so drivers may call this instead of the slower `handle`.
+    /// Every request has such votes, from the nodes beyond the quorum, so the code that runs the state machine may
+    /// call this instead of the slower `handle`.
     package mutating func learnLate(_ vote: Vote, of node: NodeID, in round: RoundID) {
         switch state {
         case .held(var holding):

@@ -4,7 +4,7 @@
 /// wait for the holder is suspended during an outage, and each outage may last for `waitingForNodes`. `giveUpAt` is
 /// always the end of whichever budget is running.
 extension LeaseMachine {
-    /// An outage as one call sees it.
+    /// A period in which too few nodes can vote, as tracked by one call that waits for a lock.
     package struct Outage: Hashable, Sendable {
         /// When the outage began for this call.
         package let since: Instant
@@ -12,7 +12,8 @@ extension LeaseMachine {
         let remainingWait: Nanoseconds
     }
 
-    /// Switches the call's deadline to its `waitingForNodes` limit, if it has one.
+    /// Switches a call from waiting for the lock's holder to waiting for a quorum of nodes to return: its deadline
+    /// becomes the end of its `waitingForNodes` limit. Does nothing if the call has no such limit.
     ///
     /// - Parameter hadContact: whether the nodes were connected during this call. A connection may then only have
     ///   broken, so the call allows at least one attempt timeout for replacing it.
@@ -37,8 +38,8 @@ extension LeaseMachine {
         backOff(orEndWith: .unreachable, &step)
     }
 
-    /// Enters or ends an outage by the client's account of the nodes' health. A locally queued lease sends no requests
-    /// from which it could learn that.
+    /// Records that an outage has begun or ended for this lease, going by the client's view of which nodes can
+    /// vote. A lease that waits behind other calls of its client sends no requests from which it could learn that.
     mutating func followNodeHealth(_ step: inout Step) {
         guard parameters.waitingForNodes != nil else { return }
         defer { lastContactAt = step.now }
@@ -57,6 +58,6 @@ extension LeaseMachine {
     /// Whether too few nodes can vote now. A call that gives up then reports `unreachable`, whatever they said earlier.
     func isInOutage(_ step: Step) -> Bool { step.availability.outageSince != nil }
 
-    /// When a locally queued lease next reads the nodes' health.
+    /// When a lease that waits behind other calls of its client next checks whether enough nodes can vote.
     var nextHealthReview: Instant { lastContactAt + parameters.attemptTimeout }
 }

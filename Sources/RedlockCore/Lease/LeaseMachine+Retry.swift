@@ -1,5 +1,5 @@
-/// What follows a failed attempt: the wait queue, a probe for the holder, a retry after a random backoff, or the end of
-/// the call.
+/// What a call does after a failed attempt to acquire its lock: it joins the wait queue, asks the nodes whether
+/// the lock has a holder, retries after a random backoff, or gives up.
 extension LeaseMachine {
     /// Rolls back a failed attempt, and decides how the call goes on.
     ///
@@ -32,7 +32,8 @@ extension LeaseMachine {
         lastTally = attempt.round
     }
 
-    /// Continues a call whose attempt met the keys of other clients.
+    /// Decides what a call does after nodes refused its attempt because they store other clients' keys: it queues,
+    /// retries after a backoff, or checks whether the lock really has a holder.
     private mutating func continueAfterRefusal(of attempt: Attempt, _ step: inout Step) {
         if parameters.queues, !isHeadOfLocalQueue, let giveUpAt = parameters.giveUpAt, step.now < giveUpAt {
             state = .queuedLocally
@@ -48,10 +49,10 @@ extension LeaseMachine {
         }
     }
 
-    /// Continues a call whose attempt reached too few nodes.
+    /// Decides whether a call retries or gives up after its attempt reached too few nodes.
     ///
-    /// - Parameter lostAnswers: whether a node was asked and did not answer. Its connection may only have broken, so
-    ///   even a call that does not wait retries, within the time that its first attempt had.
+    /// - Parameter lostAnswers: whether a node was asked and did not answer. Its connection may only have broken,
+    ///   so even a call that does not wait retries, within the time that its first attempt had.
     private mutating func continueWithoutQuorum(after attempt: Attempt, lostAnswers: Bool, _ step: inout Step) {
         if lostAnswers, attempts == 1 { giveUp(notBefore: attempt.deadline) }
         // An attempt that the call's deadline cut short may time out with healthy nodes. Taking that for an outage would

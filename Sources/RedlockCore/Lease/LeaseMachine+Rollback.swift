@@ -5,8 +5,8 @@
 /// because a request can be executed after the client has stopped waiting for it. A release compares the token, so it
 /// can never delete another attempt's key. `PendingRelease` tracks the release until each node has confirmed it.
 extension LeaseMachine {
-    /// The longest pause of a node that a release still covers. A node that resumes executes its old requests, and
-    /// the ttl of their keys begins only then.
+    /// The extra time for which an unconfirmed release is resent, in case its node was paused. A node that resumes
+    /// executes its old lock requests, and the ttl of their keys begins only then.
     private static let longestNodePause = Nanoseconds.seconds(60)
 
     /// Releases an attempt's token.

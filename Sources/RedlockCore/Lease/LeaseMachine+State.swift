@@ -55,9 +55,11 @@ extension LeaseMachine {
     /// A lease's entry in the nodes' wait queues. The entry is renewed periodically, each time with a new token (L3).
     package struct QueueEntry: Hashable, Sendable {
         package internal(set) var attempt: Attempt
-        /// The token that this entry replaces at the nodes; nil for the lease's first entry.
+        /// The lock token of the lease's previous entry in the nodes' wait queues, which this entry replaces; nil for
+        /// its first entry.
         let previousToken: LockToken?
-        /// How many renewals in a row ended with a handover from some nodes, but from fewer than a quorum.
+        /// How many times in a row the lease's entry in the nodes' wait queues was renewed after some nodes, but fewer
+        /// than a quorum, had handed it the lock.
         let splits: Int
         /// How long the first node took to answer the enqueue request; nil before any answer.
         var roundTrip: Nanoseconds?
@@ -86,27 +88,31 @@ extension LeaseMachine {
         var continuity: KeyContinuity
         /// Whether the holder was told to stop. The lease is never extended after that.
         package internal(set) var isToldToStop = false
-        /// The extension or raise whose votes are being counted.
+        /// The request to extend the lease, or to raise its fencing token, whose votes are being counted; nil if there
+        /// is none.
         var pending: Extension?
 
         /// When the next extension round begins, whether to prolong the lease or only to restore its key.
         var nextRoundAt: Instant { min(extendAt ?? .distantFuture, restoreAt) }
 
-        /// The earliest deadline of the held lease: its expiry, the order to stop, a round's timeout, or the next round.
+        /// The earliest deadline of a held lease: when it expires, its holder must be told to stop, its current
+        /// extension times out, or its next extension begins.
         var wakeAt: Instant {
             let end = isToldToStop ? validUntil : min(stopAt, validUntil)
             return min(end, pending?.deadline ?? nextRoundAt)
         }
     }
 
-    /// A round of a held lease, which either extends the ttl or raises the fencing token.
+    /// A request that a held lease has sent to the nodes, with its votes so far. It either extends the ttl or
+    /// raises the fencing token.
     struct Extension: Hashable, Sendable {
         let startedAt: Instant
         let ttl: Nanoseconds
-        /// The fencing token that a raise stores; 0 if the round extends the ttl.
+        /// The larger fencing token that this request stores on the nodes; 0 if the request extends the ttl instead.
         var fence: UInt64 = 0
         var deadline: Instant
-        /// Whether the holder asked for this round and waits for its result. False for automatic extensions.
+        /// Whether the holder asked for this extension or larger fencing token, and waits for the result. False for
+        /// automatic extensions.
         let requested: Bool
         var round: VotingRound
 
@@ -117,14 +123,17 @@ extension LeaseMachine {
         }
     }
 
-    /// A small summary of the machine for its driver. The machine is large, and each separate access may copy it.
+    /// A small summary of a lease's state machine, for the code that runs it. The state machine is large, and each
+    /// separate access may copy it.
     package struct Status: Hashable, Sendable {
-        /// When the driver must send `.woke` if no other event comes first; nil if the machine has no deadline.
+        /// When the lease's state machine must be sent the event `.woke` if no other event comes first; nil if it has
+        /// no deadline.
         package var wakeAt: Instant?
         /// The round whose votes are being counted.
         package var openRound: RoundID?
         package var isEnded = false
-        /// Whether an extension or a raise is in flight. A second one must wait for it.
+        /// Whether a request to extend the lease, or to raise its fencing token, is in flight. A second one must wait
+        /// for it.
         package var isExtending = false
         /// Whether the lease waits to retry, so that its next attempt begins at `wakeAt`.
         package var isBackingOff = false

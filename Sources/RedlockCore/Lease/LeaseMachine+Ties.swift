@@ -13,9 +13,10 @@ extension LeaseMachine {
         package internal(set) var deadline: Instant
         /// The nodes that have not answered yet.
         var outstanding: NodeSet
-        /// How many nodes have reported their value, or that they have no key.
+        /// How many nodes have reported the value of the lock's key, or that they have no such key.
         var answers = 0
-        /// A hash of each node's value, or 0 for no key. An array would make every copy of the machine more expensive.
+        /// A hash of the value that each node stores under the lock's key, or 0 for no key. This is a SIMD vector,
+        /// because an array would make every copy of the lease's state machine more expensive.
         var valueHashes = SIMD32<UInt32>()
 
         mutating func record(_ vote: Vote, from node: NodeID) {
@@ -37,9 +38,10 @@ extension LeaseMachine {
         }
     }
 
-    /// Ends a call whose waiting time is over.
+    /// Ends a call whose time to wait for its lock is over.
     ///
-    /// The deadline may fall into a tie or a handover, so a waiting call probes for a holder before it reports `contended`.
+    /// At that moment, the lock may have no holder, because clients have split the votes or the nodes are just
+    /// handing it over. So a waiting call asks the nodes whether there is a holder before it reports `contended`.
     mutating func endWait(_ failure: AcquireFailure, _ step: inout Step) {
         if failure == .unreachable || (failure == .contended && isInOutage(step)) { return endWaitInOutage(&step) }
         guard parameters.waits, parameters.giveUpAt != nil, failure == .contended else { return end(failure, &step) }
@@ -48,18 +50,22 @@ extension LeaseMachine {
         probeHolders(&step)
     }
 
-    /// Whether the call does not wait for a holder, and retries only because it was refused and found none.
+    /// Whether a call that does not wait for a holder is retrying only because competing clients split the votes:
+    /// it was refused, but found that nobody holds the lock.
     var isBreakingTie: Bool { !parameters.waits && lastFailure == .contended }
 
-    /// Gives a call half an attempt timeout to break a tie, even if a silent node has used up the time of its attempt.
+    /// Postpones a call's deadline to at least half an attempt timeout from now. The call can then retry after
+    /// competing clients have split the votes, even if an unresponsive node has used up the time of its attempt.
     mutating func leaveTimeToBreakTie(at now: Instant) { giveUp(notBefore: now + parameters.attemptTimeout / 2) }
 
-    /// When to end a tie-breaking round that a quorum has answered without deciding it.
+    /// When to stop waiting for the remaining nodes, if competing clients have split the votes and a quorum has
+    /// answered without deciding the request.
     ///
-    /// The remaining nodes may be silent, and the quorum is enough for the next round.
+    /// The remaining nodes may never answer, and the quorum that did is enough for the next try.
     func deadlineForStragglers(at now: Instant) -> Instant { now + parameters.attemptTimeout / 8 }
 
-    /// Reads the lock's key on every node. The reads follow the rollback on each connection, so our own keys are gone.
+    /// Reads the lock's key on every node, to find out whether any client holds the lock. The reads follow the
+    /// failed attempt's rollback on each connection, so that attempt's own keys are gone.
     mutating func probeHolders(_ step: inout Step) {
         let nodes = reachableVoters(step)
         let deadline = min(step.now + parameters.attemptTimeout, parameters.giveUpAt ?? .distantFuture)
@@ -68,7 +74,8 @@ extension LeaseMachine {
         decide(probe, &step)
     }
 
-    /// Acts on a probe after each answer: gives up if a client has a quorum, and retries if none can have one.
+    /// Checks the nodes' answers so far about who has the lock's key. The call gives up if one client has it on a
+    /// quorum, and retries after a backoff if no client can have.
     mutating func decide(_ probe: HolderProbe, _ step: inout Step) {
         let largestShare = probe.largestShare
         if largestShare >= parameters.quorum.needed {

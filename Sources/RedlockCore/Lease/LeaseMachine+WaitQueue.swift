@@ -13,7 +13,8 @@
 /// holds it without sending anything. If only node 1 had chosen B, B would renew its entry after two round trips. That
 /// returns node 1's vote, and every node then serves its head again.
 extension LeaseMachine {
-    /// The first renewal interval of a client that has to poll, because too few nodes can notify it of a handover.
+    /// How soon a lease first renews its entry in the nodes' wait queues if its client has to poll, because too few
+    /// nodes can notify it when they hand it the lock.
     private static let firstPollingInterval = Nanoseconds.milliseconds(10)
 
     // MARK: The local queue
@@ -24,13 +25,15 @@ extension LeaseMachine {
         state = .queuedLocally
     }
 
-    /// When a locally queued lease must be woken: at the call's deadline, and in between to follow the nodes' health.
+    /// When a lease that waits behind other calls of its client must be woken: at the call's deadline and, with a
+    /// `waitingForNodes` limit, periodically before that to check whether enough nodes can vote.
     var wakeAtInLocalQueue: Instant? {
         guard parameters.waitingForNodes != nil else { return parameters.giveUpAt }
         return min(parameters.giveUpAt ?? .distantFuture, nextHealthReview)
     }
 
-    /// Ends a locally queued call if its deadline has come. It has sent nothing, so the nodes' health decides its error.
+    /// Ends a call that waits behind other calls of its client, if its deadline has come. It has sent nothing, so
+    /// its error is `unreachable` if too few nodes can vote now, and `contended` otherwise.
     mutating func wakeInLocalQueue(_ step: inout Step) {
         followNodeHealth(&step)
         guard let giveUpAt = parameters.giveUpAt, step.now >= giveUpAt else { return }
@@ -50,7 +53,8 @@ extension LeaseMachine {
 
     // MARK: The nodes' queues
 
-    /// Enqueues at the nodes, or falls back to a plain attempt if too few allow that, as when ACL permissions are missing.
+    /// Joins the lock's wait queue on the nodes. If fewer than a quorum allow that, as when ACL permissions are
+    /// missing, requests the lock without queueing instead.
     mutating func enqueueOrAttempt(_ token: LockToken, _ step: inout Step) {
         let nodesWithQueue = step.availability.canEnqueue.intersection(parameters.quorum.everyone)
         if nodesWithQueue.count >= parameters.quorum.needed {
@@ -94,7 +98,8 @@ extension LeaseMachine {
         parameters.quorum.everyone.intersection(step.availability.reachable).intersection(step.availability.voters)
     }
 
-    /// Counts a node's handover as its vote. Only the current token counts, because earlier ones were released (L1).
+    /// Counts a node's message that it has handed the lock to this lease as that node's vote. Only a handover to
+    /// the lease's current token counts, because its earlier tokens were released (L1).
     mutating func receiveHandover(from node: NodeID, _ token: LockToken, _ vote: Vote, _ step: inout Step) {
         switch state {
         case .queuedAtNodes(var entry) where entry.attempt.token == token:
@@ -109,16 +114,18 @@ extension LeaseMachine {
         }
     }
 
-    /// Renews the queue entry at once, so that the node that announced a handover grants the lock in a reply.
+    /// Renews the lease's entry in the nodes' wait queues at once, so that a node that has announced handing over
+    /// the lock grants it in a reply.
     ///
-    /// Queue entries and messages are replicated, so on a node that fails over, the message may come from a server of
-    /// another term (F4).
+    /// This is for a node whose primary server can be replaced by a replica. Queue entries and Pub/Sub messages are
+    /// replicated, so the announcement may come from a former primary, or from before a restart (F4).
     mutating func claimHandover(to token: LockToken, with fresh: LockToken, _ step: inout Step) {
         guard case .queuedAtNodes(let entry) = state, entry.attempt.token == token else { return }
         renew(entry, fresh, &step)
     }
 
-    /// Acts on a queue entry's tally after each answer or handover.
+    /// Checks the votes for a lease in the nodes' wait queues after each reply or handover of the lock, and decides
+    /// whether the lease gets the lock, keeps waiting, or has failed to enqueue.
     mutating func decide(_ entry: QueueEntry, _ step: inout Step) {
         var entry = entry
         let round = entry.attempt.round
@@ -142,10 +149,10 @@ extension LeaseMachine {
         }
     }
 
-    /// Why an enqueue round can no longer reach a quorum.
+    /// The failure to record when a request to join the nodes' wait queues can no longer reach a quorum.
     ///
-    /// Nodes that answer with errors, as after a restart or without the ACL permissions for the queue, say nothing about
-    /// the lock. So the previous failure stands, unless it was a timeout and the nodes now answer.
+    /// Nodes that answer with errors, as after a restart or without the ACL permissions for the queue, say nothing
+    /// about the lock. So the previous failure stands, unless it was a timeout and the nodes now answer.
     private func failure(ofLostEnqueue round: VotingRound, _ step: Step) -> AcquireFailure {
         if round.failed.isEmpty || isInOutage(step) { return .unreachable }
         let previousRoundTimedOut = lastTally?.failed.isEmpty == true
@@ -183,17 +190,19 @@ extension LeaseMachine {
 
     // MARK: Intervals
 
-    /// How long to wait for the other nodes after the first one has handed the lock over. Doubles with each split.
+    /// How long a queued lease waits for the other nodes after the first one has handed it the lock. The time
+    /// doubles whenever such a wait ends with fewer than a quorum.
     ///
-    /// After that time the entry is renewed, and every node serves its head again. All nodes have the same order, so a
-    /// split ends with one client.
+    /// After that time the lease renews its queue entry, and every node hands the lock to the head of its queue
+    /// again. All nodes have the same order, so they end up choosing the same client.
     private mutating func splitTimeout(of entry: QueueEntry) -> Nanoseconds {
         let base = max(.milliseconds(2), (entry.roundTrip ?? .zero) * 2)
         let timeout = base.doubled(times: min(entry.splits, 20))
         return random(from: timeout / 2, to: timeout * 3 / 2)
     }
 
-    /// How long a new queue entry is left alone. A client that gets no handover messages must poll, and so renews sooner.
+    /// How long until a lease renews its new entry in the nodes' wait queues. A client that the nodes cannot notify
+    /// when they hand it the lock must poll, and so renews sooner.
     private mutating func renewalInterval(isSubscribed: Bool, isFirstEntry: Bool) -> Nanoseconds {
         if isSubscribed { return random(from: longestRenewalInterval / 2, to: longestRenewalInterval) }
         let shortest = min(Self.firstPollingInterval, longestPollingInterval)
@@ -201,10 +210,11 @@ extension LeaseMachine {
         return random(from: shortest, to: longestPollingInterval)
     }
 
-    /// The longest renewal interval of a subscribed client.
+    /// The longest time between two renewals of an entry in the nodes' wait queues, for a client that the nodes
+    /// notify by Pub/Sub when they hand it the lock.
     ///
-    /// Each renewal costs every node work, and a thousand clients may wait. On the other hand, the entry's age is lost
-    /// from the lease's validity, and nodes drop an entry after two seconds.
+    /// Each renewal costs every node work, and a thousand clients may wait. On the other hand, the entry's age is
+    /// lost from the lease's validity, and nodes drop an entry after two seconds.
     private var longestRenewalInterval: Nanoseconds {
         max(min(parameters.renewal * 3, parameters.ttl / 20), longestPollingInterval * 2)
     }

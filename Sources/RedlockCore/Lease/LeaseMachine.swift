@@ -24,24 +24,27 @@ package struct LeaseMachine: Hashable, Sendable {
     var isHeadOfLocalQueue = false
     /// The current outage, during which too few nodes can vote. Tracked only if the call has a `waitingForNodes` limit.
     package internal(set) var outage: Outage?
-    /// The earliest instant at which a new outage can have begun for this lease.
+    /// The earliest instant from which a new outage (too few nodes can vote) may be counted for this lease.
     ///
-    /// While queued at the nodes, this is when a quorum last answered, or when the first request was sent. While
-    /// queued locally, it is when the lease last read the nodes' health.
+    /// While the lease is in the nodes' wait queues, this is when a quorum last answered, or when the first request
+    /// was sent. While it waits behind other calls of its client, it is when the lease last checked the nodes'
+    /// health.
     var lastContactAt = Instant.distantPast
     var jitter = Jitter(seed: 0)
-    /// The ID of the next round. A machine that reuses this one's slot continues from it.
+    /// The ID of the lease's next request to the nodes. A later lease that reuses this lease's ID continues
+    /// numbering from here, so that it never takes a late reply for its own.
     package private(set) var nextNumber: RoundID
 
-    /// Creates an idle machine.
+    /// Creates the state machine of a lease that has not been requested yet.
     ///
-    /// - Parameter firstRound: the ID of the first round. Machines whose replies could be confused must not share IDs.
+    /// - Parameter firstRound: the ID of its first request to the nodes. Machines whose replies could be confused
+    ///   must not share IDs.
     package init(parameters: LeaseParameters, firstRound: RoundID = RoundID(0)) {
         self.parameters = parameters
         self.nextNumber = firstRound
     }
 
-    /// Sets the ID of the first round. Has no effect once the machine has started.
+    /// Sets the ID of the lease's first request to the nodes. Has no effect once the lease has been requested.
     package mutating func begin(at firstRound: RoundID) {
         guard case .idle = state else { return }
         nextNumber = firstRound
@@ -49,7 +52,8 @@ package struct LeaseMachine: Hashable, Sendable {
 
     // MARK: Events
 
-    /// The context of one transition: its inputs besides the event, and the effects that it has produced so far.
+    /// What a lease's state machine works with while it handles one event: the current time, the nodes that accept
+    /// requests, and the effects that it has produced so far.
     struct Step {
         let now: Instant
         let availability: NodeAvailability
@@ -92,7 +96,8 @@ package struct LeaseMachine: Hashable, Sendable {
         return status
     }
 
-    /// Counts a vote if its round is still open, and acts on the round's outcome.
+    /// Counts a node's vote if the lease still waits for votes on that request, and moves the lease to its next
+    /// state if the vote decides the request.
     mutating func count(_ vote: Vote, of node: NodeID, in id: RoundID, _ step: inout Step) {
         switch state {
         case .voting(var attempt) where attempt.round.id == id:
@@ -122,7 +127,8 @@ package struct LeaseMachine: Hashable, Sendable {
         }
     }
 
-    /// Handles the deadline of the current state, if it has come.
+    /// Does what is due when a lease's timer fires, such as timing out an attempt, retrying, or extending. Does
+    /// nothing if the deadline of the lease's state has not come.
     private mutating func wake(_ fresh: LockToken, _ step: inout Step) {
         switch state {
         case .voting(let attempt) where step.now >= attempt.deadline, .raising(let attempt, _) where step.now >= attempt.deadline:
@@ -145,7 +151,8 @@ package struct LeaseMachine: Hashable, Sendable {
 
     // MARK: Rounds
 
-    /// Opens a round. If `nodes` are too few for a quorum, the round asks nobody and is lost at once.
+    /// Creates the tally for a new request to `nodes`. If they are too few for a quorum, no node is asked and the
+    /// request counts as failed at once.
     mutating func openRound(asking nodes: NodeSet, fenced: Bool = false, isInWaitQueue: Bool = false) -> VotingRound {
         let quorum = parameters.quorum
         let asked = nodes.count < quorum.needed ? .empty : nodes
@@ -180,7 +187,8 @@ package struct LeaseMachine: Hashable, Sendable {
 
     mutating func giveUp(at instant: Instant) { parameters.giveUpAt = instant }
 
-    /// Turns a waiting call into one that does not wait, and gives it one attempt timeout to break a tie.
+    /// Stops a call's wait for the lock's holder, and gives the call one more attempt timeout to retry in case
+    /// competing clients have split the votes and nobody holds the lock.
     mutating func stopWaiting() {
         parameters.waits = false
         parameters.queues = false

@@ -3,7 +3,8 @@ package struct LeaseParameters: Hashable, Sendable {
     /// The time to live of the lease's keys, in whole milliseconds as Redis counts it.
     package var ttl: Nanoseconds
     package var drift = DriftBound()
-    /// How long one round may wait for votes. A round also ends with the validity that it asks for.
+    /// How long one request to the nodes may wait for their votes. The wait also ends when the validity that the
+    /// request asks for would be over.
     package var attemptTimeout: Nanoseconds
     package var retry = RetrySchedule()
     /// How long before the end of validity the holder is told to stop.
@@ -12,7 +13,8 @@ package struct LeaseParameters: Hashable, Sendable {
     package var giveUpAt: Instant?
     /// How long the call tolerates an outage, which then does not count as waiting; nil if outages use up the waiting time.
     package var waitingForNodes: Nanoseconds?
-    /// Whether the call waits for another holder. If not, it retries only after broken connections and ties.
+    /// Whether the call waits while another client holds the lock. If not, it retries only after a broken
+    /// connection, or if competing clients have split the votes so that nobody got the lock.
     package var waits = true
     /// Whether a refused lease joins the wait queue. If not, it retries after random backoffs.
     package var queues = false

@@ -2,8 +2,9 @@
 package struct NodeAvailability: Hashable, Sendable {
     /// The nodes that have capacity for new attempts.
     package var canAttempt: NodeSet
-    /// The nodes that accept extensions, raises, probes and queue renewals. These have reserved capacity, so that a
-    /// flood of new attempts cannot cost a lease.
+    /// The nodes that accept the requests of leases under way: extensions, larger fencing tokens, reads of a lock's
+    /// key, and renewals of wait queue entries. These requests have reserved capacity, so that a flood of new
+    /// attempts cannot cost a lease.
     package var reachable: NodeSet
     /// The nodes whose votes for a new lock count.
     ///
@@ -11,12 +12,13 @@ package struct NodeAvailability: Hashable, Sendable {
     package var voters: NodeSet
     /// The nodes that allow this client to join their wait queues.
     package var canEnqueue: NodeSet
-    /// The nodes on which this client is subscribed to handovers. The other nodes must be polled.
+    /// The nodes that notify this client by Pub/Sub when they hand it a lock. The other nodes must be polled.
     package var subscribed: NodeSet
     /// When the current outage began, during which too few nodes can vote; nil if there is none.
     package var outageSince: Instant?
 
-    /// Creates an availability in which these nodes accept every kind of request, and the others none.
+    /// Creates a `NodeAvailability` in which the given nodes accept every kind of request, and the other nodes
+    /// accept none.
     package init(_ nodes: NodeSet) {
         canAttempt = nodes
         reachable = nodes

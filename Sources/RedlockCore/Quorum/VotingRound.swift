@@ -6,7 +6,8 @@ package struct RoundID: Hashable, Sendable {
 
     package var next: RoundID { RoundID(number &+ 1) }
 
-    /// Compares two IDs by serial number arithmetic, because they wrap around.
+    /// Whether this request ID was allocated before `other`. Uses serial number arithmetic, because the IDs wrap
+    /// around.
     func isBefore(_ other: RoundID) -> Bool { Int32(bitPattern: number &- other.number) < 0 }
 }
 
@@ -16,7 +17,7 @@ package struct RoundID: Hashable, Sendable {
 package struct VotingRound: Hashable, Sendable {
     /// The largest fencing token that the granting nodes proposed.
     package private(set) var fence: UInt64 = 0
-    /// The nodes that proposed `fence`, and so have stored it.
+    /// The nodes that proposed the largest fencing token, `fence`, and so have already stored it.
     package private(set) var fenceHolders = NodeSet.empty
 
     /// The nodes to which the round's request was written.
@@ -25,7 +26,7 @@ package struct VotingRound: Hashable, Sendable {
     package private(set) var refused = NodeSet.empty
     package private(set) var failed = NodeSet.empty
     package private(set) var unknown = NodeSet.empty
-    /// The subset of `failed` that is quarantined, so that no client counts those votes.
+    /// The nodes that count as `failed` because they are quarantined, so that no client counts their votes.
     package private(set) var ignored = NodeSet.empty
 
     package let id: RoundID
@@ -64,7 +65,8 @@ package struct VotingRound: Hashable, Sendable {
     /// without queueing it.
     package var mayHold: NodeSet { isInWaitQueue ? asked : asked.subtracting(refused) }
 
-    /// Whether so many nodes are down or have failed that no quorum can answer. If not, a lost round met other clients' keys.
+    /// Whether so many nodes are down or have answered with errors that no quorum can vote on this request. If the
+    /// request failed although this is false, other clients' keys were in its way.
     package var isOutage: Bool { quorum.nodes - granted.count - refused.count - outstanding.count > quorum.spare }
 
     package mutating func record(_ vote: Vote, from node: NodeID) {
@@ -99,7 +101,8 @@ package struct VotingRound: Hashable, Sendable {
     /// Whether the missing answers can still complete a quorum of refusals.
     package var mayBeRefusedByQuorum: Bool { refused.count + outstanding.count >= quorum.needed }
 
-    /// Closes the round at its deadline. Nodes that have not answered count as `unknown`.
+    /// Ends the wait for votes on a request whose deadline has come. Nodes that have not answered count as
+    /// `unknown`.
     package mutating func close() {
         unknown = unknown.union(outstanding)
     }

@@ -58,7 +58,8 @@ extension Nanoseconds: CustomStringConvertible {
 }
 
 extension Nanoseconds {
-    /// The nearest span to `duration`, rounded down to whole nanoseconds and clamped to about ±292 years.
+    /// Converts a `Duration` to nanoseconds, dropping any fraction of a nanosecond and clamping to about ±292
+    /// years.
     package init(_ duration: Duration) {
         let (seconds, attoseconds) = duration.components
         self.init(saturating(seconds.saturatingProduct(1_000_000_000), plus: attoseconds / 1_000_000_000))

@@ -7,7 +7,8 @@ package struct RetrySchedule: Hashable, Sendable {
     /// The upper bound of the delay after any number of failures.
     package let cap: Nanoseconds
 
-    /// Creates a schedule. Both bounds are raised to a microsecond, because a delay of zero would retry in a busy loop.
+    /// Creates a backoff schedule. `base` and `cap` are raised to at least a microsecond, because a delay of zero
+    /// would retry in a busy loop.
     package init(base: Nanoseconds = .milliseconds(1), cap: Nanoseconds = .milliseconds(200)) {
         self.base = max(base, Nanoseconds(1_000))
         self.cap = max(cap, Nanoseconds(1_000))

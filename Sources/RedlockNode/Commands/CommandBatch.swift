@@ -1,28 +1,32 @@
 package import NIOCore
 package import RedlockCore
 
-/// The lock requests that a coordinator produces in one tick, encoded once for all nodes.
+/// The lock requests that a coordinator produces in one pass on its event loop, encoded once for all nodes.
 ///
-/// Consecutive requests to the same set of nodes form a run, and each node is sent its runs in order. Usually all
-/// requests go to all nodes. One write for each command would cost 6 to 8 times the CPU.
+/// Consecutive requests to the same set of nodes form a *run*, and each node is sent its runs in order. Usually
+/// all requests go to all nodes. One write for each command would cost 6 to 8 times the CPU.
 ///
-/// Each request is stored with its ticket, so the replies that a connection expects always match the bytes it wrote.
+/// Each request is stored with its `NodeTicket`, the record that says how to interpret the reply. So the
+/// replies that a connection expects always match the bytes it wrote.
 package struct CommandBatch {
     /// Consecutive requests of a batch that go to the same nodes.
     package struct Run {
         package let nodes: NodeSet
         /// The position of the encoded requests in the batch's `buffer`.
         package var bytes: Range<Int>
-        /// The position of the requests' tickets in the batch's `tickets`, in the order of the bytes.
+        /// The range of the batch's `tickets` that holds the records of these requests, in the order in which the
+        /// requests are encoded.
         package var tickets: Range<Int>
-        /// Whether any request of the run is a step in acquiring a new lock.
+        /// Whether any of these consecutive requests is a step in acquiring a new lock.
         var asksForLocks = false
-        /// The end of the `TIME` command that follows the run in the buffer, or 0 if none follows.
+        /// The offset in the batch's buffer at which the `TIME` command after these requests ends, or 0 if none follows
+        /// them.
         var clockEnd = 0
-        /// The end of the `INFO replication` command that follows that `TIME`, or 0 if none follows.
+        /// The offset in the batch's buffer at which the `INFO replication` command after these requests and their
+        /// `TIME` ends, or 0 if none follows them.
         var mastershipEnd = 0
-        /// Whether the run has reached its size limit. A full run is flushed by itself, so that the server works on it
-        /// while the client writes the next one.
+        /// Whether this group of consecutive requests has reached its size limit. A full group is flushed by itself, so
+        /// that the server works on it while the client writes the next one.
         var isFull: Bool { tickets.count >= Self.requestLimit }
 
         private static let requestLimit = 256
@@ -31,7 +35,8 @@ package struct CommandBatch {
     package private(set) var buffer: ByteBuffer
     package private(set) var runs: [Run] = []
     package private(set) var tickets: [NodeTicket] = []
-    /// The bytes that follow every token on the wire: a space and the holder's name, or nothing.
+    /// The bytes that are appended to every lock token that is sent to a node: a space and the holder's name, or
+    /// nothing if the holder has no name.
     private let suffix: [UInt8]
     private let usesScripts: Bool
 
@@ -49,10 +54,11 @@ package struct CommandBatch {
 
     package var isEmpty: Bool { runs.isEmpty }
 
-    /// Appends `TIME` and `INFO replication` to the last run, if that run acquires locks.
+    /// Appends `TIME` and `INFO replication` after the batch's last group of requests, if that group acquires
+    /// locks.
     ///
-    /// A grant counts only after the node's clock and role are verified (Protocol.md#votes). Without these commands in
-    /// the batch, each connection would need another write for them.
+    /// A grant counts only after the node's clock and role are verified (Protocol.md#votes). Without these commands
+    /// in the batch, each connection would need another write for them.
     package mutating func end() {
         guard let last = runs.indices.last, runs[last].asksForLocks, runs[last].clockEnd == 0 else { return }
         buffer.writeBytes(Self.clock)
@@ -231,7 +237,8 @@ package struct CommandBatch {
         }
     }
 
-    /// Appends one command of at most `capacity` bytes to the last run, or to a new run if it does not belong there.
+    /// Appends one command of at most `capacity` bytes to the batch. It joins the last group of requests, or starts
+    /// a new group if that one is full or goes to other nodes.
     private mutating func write(to nodes: NodeSet, _ ticket: NodeTicket, capacity: Int, _ body: (inout RESPWriter) -> Void) {
         if runs.last?.nodes != nodes || runs.last?.isFull == true {
             end()

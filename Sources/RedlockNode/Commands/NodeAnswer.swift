@@ -29,8 +29,8 @@ package struct NodeAnswer: Hashable, Sendable {
 
 /// The translation of replies into votes. No other code interprets what a reply says about a lock.
 extension NodeAnswer {
-    /// Interprets the reply on `tape` to the request of `ticket`. Sets `fault` if the reply is an error or is
-    /// malformed, and leaves it unchanged otherwise.
+    /// Translates a node's parsed reply (`tape`) to the lock request that `ticket` describes into a vote. Sets
+    /// `fault` if the reply is an error or is malformed, and leaves it unchanged otherwise.
     init(_ ticket: NodeTicket, reply tape: borrowing ReplyTape, fault: inout NodeFault?) {
         self.ticket = ticket
         if ticket.kind == .probeHolder, let value = Self.value(tape) {

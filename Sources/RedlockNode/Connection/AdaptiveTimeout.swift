@@ -8,7 +8,8 @@ import RedlockCore
 struct AdaptiveTimeout: Sendable {
     /// Timeouts grow to at most 32 times their length, which for connecting is half of an ordinary quarantine.
     private static let maxDoublings = 5
-    /// How long one doubling, or one late timer, is remembered.
+    /// How long a doubling of the node's timeouts stays in effect, and how long a timer that fired late is
+    /// remembered.
     private static let decayInterval = Nanoseconds.seconds(10)
     /// A timer that is later than this shows that the process is starved or was paused.
     private static let significantLateness = Nanoseconds.milliseconds(100)
@@ -16,7 +17,7 @@ struct AdaptiveTimeout: Sendable {
     /// How often the timeouts were doubled, as of `lastDoubledAt`.
     private var doublings = 0
     private var lastDoubledAt = Instant(nanoseconds: 0)
-    /// The greatest lateness in the current series of late timers, and when the last of them ran.
+    /// The longest delay among this process's recent late timers, and when the last of them fired.
     private var lateTimer: (by: Nanoseconds, at: Instant)?
 
     /// The factor by which the node's timeouts are stretched: a power of two from 1 to 32.

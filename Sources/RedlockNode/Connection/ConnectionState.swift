@@ -8,13 +8,13 @@ import NIOCore
 enum ConnectionState {
     /// The client has not been started.
     case idle
-    /// A connection is being made, including TLS and handshake. It is nil while the credentials provider or a
-    /// lookup is awaited.
+    /// A connection is being made, including TLS and handshake. The value is nil while the client waits for the
+    /// credentials provider, or for the address of a failover node's primary.
     case connecting(NodeConnection?)
     /// The handshake is done, and the connection takes requests.
     case up(NodeConnection)
     /// The first connection still takes requests while a second is being made to take its place. The second is nil
-    /// while the credentials provider or a lookup is awaited.
+    /// while the client waits for the credentials provider, or for the address of a failover node's primary.
     case replacing(NodeConnection, with: NodeConnection?)
     /// The last connection has failed, and this timer starts the next one.
     case backingOff(Scheduled<Void>)
@@ -33,7 +33,8 @@ enum ConnectionState {
         if case .replacing = self { true } else { false }
     }
 
-    /// Whether the next connection is not opened yet, because the credentials provider or a lookup is awaited.
+    /// Whether the next connection is not opened yet, because the client waits for the credentials provider or for
+    /// the address of a failover node's primary.
     var awaitsCredentials: Bool {
         switch self {
         case .connecting(nil), .replacing(_, with: nil): true

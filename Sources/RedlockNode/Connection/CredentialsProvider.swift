@@ -8,7 +8,8 @@ import Synchronization
 /// its timeout. Cancellation cannot force it to end, so no second call begins before the first has returned: a closure
 /// that hangs costs one task. Credentials that arrive too late for one connection serve the next, if that follows soon.
 final class CredentialsProvider: @unchecked Sendable {
-    /// Called on the event loop: with nil if `latest` can be used, and otherwise with the reason why not.
+    /// Receives the outcome of a request for credentials, on the event loop: nil if the credentials in `latest` can
+    /// be used, and otherwise the reason why not.
     typealias Completion = (NodeFault?) -> Void
 
     /// How long credentials that arrived after their timeout are kept for the next connection.
@@ -16,7 +17,8 @@ final class CredentialsProvider: @unchecked Sendable {
 
     /// The credentials that the user's closure returned last.
     private(set) var latest: NodeEndpoint.Credentials?
-    /// Until this deadline, one connection may use `latest` without a new call, because it arrived late and is unused.
+    /// Until this deadline, one connection may use the credentials in `latest` without calling the user's closure
+    /// again, because they arrived after their timeout and are still unused.
     private var isFreshUntil = NIODeadline.distantPast
 
     private let provider: @Sendable () async throws -> NodeEndpoint.Credentials
@@ -25,10 +27,11 @@ final class CredentialsProvider: @unchecked Sendable {
     private let runUserCode: @Sendable (@escaping @Sendable () -> Void) -> Void
     /// The task that runs the user's closure; nil while no call is under way.
     private var call: Task<Void, Never>?
-    /// The completion that awaits `call`; nil once it has timed out.
+    /// The handler that waits for the user's closure to return credentials; nil once the call has timed out.
     private var completion: Completion?
     private var timeoutTimer: Scheduled<Void>?
-    /// Atomic because `call` reads it off the event loop, which may have shut down by the time the closure returns.
+    /// Whether the credentials provider was closed. It is atomic because the task that runs the user's closure
+    /// reads it off the event loop, which may have shut down by the time the closure returns.
     private let isClosed = Atomic(false)
 
     init(
@@ -41,7 +44,7 @@ final class CredentialsProvider: @unchecked Sendable {
         self.runUserCode = runUserCode
     }
 
-    /// Updates `latest` for a new connection, and calls `completion` within `timeout`.
+    /// Fetches the credentials for a new connection into `latest`, and calls `completion` within `timeout`.
     func refresh(within timeout: Nanoseconds, then completion: @escaping Completion) {
         if eventLoop.now < isFreshUntil {
             isFreshUntil = .distantPast
@@ -94,7 +97,7 @@ final class CredentialsProvider: @unchecked Sendable {
         waiting?(fault)
     }
 
-    /// Cancels the call that is under way, if any. Its completion is never called.
+    /// Cancels the running call of the user's credentials closure, if any. Its completion handler is never called.
     func close() {
         isClosed.store(true, ordering: .releasing)
         completion = nil
@@ -102,7 +105,8 @@ final class CredentialsProvider: @unchecked Sendable {
         cancelCall()
     }
 
-    /// Cancels the task off the event loop, because its cancellation handlers are user code, too.
+    /// Cancels the task that runs the user's credentials closure. This happens off the event loop, because the
+    /// task's cancellation handlers are user code, too.
     private func cancelCall() {
         if let call { runUserCode { call.cancel() } }
     }

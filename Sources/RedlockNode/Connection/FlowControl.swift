@@ -5,25 +5,29 @@ import RedlockCore
 ///
 /// In all functions, `load` is the connection's `RequestPipeline.load`.
 struct FlowControl {
-    /// Requests that leases depend on may fill this many times the limit, so a flood of new attempts cannot cost a
-    /// lease.
+    /// The factor by which extensions and other requests that leases depend on may exceed the limit on unanswered
+    /// requests, so that a flood of new attempts cannot cost a lease.
     private static let leaseLimitFactor = 4
-    /// A smaller configured limit is raised to this value for the requests that leases depend on.
+    /// The least limit on unanswered requests from which the higher limit for extensions, and for other requests
+    /// that leases depend on, is computed. A smaller configured limit is raised to this value for that purpose.
     private static let smallestLimitForLeases = 64
     /// How many attempts a node is expected to answer in time before its throughput has been measured.
     private static let initialWindow = 64
-    /// How many attempts are worth trying, however slow the node was.
+    /// The least number of lock attempts that a node is expected to answer in time, however slow its measured
+    /// throughput is.
     private static let smallestWindow = 16
-    /// Longer spans are cut to this, so the arithmetic cannot overflow.
+    /// The longest time span for which a node's throughput is extrapolated. Longer spans are cut to this, so the
+    /// arithmetic cannot overflow.
     private static let longestSpan = Nanoseconds.seconds(60)
 
     /// How many requests may be unanswered before new attempts skip the node (`NodeClientOptions.inFlightLimit`).
     let limit: Int
 
-    /// How many more attempts to acquire a lock fit under the limit.
+    /// How many more attempts to acquire a lock fit under the node's limit on unanswered requests.
     func capacity(load: Int) -> Int { max(limit - load, 0) }
 
-    /// Whether extensions, and second rounds for fencing tokens, fit under their higher limit.
+    /// Whether the node's limit on unanswered requests leaves room for extensions, and for requests that raise a
+    /// fencing counter. These have a higher limit than new attempts.
     func acceptsLeaseRequests(load: Int) -> Bool {
         load < max(limit, Self.smallestLimitForLeases) * Self.leaseLimitFactor
     }
@@ -52,17 +56,19 @@ struct ThroughputSampler {
     }
 
     private struct Measurement {
-        /// How many replies the node owed when the followed request was written, including the reply to that request.
+        /// How many replies the node owed when the request that is being timed was written, including the reply to that
+        /// request.
         let replies: Int
         let start: Instant
         var remaining: Int
     }
 
-    /// The last complete sample; nil before the first.
+    /// The last complete measurement of the node's throughput; nil before the first.
     private(set) var latest: Sample?
     private var current: Measurement?
 
-    /// Follows the last of `unanswered` requests, unless another request is being followed.
+    /// Starts to measure the node's throughput by timing the last of its `unanswered` requests, unless a
+    /// measurement is already running.
     mutating func beginSampleIfIdle(unanswered: Int, at now: Instant) {
         if current == nil { current = Measurement(replies: unanswered, start: now, remaining: unanswered) }
     }

@@ -77,9 +77,10 @@ struct Handshake {
         return "\(LockKey.inboxPrefix)\(digits)"
     }
 
-    /// Takes the reply to the next command.
+    /// Checks the reply to the next command of the connection's handshake.
     ///
-    /// - Returns: the server's identity after the last reply; nil before that, and for a bare handshake.
+    /// - Returns: the server's identity after the last reply; nil before that, and for a `bare` handshake, which
+    ///   does not identify the server.
     /// - Throws: if the reply shows that the connection cannot be used.
     mutating func receive(_ reply: RESPValue, at now: Instant) throws(NodeFault) -> ServerIdentity? {
         guard nextStep < steps.count else { throw NodeFault(.protocolViolation, "sent a reply to nothing") }
@@ -135,7 +136,7 @@ struct Handshake {
         return prefixes.contains { text.hasPrefix($0) } ? NodeFault(errorReply: text) : nil
     }
 
-    /// The fault for an error reply to a required step, with the remedy where one is known.
+    /// The fault for an error reply to a required command of the handshake, with the remedy where one is known.
     private func fault(of step: Step, _ text: String) -> NodeFault {
         let shown = NodeFault.safe(text)
         // Only NOPERM is cured by more ACL permissions, so only then are they advised.

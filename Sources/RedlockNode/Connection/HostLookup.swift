@@ -53,7 +53,8 @@ final class HostLookup: Resolver, Sendable {
         return waiting.withLock { $0[key(host: host, port: port)] != nil }
     }
 
-    /// Fails this lookup and detaches it from the query, which may outlive the event loop. Called on the event loop.
+    /// Fails this DNS lookup and detaches it from the shared resolver query, which may outlive the event loop.
+    /// Called on the event loop.
     func cancelQueries() {
         Self.waiting.withLock { waiting in
             for name in waiting.keys { waiting[name]?.removeAll { $0 === self } }

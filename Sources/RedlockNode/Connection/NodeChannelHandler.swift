@@ -16,6 +16,8 @@ final class NodeChannelHandler: ChannelInboundHandler {
     /// How many reads are queued on the event loop. Later reads queue behind them, to keep the bytes in order.
     private var deferredReads = 0
 
+    /// Creates the SwiftNIO handler that forwards a channel's events to `connection`.
+    ///
     /// - Parameter serverName: the name that the server's certificate must have; nil if it is checked for an IP
     ///   address.
     init(_ connection: NodeConnection, awaitsTLS: Bool, serverName: String? = nil) {

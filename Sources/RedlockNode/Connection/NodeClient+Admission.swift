@@ -1,11 +1,14 @@
 import NIOCore
 package import RedlockCore
 
-/// Servers whose votes do not count: their quarantine, and the events that can end it while the client is connected.
+/// The part of `NodeClient` that deals with a server whose votes do not count: it reports the quarantine, and
+/// watches for the events that can end it while the client is connected.
 extension NodeClient {
-    /// The shortest interval between two reads of the admission marker.
+    /// The shortest interval between two reads of the admission marker, the key that can end a server's quarantine
+    /// early.
     private static let shortestMarkPollInterval = Nanoseconds.seconds(1)
-    /// How often a `watched` admission marker is written again.
+    /// How often a client rewrites the key that tells other clients that it has seen the server run for a whole
+    /// quarantine (a `watched` admission marker).
     private static let markRenewalInterval = Nanoseconds.seconds(3600)
 
     /// When the server's votes begin to count; nil if they count already, and `distantFuture` for a former replica.
@@ -21,7 +24,8 @@ extension NodeClient {
     /// How long a grant that arrives at `now` must wait before it counts, because the server's clock was stepped (C4).
     package func grantDelay(at now: Instant) -> Nanoseconds { quarantine.forwardSteps.grantDelay(at: now) }
 
-    /// Reads the admission marker repeatedly, until the quarantine ends or there is a new handshake.
+    /// Polls the admission marker, the key that can end a server's quarantine early, until the quarantine ends or
+    /// there is a new handshake.
     ///
     /// The interval is a tenth of the time since the handshake, and at least a second. That makes some thirty small
     /// commands in a quarantine of a minute.
@@ -37,7 +41,8 @@ extension NodeClient {
         }
     }
 
-    /// Takes the reply to `AdmissionMark.query`. An error reply changes nothing.
+    /// Updates the server's quarantine from the reply to a read of the admission marker, the key that can shorten
+    /// or prolong it. An error reply changes nothing.
     private func receiveAdmissionMark(_ reply: RESPValue) {
         guard let identity else { return }
         if let text = reply.text {
@@ -47,7 +52,8 @@ extension NodeClient {
         }
     }
 
-    /// Writes an admission marker for clients that connect later, if the server's uptime would mislead them.
+    /// Stores a key on the server that tells clients that connect later whether to quarantine it (the admission
+    /// marker), if the server's uptime would mislead them.
     package func publishAdmissionMark() {
         let now = environment.now()
         guard isUp, endpoint.failover == nil, !options.handshakeKind.isListening, let identity else { return }

@@ -7,8 +7,9 @@ extension NodeClient {
     /// The connect timeout elapses in this many timer steps. A pause of this process uses up only one step, and so is
     /// not blamed on the node.
     private static let connectTimeoutSteps: Int64 = 8
-    /// How long a replacement waits after its handshake before it takes over. A slow server answers both connections at
-    /// the same moment, and the old one is then the better choice, because no request on it is lost.
+    /// How long a connection that is to replace a silent one waits after its handshake before it takes over. A slow
+    /// server answers both connections at the same moment, and the old one is then the better choice, because no
+    /// request on it is lost.
     private static let replacementGracePeriod = TimeAmount.milliseconds(5)
 
     /// Connects, and reconnects whenever the connection is lost. May be called from any thread.
@@ -68,7 +69,8 @@ extension NodeClient {
         requestCredentialsAndOpen()
     }
 
-    /// Opens the connection that `state` has a vacancy for, after the credentials provider, if any, has answered.
+    /// Asks the credentials provider, if there is one, and then opens the pending connection: the node's next one,
+    /// or the replacement of a silent one.
     func requestCredentialsAndOpen() {
         guard let credentialsProvider else {
             openNextConnection()
@@ -92,7 +94,8 @@ extension NodeClient {
         }
     }
 
-    /// Opens a connection to where a lookup has led, or without a `location` to the endpoint's own address.
+    /// Opens a connection to the failover primary at `location`, or to the endpoint's own address if `location` is
+    /// nil.
     func openConnection(at location: PrimaryLocation?, lookupStartedAt: Instant) {
         let connection: NodeConnection
         do {

@@ -22,8 +22,8 @@ extension NodeClient {
             roundTrip: quarantine.clock.roundTrip)
     }
 
-    /// Whether the node takes extensions, and second rounds for fencing tokens. These have a higher limit than new
-    /// attempts, so a flood of attempts cannot cost a lease.
+    /// Whether the node can take more extensions, and requests that raise a fencing counter. These have a higher
+    /// limit on unanswered requests than new attempts, so a flood of attempts cannot cost a lease.
     package var acceptsLeaseRequests: Bool {
         guard let connection, isUp, refusal == nil else { return false }
         return flowControl.acceptsLeaseRequests(load: connection.pipeline.load)

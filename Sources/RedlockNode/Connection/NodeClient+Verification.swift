@@ -1,8 +1,10 @@
 package import RedlockCore
 
-/// Checks of the server's clock and role outside of a batch, and clock readings. `VoteVerifier` explains their purpose.
+/// The part of `NodeClient` that checks the server's clock and role on demand, apart from lock requests, and
+/// handles the replies to `TIME`. `VoteVerifier` explains the purpose of the checks.
 extension NodeClient {
-    /// Whether a lock that the server handed over counts on the strength of its proof, without a verification.
+    /// Whether the server time and replication id in a lock handover message rule out a clock step and a spell as a
+    /// replica, so that the handover counts as a vote without another request.
     package func confirms(_ proof: Handover.Proof?) -> Bool {
         guard let proof else { return false }
         return quarantine.confirms(proof, at: environment.now())
@@ -24,9 +26,10 @@ extension NodeClient {
         if isUp { connection?.writeClockCheck(at: now) }
     }
 
-    /// Takes the reply to `TIME`, and notifies the delegate of a clock step.
+    /// Checks the reply to `TIME` for a step of the server's clock, and notifies the delegate if there was one.
     ///
-    /// - Parameter time: nil after an error reply, as when the user lacks the ACL permission. Steps then go undetected.
+    /// - Parameter time: nil after an error reply, as when the user lacks the ACL permission. Steps then go
+    ///   undetected.
     func connectionDidReadClock(_ time: Nanoseconds?, askedAt: Instant, answeredAt now: Instant) {
         roundTrip = now - askedAt
         quarantine.recordAnswer(toRequestSentAt: askedAt)
@@ -48,7 +51,7 @@ extension NodeClient {
 
 /// The closures that wait for a verification of the server's clock and role, oldest first.
 struct VerificationWaiters {
-    /// Clock and role are verified for all votes cast before this instant.
+    /// The server's clock and its role as a primary are verified for all votes that it cast before this instant.
     var verifiedUntil = Instant.distantPast
     private var waiters: [(since: Instant, body: () -> Void)] = []
 
@@ -56,13 +59,15 @@ struct VerificationWaiters {
         waiters.append((since: now, body: body))
     }
 
-    /// Removes and returns the oldest closure, if a verification that began no earlier than its wait is complete.
+    /// Removes and returns the oldest closure that waits for a check of the server's clock and role, if a check
+    /// that began no earlier than its wait is complete.
     mutating func popVerified() -> (() -> Void)? {
         guard let oldest = waiters.first, oldest.since <= verifiedUntil else { return nil }
         return waiters.removeFirst().body
     }
 
-    /// Drops all closures without running them, because their connection has ended.
+    /// Drops all closures that wait for a check of the server's clock and role, without running them, because their
+    /// connection has ended.
     mutating func removeAll() {
         waiters.removeAll()
     }

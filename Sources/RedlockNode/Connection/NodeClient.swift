@@ -53,7 +53,8 @@ package final class NodeClient: @unchecked Sendable {
 
     @exclusivity(unchecked) var quarantine: NodeQuarantine
     @exclusivity(unchecked) var verificationWaiters = VerificationWaiters()
-    /// When this client last wrote an admission marker to the server.
+    /// When this client last wrote the admission marker, the key that tells other clients whether to quarantine the
+    /// server.
     var markPublishedAt = Instant.distantPast
     var failover = FailoverState()
 
@@ -79,7 +80,8 @@ package final class NodeClient: @unchecked Sendable {
         node.failover.subscription = self
     }
 
-    /// Makes a client for one query of a lookup by `node`, to a witness or to the server that the witnesses name.
+    /// Makes a short-lived client for one question in `node`'s search for its primary. It connects to a Sentinel, a
+    /// Cluster node, or the presumed primary itself.
     convenience init(querying address: NodeEndpoint.Address, credentials: NodeEndpoint.Credentials?, beside node: NodeClient) {
         var endpoint = node.endpoint
         endpoint.address = address
@@ -131,7 +133,8 @@ package final class NodeClient: @unchecked Sendable {
         connectionFault ?? refusal ?? quarantine.fault(at: environment.now()) ?? overloadFault
     }
 
-    /// Whether an attempt can expect a vote that counts from this node. A node that gives none may still answer fast.
+    /// Whether an attempt to acquire a lock can expect a vote that counts from this node. A node that is
+    /// quarantined or replies with errors gives none, though it may answer fast.
     package var givesVotes: Bool {
         guard isUp, refusal == nil, connection?.givesVotes == true else { return false }
         // Nodes that were never quarantined skip a clock read.

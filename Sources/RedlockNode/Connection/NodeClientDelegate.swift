@@ -5,8 +5,8 @@ package protocol NodeClientDelegate: AnyObject {
     /// Delivers answers to lock requests, in the order of the requests. The array is empty if other replies have only
     /// freed capacity.
     func node(_ id: NodeID, answered answers: [NodeAnswer])
-    /// Reports that a holder probe found the lock taken, before the probe's answer is delivered. `holder` is nil if the
-    /// holder stored no name.
+    /// Reports who holds a lock, as a GET of its key has found, before the answer to that GET is delivered.
+    /// `holder` is nil if the holder stored no name.
     func node(_ id: NodeID, hasLockOf holder: String?, _ ticket: NodeTicket)
     /// Reports that a lock was refused because another program has a key of that name, which never expires or is not a
     /// string. Called before the refusal is delivered.
@@ -17,7 +17,8 @@ package protocol NodeClientDelegate: AnyObject {
     func nodeChanged(_ id: NodeID, isUp: Bool)
     /// Reports that the node's wall clock was stepped: forward if `step` is positive, back if it is negative.
     func node(_ id: NodeID, clockWasSetBy step: Nanoseconds)
-    /// Reports that a node that fails over is in another term than this client knew, and so pauses.
+    /// Reports that a failover node's primary has changed or restarted since this client last saw it, so that the
+    /// node is quarantined for a while.
     func node(_ id: NodeID, didFailOver status: FailoverStatus)
     /// Delivers the clients of this library that are connected to the node, after `NodeClient.askForClients`.
     func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>)

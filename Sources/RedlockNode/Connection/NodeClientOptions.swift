@@ -25,11 +25,13 @@ package struct NodeClientOptions: Sendable {
     /// How much the rates of the client's and the server's clocks may differ.
     package var drift = DriftBound()
     package var handshakeKind = HandshakeKind.full
-    /// The prefix of all lock keys. It names the term marker of a node that fails over, and chooses the hash slot in a Cluster.
+    /// The prefix of all lock keys. It is also part of the name of the key that records a failover node's current
+    /// primary, and it chooses the hash slot in a Cluster.
     package var keyPrefix = ""
     /// The hash slot whose owner the client connects to in a Cluster; nil for the slot of the locks.
     package var clusterSlot: Int?
-    /// Whether a client with the full handshake applies the failover rules. False only for clients that count no votes.
+    /// Whether a client of a failover node keeps checking that its server is the current primary. It applies only
+    /// with the `full` handshake, and is false only for clients that count no votes.
     package var tracksTerm = true
     /// Whether this is the only node of its configuration, so that its extensions may count during a quarantine (F5).
     package var isOnlyNode = false
@@ -38,7 +40,8 @@ package struct NodeClientOptions: Sendable {
 
     /// What a connection is for, which decides the commands of its `Handshake`.
     package enum HandshakeKind: Hashable, Sendable {
-        /// For locks: identifies the server, loads the scripts and reads the admission marker.
+        /// The handshake of a connection for locks: it identifies the server, loads the scripts, and reads the
+        /// admission marker, the key that can shorten or prolong the server's quarantine.
         case full
         /// For locks without scripts: tests `SET … IFEQ` instead of loading scripts, on a key that begins with
         /// `prefix`.

@@ -6,7 +6,8 @@ extension NodeConnection {
     /// How long a node gets no enqueue requests after it answered one with an error.
     private static let enqueueBackoff = Nanoseconds.seconds(1)
 
-    /// Takes bytes from the transport, and delivers the answers that they complete or verify.
+    /// Parses bytes that have arrived from the server, and delivers the answers to lock requests that are now
+    /// complete and verified.
     package func received(_ bytes: ByteBuffer) {
         guard fault == nil else { return }
         let now = client.environment.now()
@@ -73,7 +74,8 @@ extension NodeConnection {
         if let error { try recordLockError(error, in: reply) }
     }
 
-    /// Reports the holder's name in the reply to a holder probe, if the lock is taken.
+    /// Tells the delegate who holds a lock, from the reply to a GET of the lock's key. Does nothing if the lock is
+    /// free.
     private func reportHolder(in reply: ReplyTape, to ticket: NodeTicket) {
         guard let value = NodeAnswer.value(reply), !value.isEmpty else { return }
         client.delegate?.node(client.id, hasLockOf: LockValue(value).name, ticket)
@@ -144,10 +146,11 @@ extension NodeConnection {
 
     // MARK: Delivery
 
-    /// Passes the handovers, and the answers that `VoteVerifier` has released, to the client's delegate.
+    /// Passes the received lock handovers, and the answers that need no further verification, to the client's
+    /// delegate.
     ///
-    /// - Parameter evenIfEmpty: whether to call the delegate without answers. It is not called so while grants are
-    ///   held.
+    /// - Parameter evenIfEmpty: whether to call the delegate even if there are no answers. Such a call is skipped
+    ///   while grants await verification.
     func deliver(evenIfEmpty: Bool) {
         if !handovers.isEmpty {
             client.delegate?.node(client.id, handed: handovers)

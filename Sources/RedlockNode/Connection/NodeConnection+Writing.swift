@@ -6,7 +6,7 @@ extension NodeConnection {
     private static let clockCheck = ByteBuffer(bytes: CommandBatch.clock)
     private static let clockAndRoleChecks = ByteBuffer(bytes: CommandBatch.clock + CommandBatch.mastership)
 
-    /// Writes and flushes the runs of a batch that go to `node`.
+    /// Writes and flushes those lock requests of a batch that are addressed to `node`.
     func write(_ batch: borrowing CommandBatch, for node: NodeID) {
         let now = client.environment.now()
         for run in batch.runs where run.nodes.contains(node) {
@@ -25,7 +25,8 @@ extension NodeConnection {
         wire?.flush()
     }
 
-    /// Chooses which of the checks that are encoded behind `run` this node gets, and adds them to the pipeline.
+    /// Chooses which of the clock and role checks that follow the lock requests of `run` in the batch are sent to
+    /// this node, and registers them as unanswered requests.
     ///
     /// - Returns: the offset in the batch's buffer at which the bytes for this node end.
     private func addChecks(behind run: CommandBatch.Run, at now: Instant) -> Int {
@@ -45,14 +46,15 @@ extension NodeConnection {
         wire.flush()
     }
 
-    /// Adds the checks of a new verification to the pipeline, and returns which ones the caller must write.
+    /// Begins a verification of the server's clock and role: registers its commands as unanswered requests, and
+    /// returns which ones the caller must write.
     private func beginVerification(at now: Instant) -> VoteVerifier.Checks {
         let checks = verifier.beginVerification(at: now)
         pipeline.append(checks: checks, at: now)
         return checks
     }
 
-    /// Writes `TIME` to monitor the server's clock. Its reply releases no held grant.
+    /// Writes `TIME` only to monitor the server's clock. Its reply does not verify any grant.
     func writeClockCheck(at now: Instant) {
         guard let wire else { return }
         pipeline.append(.clockCheck(sentAt: now, endsVerification: false), at: now)

@@ -30,11 +30,12 @@ package final class NodeConnection {
     var cancelConnecting: (() -> Void)?
     private var isClosed = false
 
-    /// Where the lookup for this connection has led; nil for a plain node.
+    /// The primary of a failover node that this connection was opened to; nil for a node without failover.
     var location: PrimaryLocation?
-    /// When the lookup for this connection began.
+    /// When the client began to look up the failover primary that this connection was opened to.
     var lookupStartedAt = Instant.distantPast
-    /// The connection's term, from when it is in the marker until the connection is activated.
+    /// Tracks when the votes of this connection's failover primary count. It is set once that server is recorded as
+    /// the current primary, and moves to the `NodeClient` when the connection is put into use.
     var newTracker: TermTracker?
 
     // Properties that are used for every reply skip the run-time check for overlapping accesses.
@@ -46,11 +47,13 @@ package final class NodeConnection {
     /// The handover messages that were read and not yet delivered.
     var handovers: [Handover] = []
 
-    /// False while the latest reply to a lock request was an error. Releases do not count, nor do errors of enqueues.
+    /// Whether the node is answering lock requests with votes: false while its latest reply to one was an error.
+    /// Replies to releases are disregarded, and an error from joining the wait queue counts as a vote here.
     @exclusivity(unchecked) var givesVotes = true
     /// When enqueue requests may be sent again after the server answered one with an error.
     @exclusivity(unchecked) var allowsEnqueueFrom = Instant.distantPast
-    /// False once the server has said that this user lacks the ACL permission for the write probe.
+    /// Whether the client may send a harmless `SET` to test that the server accepts writes. False once the server
+    /// has said that this user lacks the ACL permission for it.
     var mayProbeWrites = true
 
     init(client: NodeClient) throws(NodeFault) {

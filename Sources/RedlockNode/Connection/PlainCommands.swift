@@ -16,7 +16,7 @@ final class PlainCommands: @unchecked Sendable {
         self.waiter = waiter
     }
 
-    /// Takes the next reply, and resumes the task after the last one.
+    /// Collects the reply to the next command of the group, and resumes the waiting task after the last reply.
     func receive(_ reply: RESPValue) {
         replies.append(reply)
         if replies.count == count { waiter.take()?.resume(returning: .success(replies)) }

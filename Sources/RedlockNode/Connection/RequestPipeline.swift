@@ -11,9 +11,11 @@ struct RequestPipeline {
         case plain(PlainCommands)
         /// A command of the client itself, with the handler of its reply.
         case query((RESPValue) -> Void)
-        /// `TIME`. It does not end a verification if a role check follows, or if it only monitors the clock.
+        /// A `TIME` request that checks the server's clock. Its reply completes the verification of waiting grants,
+        /// unless a role check follows or the request only monitors the clock.
         case clockCheck(sentAt: Instant, endsVerification: Bool)
-        /// `INFO replication`, which always ends a verification.
+        /// An `INFO replication` request that checks that the server is a primary. It is always the last command in the
+        /// verification of grants.
         case roleCheck(sentAt: Instant)
         /// One of the commands of the `Handshake`.
         case handshake
@@ -50,7 +52,8 @@ struct RequestPipeline {
         requests.append(contentsOf: tickets.lazy.map { .lock($0) })
     }
 
-    /// Appends the checks of one verification.
+    /// Registers the commands that verify grants as unanswered requests: `TIME`, and `INFO replication` if the
+    /// server's role is checked too.
     mutating func append(checks: VoteVerifier.Checks, at now: Instant) {
         append(.clockCheck(sentAt: now, endsVerification: checks == .clock), at: now)
         if checks == .clockAndRole { append(.roleCheck(sentAt: now), at: now) }

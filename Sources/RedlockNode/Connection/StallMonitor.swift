@@ -15,8 +15,8 @@ import RedlockCore
 struct StallMonitor {
     /// What to do about a silent connection.
     enum Action {
-        /// This process ran late, so do not count that time as silence. The replies may be here unread, and the node
-        /// may run on the same busy machine.
+        /// Postpone the decision about the silent connection: this process ran late, so that time does not count as
+        /// silence. The replies may be here unread, and the node may run on the same busy machine.
         case postpone
         /// Open a second connection to take the place of the silent one.
         case replace
@@ -30,7 +30,8 @@ struct StallMonitor {
     var adaptiveTimeout = AdaptiveTimeout()
     private let stallTimeout: Nanoseconds
     private let connectTimeout: Nanoseconds
-    /// No replacement is opened before this instant, because one was just tried or this process just ran late.
+    /// No connection is opened to replace a silent one before this instant, because that was just tried or this
+    /// process just ran late.
     private var earliestReplacement = Instant.distantPast
 
     init(_ options: NodeClientOptions) {
@@ -49,7 +50,8 @@ struct StallMonitor {
         return min(closeAt, max(replaceAt, earliestReplacement))
     }
 
-    /// Decides about a connection that is still silent when its check is due.
+    /// Decides whether to replace or close a connection that is still silent when its check is due, or to wait
+    /// longer.
     ///
     /// - Parameter lateness: how long after its due time this check runs.
     mutating func check(silentSince: Instant, lateness: Nanoseconds, at now: Instant) -> Action {

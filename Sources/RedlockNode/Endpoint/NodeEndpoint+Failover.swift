@@ -1,20 +1,25 @@
 package import RedlockCore
 
 extension NodeEndpoint {
-    /// How to find the current primary of a node whose server can change (Protocol.md#nodes-that-fail-over).
+    /// How to find the current primary of a failover node, whose server can be replaced by a replica
+    /// (Protocol.md#nodes-that-fail-over).
     package struct Failover: Sendable {
         package var discovery: Discovery
-        /// D: how long a lookup may still lead to a former primary after another has led to the new one (B1). Nil if
-        /// the user has stated none, which means zero and needs at least `fewestWitnesses`.
+        /// How long one client may still be directed to a failover node's former primary after another was directed to
+        /// the new one (D in assumption B1). Nil if the user has stated no delay, which means zero and requires the URL
+        /// to list at least `fewestWitnesses` Sentinels or Cluster nodes.
         package var delay: Nanoseconds?
 
-        /// How many Sentinels or Cluster nodes a URL must list for their majority to replace a stated delay.
+        /// How many Sentinels or Cluster nodes a URL must list so that it needs no `?failover=` delay. With this many,
+        /// the client can rely on their majority to name the current primary.
         package static let fewestWitnesses = 3
-        /// The most Sentinels or Cluster nodes that a URL may list. Every lookup connects to all of them.
+        /// The most Sentinels or Cluster nodes that a URL may list. The client connects to all of them each time it
+        /// looks up the current primary.
         package static let mostWitnesses = 16
         package static let longestDelay = Nanoseconds.seconds(3600)
 
-        /// The Sentinels or Cluster nodes that a lookup asks; empty for a single address.
+        /// The Sentinels or Cluster nodes that the client asks for the current primary; empty if the node's own address
+        /// always leads to it.
         package var witnesses: [Address] {
             switch discovery {
             case .address: []
@@ -32,9 +37,10 @@ extension NodeEndpoint {
     package enum Discovery: Sendable {
         /// The endpoint's own address leads to the current primary, as with a managed service.
         case address
-        /// A majority of these Sentinels names the primary that they monitor under `name`.
+        /// The current primary is the server that a majority of these Sentinels reports under `name`.
         case sentinel([Address], name: String, credentials: Credentials?)
-        /// A majority of these Cluster nodes names the owner of the locks' hash slot.
+        /// The current primary is the server that a majority of these Cluster nodes reports as the owner of the locks'
+        /// hash slot.
         case cluster([Address])
     }
 

@@ -8,14 +8,15 @@ package import NIOSSL
 /// - `…?failover=20s` for an address whose server can change
 /// - `redis+unix://[[user]:password@]/path/to.sock[?db=1]`, also `unix://`
 package struct NodeEndpoint: Sendable {
-    /// The server's address. For a node with witnesses, this is the first of them, and a lookup finds the server.
+    /// The server's address. For a node whose URL lists Sentinels or Cluster nodes, this is the first of those, and
+    /// the client asks them for the actual server.
     package var address: Address
     package var database: Int
     /// The source of the credentials for AUTH; nil to connect without authentication.
     package var login: Login?
     /// The TLS options; nil for a connection without TLS.
     package let tls: TLSOptions?
-    /// How to follow the primary if the node fails over; nil for a plain node, which is one server.
+    /// How to follow the primary if the node fails over; nil for a node that is always the same server.
     package var failover: Failover?
 
     package enum Address: Sendable, Hashable {

@@ -2,14 +2,14 @@ import Dispatch
 import NIOCore
 import Synchronization
 
-/// A thread pool for user errorNumber that may block, such as cancellation handlers.
+/// A thread pool for user code that may block, such as cancellation handlers.
 ///
-/// No existing executor is suitable. A blocked event loop extends no leases. Swift's cooperative pool has one thread
-/// per core. So do Dispatch's global queues on Linux, which add only one thread per second, and Dispatch blocks its
-/// caller for as long as the system refuses to create a thread.
+/// No existing executor is suitable. A blocked event loop extends no leases. Swift's cooperative pool has one
+/// thread per core. So do Dispatch's global queues on Linux, which add only one thread per second, and Dispatch
+/// blocks its caller for as long as the system refuses to create a thread.
 ///
-/// So this pool starts threads on demand, and they exit when no jobs are left. One standby thread always stays, in case
-/// the system refuses to create another.
+/// So this pool starts threads on demand, and they exit when no jobs are left. One standby thread always stays,
+/// in case the system refuses to create another.
 final class UserThreads: Sendable {
     /// A function that starts a thread, and returns 0 or an error number.
     typealias ThreadStarter = @Sendable (@escaping @Sendable () -> Void) -> Int32

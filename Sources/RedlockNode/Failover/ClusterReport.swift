@@ -52,10 +52,12 @@ private struct ClusterMember {
         slotFields = fields[8...]
     }
 
-    /// Whether the slot is assigned to this member. It stays with the source until its migration is complete.
+    /// Whether a hash slot is assigned to this Cluster node. A migrating slot belongs to its old node until the
+    /// migration is complete.
     func owns(_ slot: Int) -> Bool { slotFields.contains { ClusterSlots.range(of: $0)?.contains(slot) == true } }
 
-    /// The address for clients; nil if it is unknown, as on a node that has never met another.
+    /// The address at which clients reach this Cluster node; nil if it is unknown, as on a node that has never met
+    /// another.
     func address(prefersHostname: Bool) -> NodeEndpoint.Address? {
         let parts = addressField.split(separator: ",", omittingEmptySubsequences: false)
         let hostAndPort = parts[0].prefix { $0 != "@" }

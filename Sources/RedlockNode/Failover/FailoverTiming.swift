@@ -1,22 +1,26 @@
 package import RedlockCore
 
-/// The time bounds of the failover rules, derived from the client's settings (Protocol.md#nodes-that-fail-over).
+/// The durations that keep locks safe when a node fails over, such as how long a new primary's grants are
+/// ignored. They are derived from the client's settings (Protocol.md#nodes-that-fail-over).
 package struct FailoverTiming: Sendable {
     private static let longestLookupValidity = Nanoseconds.seconds(5)
 
-    /// W: how long votes count after the start of a lookup that found their server (F1).
+    /// How long a server's votes count after the start of a lookup that confirmed it as the node's current primary
+    /// (W in rule F1).
     package let lookupValidity: Nanoseconds
-    /// X: how long a former primary's votes may still count after a new term began, on the new primary's clock.
+    /// How long clients may still count a former primary's votes after the first client has found the new primary,
+    /// measured on the new primary's clock (X in Protocol.md).
     package let overlap: Nanoseconds
-    /// X + Q: how long a new term grants no locks, on its server's clock (F3).
+    /// How long a new primary's grants are ignored, so that all locks of the former primary expire first. It is
+    /// measured on the new primary's clock (X + Q in rule F3).
     package let pause: Nanoseconds
     private let drift: DriftBound
 
-    /// Derives the bounds for one node.
+    /// Derives the failover durations for one node.
     ///
     /// - Parameters:
-    ///   - delay: D, how long a lookup may still lead to a former primary.
-    ///   - longestLock: Q, the longest time that any client's lock can last.
+    ///   - delay: how long a client may still be directed to a former primary after a failover (D).
+    ///   - longestLock: the longest time that any client's lock can last (Q).
     package init(delay: Nanoseconds, longestLock: Nanoseconds, drift: DriftBound) {
         self.drift = drift
         lookupValidity = min(Self.longestLookupValidity, longestLock / 4)
@@ -25,10 +29,11 @@ package struct FailoverTiming: Sendable {
         pause = overlap + longestLock
     }
 
-    /// How often a client reads the term marker.
+    /// How often a client reads the term marker, the key in which clients record a failover node's current primary.
     var pollInterval: Nanoseconds { lookupValidity / 5 }
 
-    /// The age at which a lookup is repeated. The rest of its validity allows for slow and failed lookups.
+    /// How old the latest lookup of a node's primary may get before the client repeats it. This is well before the
+    /// lookup expires, which leaves time for slow and failed lookups.
     var refreshAge: Nanoseconds { lookupValidity / 4 }
 
     /// The longest time that can pass on the client's clock while a slow server clock advances by `span` (F1b).
@@ -38,7 +43,8 @@ package struct FailoverTiming: Sendable {
         return span + slew + drift.drift(over: span * 3)
     }
 
-    /// How old the term's latest lookup may be, on the server's clock, for a new replication id to continue the term (F4b).
+    /// How recently a server must have been confirmed as the primary, on its own clock, for a change of its
+    /// replication id not to count as a failover (rule F4b).
     var renameWindow: Nanoseconds {
         var window = lookupValidity
         while clientTime(forServerTime: window) > lookupValidity { window = window * 3 / 4 }

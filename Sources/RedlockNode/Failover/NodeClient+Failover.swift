@@ -1,56 +1,68 @@
 import NIOCore
 package import RedlockCore
 
-/// The state of a node that fails over, for tools and logs.
+/// The current primary of a failover node and when its votes begin to count, for tools and logs.
 package struct FailoverStatus: Hashable, Sendable {
-    /// Where the connected primary was found.
+    /// The address and the configuration epoch of the primary that the client is connected to.
     package let location: PrimaryLocation
     package let marker: TermMarker
-    /// When the term's pause ends, on the client's clock. In the past if its votes count.
+    /// When the quarantine of the current primary ends, on the client's clock. In the past if its votes already
+    /// count.
     package let votesFrom: Instant
 }
 
-/// The lookups of a `NodeClient` whose node fails over. Unused for a plain node.
+/// The state with which a `NodeClient` follows the current primary of a failover node. Unused for a node
+/// without failover.
 struct FailoverState {
-    /// The lookup for the connection that is being opened.
+    /// The search for the node's current primary, to which the next connection will be opened.
     var connectLookup: PrimaryLookup?
-    /// The periodic lookup that keeps the current connection's votes counting.
+    /// The periodic check that the connected server is still the node's primary. Without such checks, the server's
+    /// votes stop counting.
     var refreshLookup: PrimaryLookup?
-    /// Whether the last periodic lookup failed, perhaps because the provider's credentials have expired.
+    /// Whether the last periodic lookup of the node's primary failed, perhaps because the credentials from the
+    /// user's provider have expired.
     var didRefreshFail = false
-    /// Whether a reading of the term marker is unanswered on the current connection.
+    /// Whether the current connection awaits the reply to a read of the term marker, the key in which clients
+    /// record the node's current primary.
     var isReadingMarker = false
-    /// The term of the current connection, or of the last one while there is none.
+    /// Tracks when the votes of the connected primary count. While there is no connection, it describes the last
+    /// one's primary.
     var tracker: TermTracker?
-    /// The client that subscribes to this node's handovers, which must be on the same server.
+    /// The companion client that subscribes to this node's lock handover messages. It must be connected to the same
+    /// server as this client.
     weak var subscription: NodeClient?
-    /// For a subscription: the client that finds the node's primary.
+    /// Set in a client that only subscribes to lock handovers: the companion client that finds the node's primary
+    /// for both.
     weak var commandClient: NodeClient?
 }
 
-/// Follows the primary of a node that fails over, and keeps its `VotingWindow` current. `TermTracker` has the rules.
+/// Follows the primary of a failover node, and updates the `VotingWindow`, the time span in which the primary's
+/// votes count. `TermTracker` has the rules.
 ///
-/// A connection is opened where a lookup leads, and takes requests once its term is in the marker. From then on, the client
-/// polls the marker, and repeats the lookup unless another client just has. If a lookup leads elsewhere, or none succeeds
-/// in time, the connection is closed, and the usual reconnection finds the new primary.
+/// The client looks up the primary and connects to it. The connection takes requests once that server is
+/// recorded in the term marker, a key that all clients share. From then on, the client polls the marker, and
+/// repeats the lookup unless another client just has. If a lookup finds another server, or none succeeds in
+/// time, the connection is closed, and the usual reconnection finds the new primary.
 extension NodeClient {
-    /// The time bounds of this node's failover rules; nil for a plain node.
+    /// The durations that keep locks safe when this node fails over; nil for a node without failover.
     package var failoverTiming: FailoverTiming? {
         endpoint.failover.map { FailoverTiming(delay: $0.delay ?? .zero, longestLock: options.longestLock, drift: options.drift) }
     }
 
-    /// The connected primary and its term; nil for a plain node, and while the node is down.
+    /// The primary that the client is connected to, and when its votes begin to count; nil for a node without
+    /// failover, and while the node is down.
     package var failoverStatus: FailoverStatus? {
         guard isUp, let location = connection?.location, let tracker = failover.tracker else { return nil }
         return FailoverStatus(location: location, marker: tracker.marker, votesFrom: tracker.window.votesFrom)
     }
 
-    /// Whether this client applies the failover rules. Subscriptions and tools that only inspect a server do not.
+    /// Whether this client keeps checking that its server is the failover node's current primary. Clients that only
+    /// subscribe to lock handovers or inspect a server do not.
     var tracksTerm: Bool { endpoint.failover != nil && options.handshakeKind == .full && options.tracksTerm }
 
     // MARK: Opening a connection
 
-    /// Finds the address for the next connection, and opens it there.
+    /// Looks up the address of the failover node's current primary, and opens the next connection to it.
     func locatePrimaryAndOpen() {
         if options.handshakeKind.isListening {
             openSubscription()
@@ -76,7 +88,9 @@ extension NodeClient {
         }
     }
 
-    /// Records a new connection's term in the marker (F2), and then calls `activate`. Its handshake completes the lookup.
+    /// Records a new connection's server as the current primary in the term marker, a key that all clients share
+    /// (rule F2), and then calls `activate`. The connection's handshake serves as the last step of the primary's
+    /// lookup, which identifies the server.
     func establishTerm(on connection: NodeConnection, with server: ServerIdentity, then activate: @escaping () -> Void) {
         guard let timing = failoverTiming, let location = connection.location else { return }
         do {
@@ -99,7 +113,8 @@ extension NodeClient {
         }
     }
 
-    /// Puts the term of a connection that is being activated into force, and begins to poll its marker.
+    /// Makes a newly activated connection's primary the one whose votes the client counts, and begins to poll the
+    /// term marker, the key that reveals a later failover.
     func adoptTerm(of connection: NodeConnection) {
         guard let tracker = connection.newTracker.take() else { return }
         let previous = failover.tracker?.marker
@@ -110,7 +125,8 @@ extension NodeClient {
         schedulePoll(of: connection)
     }
 
-    /// Throws unless the server that a lookup led to is a primary, and in a Cluster agrees that it owns the locks' slot.
+    /// Throws if the server that was found as the node's primary is a replica. In a Cluster, also throws unless the
+    /// server itself agrees that it owns the locks' hash slot.
     func requirePrimary(_ server: ServerIdentity, at location: PrimaryLocation) throws(NodeFault) {
         if server.role == "slave" {
             throw NodeFault(
@@ -144,7 +160,8 @@ extension NodeClient {
         }
     }
 
-    /// Reads the marker, and makes a lookup unless the marker shows a recent one.
+    /// Reads the term marker, the key in which clients record when they last confirmed the node's primary. Looks up
+    /// the primary again unless that confirmation is recent.
     private func pollMarker(on connection: NodeConnection) {
         guard !failover.isReadingMarker else {
             // The server is silent, perhaps because it was cut off and has been replaced.
@@ -163,7 +180,8 @@ extension NodeClient {
         }
     }
 
-    /// Sends a command that returns the marker, with `TIME` behind it.
+    /// Sends a command that returns the term marker (the key that records a failover node's current primary),
+    /// followed by `TIME`, and passes both results to `completion`.
     private func readMarker(
         with command: [String], on connection: NodeConnection, then completion: @escaping (Result<TermReading, NodeFault>) -> Void
     ) {
@@ -180,7 +198,9 @@ extension NodeClient {
         connection.writeCommands([command, ["TIME"]].map { $0.map { Array($0.utf8) } }, as: .query(handleReply))
     }
 
-    /// Applies a reading of the marker to the current connection's window.
+    /// Updates the time span in which the connected primary's votes count, from a newly read term marker (the key
+    /// that records the node's current primary). Discards outstanding votes if the marker's epoch or start time has
+    /// changed.
     private func record(_ reading: TermReading, on connection: NodeConnection) {
         // The clock comes first, so that a step cannot shorten the pause.
         connectionDidReadClock(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt)
@@ -190,7 +210,8 @@ extension NodeClient {
         publishWindow(after: previous, on: connection)
     }
 
-    /// Passes the tracker's window on to the vote checks, and notifies the delegate if the node has failed over.
+    /// Tells `NodeQuarantine` the time span in which the primary's votes count, and notifies the delegate if the
+    /// node has failed over.
     private func publishWindow(after previous: TermMarker?, on connection: NodeConnection) {
         guard let tracker = failover.tracker, let location = connection.location else { return }
         quarantine.follow(tracker.window, isFirstTerm: isFirstTerm(tracker.marker))
@@ -198,12 +219,13 @@ extension NodeClient {
         delegate?.node(id, didFailOver: FailoverStatus(location: location, marker: tracker.marker, votesFrom: tracker.window.votesFrom))
     }
 
-    /// Whether a term may be the node's first use. A promoted replica is not, even if the marker never reached it.
+    /// Whether the failover node may be in use for the first time, because its server had no record of an earlier
+    /// primary. False for a promoted replica, even if that record never reached it.
     package func isFirstTerm(_ marker: TermMarker) -> Bool { marker.isFirst && identity?.wasReplica != true }
 
     // MARK: Repeating the lookup
 
-    /// Looks up the primary again, unless a lookup is under way.
+    /// Checks again which server is the failover node's primary, unless such a lookup is already under way.
     private func refreshLookup(for connection: NodeConnection) {
         guard failover.refreshLookup == nil, let timing = failoverTiming, let serverTime = failover.tracker?.serverTime else { return }
         if failover.didRefreshFail, !state.isReplacing { credentialsProvider?.refresh(within: options.connectTimeout) { _ in } }
@@ -227,7 +249,8 @@ extension NodeClient {
         }
     }
 
-    /// Handles a periodic lookup that has found a primary.
+    /// Handles the primary that a periodic lookup has found: lets the connected server's votes count for longer if
+    /// it is still the primary, and closes the connection otherwise.
     ///
     /// - Parameter serverTime: a time of the connection's server that was received before the lookup began.
     private func lookupFound(
@@ -270,7 +293,8 @@ extension NodeClient {
         closeIfExpired(connection, because: fault)
     }
 
-    /// Closes a connection whose votes have stopped counting, so that the node is reported as down, with the cause.
+    /// Closes the connection if its server was last confirmed as the primary so long ago that its votes no longer
+    /// count. The node is then reported as down, with `fault` as the cause.
     private func closeIfExpired(_ connection: NodeConnection, because fault: NodeFault) {
         guard isCurrent(connection), let window = failover.tracker?.window, environment.now() >= window.countsUntil else { return }
         connection.end(fault)
@@ -288,7 +312,8 @@ extension NodeClient {
 
     private func isCurrent(_ connection: NodeConnection) -> Bool { isUp && self.connection === connection && connection.fault == nil }
 
-    /// Moves the handover subscription to the current primary. A script counts only the subscribers of its own server.
+    /// Reconnects the subscription to lock handovers if it is not on the current primary. A release script counts
+    /// only the subscribers of its own server.
     func reconnectSubscriptionIfElsewhere() {
         guard let subscription = failover.subscription, subscription.isUp, subscription.identity?.runID != identity?.runID else { return }
         subscription.connection?.end(NodeFault(.notServing, "has failed over"))
@@ -302,14 +327,16 @@ extension Term {
 }
 
 extension PrimaryLocation {
-    /// Whether both locations lead to the same server, in whatever epoch.
+    /// Whether two lookups of a node's primary have found the same server, even if under different configuration
+    /// epochs.
     fileprivate func isSameServer(as other: PrimaryLocation?) -> Bool {
         clusterNodeID == nil ? address == other?.address : clusterNodeID == other?.clusterNodeID
     }
 }
 
 extension TermReading {
-    /// Parses the replies to a command that returns the marker, and to the `TIME` behind it.
+    /// Parses two replies: the value of the term marker (the key that records a failover node's current primary),
+    /// and the `TIME` that was requested directly after it.
     fileprivate init(_ marker: RESPValue, time: RESPValue, askedAt: Instant, answeredAt: Instant) throws(NodeFault) {
         for case .error(let text) in [marker, time] { throw NodeFault(errorReply: text) }
         guard let marker = marker.text.flatMap(TermMarker.init) else { throw NodeFault(.notServing, "has lost its term marker") }

@@ -1,31 +1,35 @@
 import NIOCore
 import RedlockCore
 
-/// One lookup of where a node's name leads now: first the witnesses, if there are any, and then the server itself.
+/// One search for the current primary of a failover node. It first asks the Sentinels or Cluster nodes, if
+/// there are any, and then the server itself.
 ///
-/// Every question goes over a new connection, because an old one may still lead to a server that was cut off. Confined
-/// to the event loop of the `NodeClient`.
+/// Every question goes over a new connection, because an old one may still lead to a server that was cut off.
+/// Confined to the event loop of the `NodeClient`.
 final class PrimaryLookup {
-    /// When the lookup began, read before any of its connections is opened (F1).
+    /// When this search for the primary began. The clock is read before any connection is opened, because the
+    /// primary's votes count only for a limited time from this instant (rule F1).
     let startedAt: Instant
     private unowned let client: NodeClient
     private let timeout: Nanoseconds
     private var queries: [ServerQuery] = []
 
-    /// Prepares a lookup whose two steps may each take `timeout`.
+    /// Prepares a search for a node's primary. Its two steps, finding the address and identifying the server, may
+    /// each take `timeout`.
     init(for client: NodeClient, timeout: Nanoseconds) {
         self.client = client
         self.timeout = timeout
         startedAt = client.environment.now()
     }
 
-    /// Closes the lookup's connections. No completion is called afterwards.
+    /// Cancels the search for the primary, and closes its connections. No completion handler is called afterwards.
     func cancel() {
         for query in queries { query.cancel() }
         queries = []
     }
 
-    /// Finds the primary's address: the endpoint's own, or the one that a majority of the witnesses names.
+    /// Finds the primary's address: the endpoint's own, or the one that a majority of the Sentinels or Cluster
+    /// nodes reports.
     func locate(then completion: @escaping (Result<PrimaryLocation, NodeFault>) -> Void) {
         switch client.endpoint.failover?.discovery {
         case nil, .address?:
@@ -61,7 +65,8 @@ final class PrimaryLookup {
         }
     }
 
-    /// Sends `commands` to all witnesses at once, and completes as soon as a majority agrees.
+    /// Sends `commands` to all listed Sentinels or Cluster nodes at once, and completes as soon as a majority
+    /// agrees on the primary.
     private func poll(
         _ witnesses: [NodeEndpoint.Address], noun: String, credentials: NodeEndpoint.Credentials?, commands: [[String]],
         then completion: @escaping (Result<PrimaryLocation, NodeFault>) -> Void,
@@ -136,6 +141,6 @@ private final class ServerQuery: NodeClientDelegate {
         if replies.count == commands.count { finish(.success(replies)) }
     }
 
-    /// Does nothing, because a query sends no lock request.
+    /// Ignores answers to lock requests, because this one-off connection never sends any.
     func node(_ id: NodeID, answered answers: [NodeAnswer]) {}
 }

@@ -1,10 +1,12 @@
 package import RedlockCore
 
-/// One server process, with one data set, under one epoch of a node's name (F4). Any change may mean lost locks.
+/// One server's tenure as the primary of a failover node, identified by its process, its data set and the
+/// configuration epoch (rule F4). If any of the three changes, locks may have been lost.
 package struct Term: Hashable, Sendable {
     package let runID: String
     package let replicationID: String
-    /// The configuration epoch from Sentinel or the Cluster; 0 behind a single address.
+    /// The configuration epoch, which Sentinel or the Cluster raises at each failover; 0 for a node that is reached
+    /// through a single address.
     package let epoch: UInt64
 
     package init(runID: String, replicationID: String, epoch: UInt64) {
@@ -14,17 +16,22 @@ package struct Term: Hashable, Sendable {
     }
 }
 
-/// The key in which the clients of a node that fails over record its current term, and when that term began (F2).
+/// The key in which the clients of a failover node record its current *term*: which server is the primary, and
+/// since when (rule F2).
 ///
-/// The value is `RUNID REPLID EPOCH SINCE LOOKEDUP ORIGIN`, with both times in microseconds by the server's clock. The
-/// key never expires. It is replicated like any other, but on a promoted replica it names another server's term.
+/// The value is `RUNID REPLID EPOCH SINCE LOOKEDUP ORIGIN`, with both times in microseconds by the server's
+/// clock. The key never expires. It is replicated like any other, but on a promoted replica it names another
+/// server's term.
 package struct TermMarker: Hashable, Sendable {
     package let term: Term
-    /// When a client first found this term, from which its pause is counted. Zero if an operator has admitted the term.
+    /// When a client first found this server as the primary, by the server's clock. The primary's quarantine is
+    /// counted from this time. Zero if an operator has ended the quarantine with `redlock admit`.
     package let since: Nanoseconds
-    /// A time before the start of the latest lookup that found this term, so that clients can share lookups (F1b).
+    /// A server time shortly before any client last began a lookup that confirmed this primary. Other clients can
+    /// rely on that lookup instead of making their own (rule F1b).
     package let lookedUp: Nanoseconds
-    /// Whether the server had no marker before, as at first use. If it had one, the node has certainly failed over.
+    /// Whether the server had no record of an earlier primary, as when a failover node is first used. If it had
+    /// one, the node has certainly failed over.
     package let isFirst: Bool
 
     package init(term: Term, since: Nanoseconds, lookedUp: Nanoseconds, isFirst: Bool) {
@@ -34,7 +41,8 @@ package struct TermMarker: Hashable, Sendable {
         self.isFirst = isFirst
     }
 
-    /// Parses the key's value; nil if it has another format.
+    /// Parses the value of the key that records a failover node's current primary; nil if the text has another
+    /// format.
     package init?(_ text: String) {
         let words = text.split(separator: " ", omittingEmptySubsequences: false)
         guard words.count == 6, let epoch = UInt64(words[2]) else { return nil }
@@ -46,28 +54,32 @@ package struct TermMarker: Hashable, Sendable {
 
     private static let microsecond = Nanoseconds(1_000)
 
-    /// The name of the marker key. It contains the key prefix, so that it is in the locks' hash slot in a Cluster.
+    /// The name of the key that records a failover node's current primary. It contains the key prefix, so that it
+    /// is in the locks' hash slot in a Cluster.
     package static func key(prefix: String) -> String { "\(LockKey.admittedName):\(prefix)" }
 
-    /// The command that records a lookup of `term`, and returns the marker.
+    /// The command that records in the term marker key that a lookup has found the primary `term`. It returns the
+    /// key's new value.
     ///
     /// - Parameters:
     ///   - lookedUp: a time of this server that was received before the lookup began; zero if there is none.
-    ///   - renameWindow: how recent the marker's last lookup must be for a new replication id to continue its term.
-    ///     Zero for a server that was promoted.
+    ///   - renameWindow: how recent the last recorded lookup must be for a new replication id not to count as a
+    ///     failover. Zero for a server that was promoted.
     static func command(recording term: Term, lookedUp: Nanoseconds, renameWindow: Nanoseconds, prefix: String) -> [String] {
         let times = [lookedUp, renameWindow].map { "\($0.count / microsecond.count)" }
         return ["EVAL", recordSource, "1", key(prefix: prefix), term.runID, term.replicationID, "\(term.epoch)"] + times
     }
 
-    /// The command that ends the pause of `term`, if the marker still names it. It returns 1 if so, and 0 otherwise.
+    /// The command that ends the quarantine of the primary `term`, if it is still recorded as the node's current
+    /// primary. The command returns 1 if so, and 0 otherwise.
     ///
-    /// This is safe only if no client can hold a lock from an earlier term (A3).
+    /// This is safe only if no client can hold a lock from an earlier primary (assumption A3).
     package static func command(admitting term: Term, prefix: String) -> [String] {
         ["EVAL", admitSource, "1", key(prefix: prefix), "\(term.runID) \(term.replicationID) \(term.epoch) "]
     }
 
-    /// The script of `command(recording:lookedUp:renameWindow:prefix:)`.
+    /// The Lua script that records a failover node's current primary and returns the record, for
+    /// `command(recording:lookedUp:renameWindow:prefix:)`.
     package static let recordSource = """
         local runID, replicationID, epoch = ARGV[1], ARGV[2], ARGV[3]
         local lookedUp, renameWindow = tonumber(ARGV[4]), tonumber(ARGV[5])
@@ -91,7 +103,8 @@ package struct TermMarker: Hashable, Sendable {
         return marker
         """
 
-    /// The script of `command(admitting:prefix:)`.
+    /// The Lua script that ends the quarantine of a failover node's current primary, for
+    /// `command(admitting:prefix:)`.
     package static let admitSource = """
         local term = ARGV[1]
         local marker = redis.call('GET', KEYS[1])

@@ -12,7 +12,8 @@ import RedlockCore
 // second 0. A replica is promoted at second 3, and client B writes the marker. A's votes stop counting at second 5, and
 // its last lease ends by second 65. B gets its first lock at second 68.
 
-/// A reading of the term marker, with the server's time from directly behind it on the same connection.
+/// The value of the term marker (the key that records a failover node's current primary), together with the
+/// server's time, which was read directly afterwards on the same connection.
 struct TermReading {
     var marker: TermMarker
     var serverTime: Nanoseconds
@@ -22,26 +23,35 @@ struct TermReading {
 
 /// The times, on the client's clock, between which the votes of a node that fails over count.
 struct VotingWindow: Equatable {
-    /// Requests for new locks count if they are sent from this instant on (F3).
+    /// The instant from which a failover node's grants count: it applies to requests for new locks that are sent
+    /// then or later (rule F3).
     var votesFrom: Instant
-    /// With a single node, extensions count if they are sent from this instant on (F5).
+    /// If the failover node is the only node, its votes on extensions count for requests that are sent at this
+    /// instant or later (rule F5).
     var extensionsFrom: Instant
-    /// Votes count only if they are read before this instant (F1).
+    /// When the latest confirmation of the server as the node's primary expires. Its votes count only if they are
+    /// read before this instant (rule F1).
     var countsUntil: Instant
 }
 
-/// Derives the `VotingWindow` of one connection from lookups and readings of the term marker. A pure value.
+/// Computes the time span in which a failover node's votes count on one connection (`VotingWindow`). Its inputs
+/// are this client's lookups of the primary, and the term marker, the key in which all clients record theirs. A
+/// pure value.
 struct TermTracker {
     private let timing: FailoverTiming
-    /// The latest marker that describes the connection's server.
+    /// The latest value of the term marker (the key that records the node's current primary) that names the
+    /// connected server.
     private(set) var marker: TermMarker
     private(set) var window: VotingWindow
-    /// The server's time in the latest reading, which is before the start of any later lookup.
+    /// The server's time when the client last read the term marker key. It precedes the start of any later lookup
+    /// of the primary, so it can safely be recorded as that lookup's time.
     private(set) var serverTime: Nanoseconds
-    /// Until this instant, readings move no bound in the unsafe direction, because the server's clock was stepped.
+    /// Until this instant the server's clock is distrusted, because it was stepped. Meanwhile its timestamps
+    /// neither shorten the primary's current quarantine nor let its votes count for longer.
     private var distrustsClockUntil = Instant.distantPast
 
-    /// Begins to track the term that a lookup has found and recorded in the marker.
+    /// Begins to track when a primary's votes count, after a lookup has found that server and recorded it in the
+    /// term marker key.
     init(_ timing: FailoverTiming, reading: TermReading, lookupStartedAt: Instant) {
         self.timing = timing
         marker = reading.marker
@@ -50,20 +60,24 @@ struct TermTracker {
         recordLookup(of: marker.term, startedAt: lookupStartedAt)
     }
 
-    /// Records that this client's own lookup has found `term`. A different term counts only once it is in the marker.
+    /// Records that a lookup has confirmed the primary `term`, so that its votes count for longer. Does nothing if
+    /// the term marker key, as last read, names a different primary.
     mutating func recordLookup(of term: Term, startedAt: Instant) {
         guard term == marker.term else { return }
         window.countsUntil = max(window.countsUntil, startedAt + timing.lookupValidity)
     }
 
-    /// Whether a marker that another client may have written describes the connection's server.
+    /// Whether a record of the node's current primary, which another client may have written, has the run id and
+    /// the replication id of the connected server.
     func describesServer(_ other: TermMarker) -> Bool {
         other.term.runID == marker.term.runID && other.term.replicationID == marker.term.replicationID
     }
 
-    /// Takes a reading whose marker describes the connection's server.
+    /// Updates the time span in which the primary's votes count, from a newly read term marker (the key that
+    /// records the current primary). The marker must name the connected server.
     ///
-    /// - Returns: whether the marker has another term or start than before. Earlier requests must then not count.
+    /// - Returns: whether the marker has another epoch or start time than before. Votes that were requested earlier
+    ///   must then not count.
     mutating func record(_ reading: TermReading) -> Bool {
         let previous = marker
         marker = reading.marker
@@ -86,15 +100,17 @@ struct TermTracker {
         return isNewPause
     }
 
-    /// Records that the server's clock was stepped, so that the times in the marker cannot be compared with it for a while.
+    /// Records that the server's clock was stepped, so that for a while it cannot be compared with the timestamps
+    /// that clients have stored on the server.
     mutating func recordClockStep(at now: Instant) {
         distrustsClockUntil = now + timing.clientTime(forServerTime: timing.pause)
     }
 
-    /// Whether the latest lookup, by this client or another, is so old that this client should make one.
+    /// Whether this client should look up the node's primary again, because no client has confirmed it recently.
     func needsLookup(at now: Instant) -> Bool { now >= window.countsUntil - timing.lookupValidity + timing.refreshAge }
 
-    /// Extends the window by the latest lookup of any client, as the marker reports it (F1b).
+    /// Lets the primary's votes count for longer if any client has confirmed it recently, according to the lookup
+    /// time that clients store on the server (rule F1b).
     private mutating func recordSharedLookup(in reading: TermReading) {
         let age = reading.serverTime - marker.lookedUp
         guard age >= .zero else { return }
@@ -102,7 +118,8 @@ struct TermTracker {
         recordLookup(of: marker.term, startedAt: lookupStartedAt)
     }
 
-    /// The pause that one reading implies, in a window that no lookup has opened yet.
+    /// Computes when a primary's quarantine ends, from its recorded start and the server's current time. No vote
+    /// counts in the returned `VotingWindow` until a lookup that confirms the primary is added to it.
     private static func pause(in reading: TermReading, _ timing: FailoverTiming) -> VotingWindow {
         func end(of span: Nanoseconds) -> Instant {
             let remaining = reading.marker.since + span - reading.serverTime

@@ -1,12 +1,13 @@
-/// Where a lookup has found the primary of a node that fails over.
+/// The address and the configuration epoch under which a failover node's current primary was found.
 package struct PrimaryLocation: Hashable, Sendable {
     package var address: NodeEndpoint.Address
-    /// The configuration epoch from Sentinel or the Cluster; 0 behind a single address.
+    /// The configuration epoch, which Sentinel or the Cluster raises at each failover; 0 for a node that is reached
+    /// through a single address.
     package var epoch: UInt64 = 0
     /// The primary's id in a Cluster, which identifies it however its address is spelled; nil outside of a Cluster.
     package var clusterNodeID: String?
 
-    /// Whether both locations name the same primary under the same epoch.
+    /// Whether two reports of a failover node's primary name the same server under the same configuration epoch.
     func agrees(with other: PrimaryLocation) -> Bool {
         guard epoch == other.epoch, clusterNodeID == other.clusterNodeID else { return false }
         return clusterNodeID != nil || address == other.address
@@ -15,18 +16,19 @@ package struct PrimaryLocation: Hashable, Sendable {
 
 /// What one witness, a Sentinel or a Cluster node, says about the primary.
 struct WitnessReport: Hashable {
-    /// The witness's own id, so that one that is listed under two names counts once.
+    /// The id of the reporting Sentinel or Cluster node, so that one that is listed under two names counts once.
     var witnessID: String
     var location: PrimaryLocation
 }
 
-/// Counts the witnesses' reports of one lookup, until a majority of the listed ones agrees or no longer can. A pure value.
+/// Counts which primary each witness (a Sentinel or a Cluster node) reports in one lookup, until a majority of
+/// the listed witnesses agrees or no longer can. A pure value.
 ///
-/// Any two majorities share a witness, and a witness never returns to an older epoch. So once a lookup has found a new
-/// primary, no later one finds the former (B1, with D = 0).
+/// Any two majorities share a witness, and a witness never returns to an older epoch. So once a lookup has
+/// found a new primary, no later one finds the former (assumption B1, with a delay D of 0).
 struct WitnessTally {
     private let witnesses: [NodeEndpoint.Address]
-    /// The plural noun for the witnesses in error messages.
+    /// What error messages call the servers that are asked for the primary: "Sentinels" or "Cluster nodes".
     private let noun: String
     private var results: [Result<WitnessReport, NodeFault>?]
 
@@ -40,7 +42,8 @@ struct WitnessTally {
 
     private var reports: [WitnessReport] { results.compactMap { try? $0?.get() } }
 
-    /// Records the answer of the witness at `index`, or why there is none. Only its first result counts.
+    /// Records which primary the Sentinel or Cluster node at `index` reports, or why it reports none. Only its
+    /// first result counts.
     mutating func record(_ result: Result<WitnessReport, NodeFault>, from index: Int) {
         guard results[index] == nil else { return }
         if case .success(let report) = result, reports.contains(where: { $0.witnessID == report.witnessID }) {
@@ -50,9 +53,10 @@ struct WitnessTally {
         }
     }
 
-    /// The location that a majority names, or why there is none; nil while that is undecided.
+    /// The primary that a majority of the Sentinels or Cluster nodes reports, or why there is no majority; nil
+    /// while that is undecided.
     ///
-    /// A failure waits for all results, so that its message is complete.
+    /// A failure is returned only after all results are in, so that its message is complete.
     var outcome: Result<PrimaryLocation, NodeFault>? {
         let locations = reports.map(\.location)
         let agreed = locations.first { location in locations.count(where: location.agrees) >= majority }

@@ -33,7 +33,8 @@ final class RESPDecoder {
         }
     }
 
-    /// Parses the next reply. Returns true if it is complete, and it then stays on the tape until the next call.
+    /// Parses the next reply, and returns whether it is complete. A complete reply stays in `tape` until the
+    /// next call.
     func next() throws(NodeFault) -> Bool {
         let isBetweenReplies = reader.pointee.ridx == -1
         if isBetweenReplies { tape.clear() }
@@ -52,10 +53,10 @@ final class RESPDecoder {
         return NodeFault(.protocolViolation, "sent bytes that are not RESP (\(NodeFault.safe(text)))")
     }
 
-    /// Records a parsed value on the tape, from a hiredis callback.
+    /// Appends a value that hiredis has parsed to the decoder's `ReplyTape`, from a hiredis callback.
     ///
-    /// hiredis expects a reply object in return, but only checks whether it is nil. So this returns a dummy pointer, or
-    /// nil to stop the reader.
+    /// hiredis expects a reply object in return, but only checks whether it is nil. So this returns a dummy
+    /// pointer, or nil to stop the reader.
     private static func record(
         _ task: UnsafePointer<redisReadTask>?, _ append: (ReplyTape) -> Bool
     ) -> UnsafeMutableRawPointer? {

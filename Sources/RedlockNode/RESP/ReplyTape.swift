@@ -14,10 +14,10 @@ final class ReplyTape {
         var kind: Kind
         /// The value of an integer, the length of a string in bytes, or the number of elements of an array.
         var value: Int64
-        /// The position of a string's first byte in the tape's storage.
+        /// For a string in a parsed reply, the position of its first byte in the reply's byte storage.
         var offset: Int
 
-        /// Whether the token has bytes on the tape.
+        /// Whether this element of a reply is a string: a status, an error or a bulk string.
         var isString: Bool { kind == .status || kind == .error || kind == .bulk }
     }
 
@@ -35,14 +35,16 @@ final class ReplyTape {
         if !bytes.isEmpty { bytes.removeAll(keepingCapacity: true) }
     }
 
-    /// Appends an integer, a null or an array header. Returns false if the reply exceeds the tape's limits.
+    /// Appends an integer, a null or an array header to the reply that is being parsed. Returns false if the reply
+    /// has too many elements.
     func append(_ kind: Kind, value: Int64) -> Bool {
         guard tokens.count < Self.tokenLimit, kind != .array || value <= Int64(Self.tokenLimit) else { return false }
         tokens.append(Token(kind: kind, value: value, offset: bytes.count))
         return true
     }
 
-    /// Appends a status, an error or a bulk string. Returns false if the reply exceeds the tape's limits.
+    /// Appends a status, an error or a bulk string to the reply that is being parsed. Returns false if the reply
+    /// has too many elements or bytes.
     func append(_ kind: Kind, text: UnsafeRawBufferPointer) -> Bool {
         guard tokens.count < Self.tokenLimit, bytes.count + text.count <= Self.byteLimit else { return false }
         tokens.append(Token(kind: kind, value: Int64(text.count), offset: bytes.count))
@@ -50,7 +52,7 @@ final class ReplyTape {
         return true
     }
 
-    /// The first token of the reply. Unless it is an array header, it is the whole reply.
+    /// The first element of the parsed reply. Unless it is an array header, it is the whole reply.
     var head: Token? { tokens.first }
 
     /// Whether the bytes of `token` are exactly `text`.
@@ -63,7 +65,7 @@ final class ReplyTape {
         return text.withUTF8Buffer { text in text.indices.allSatisfy { bytes[token.offset + $0] == text[$0] } }
     }
 
-    /// The text of a string token, or an empty string for any other token.
+    /// The text of an element of the parsed reply, or an empty string if that element is not a string.
     func text(_ token: Token) -> String {
         guard token.isString else { return "" }
         return String(decoding: bytes[token.offset..<token.offset + Int(token.value)], as: UTF8.self)
@@ -93,7 +95,7 @@ final class ReplyTape {
         return number
     }
 
-    /// Copies the reply out of the tape.
+    /// Copies the parsed reply into a `RESPValue`, which stays valid when the next reply is parsed.
     func value() -> RESPValue {
         var position = 0
         return value(at: &position)

@@ -13,23 +13,26 @@ package enum AdmissionMark: Hashable, Sendable {
     /// A client knows that the server process is younger than its uptime says.
     case young
 
-    /// The lifetime of an `admitted` or `watched` marker, in seconds.
+    /// How long a server keeps the key that exempts it from the restart quarantine (an `admitted` or `watched`
+    /// marker), in seconds.
     ///
-    /// It exceeds every quarantine, which is at most a day for the ttl and half a day for drift. After that the server
-    /// votes because of its uptime, unless it was a replica.
+    /// It exceeds every quarantine, which is at most a day for the ttl and half a day for drift. After that the
+    /// server votes because of its uptime, unless it was a replica.
     package static let seconds = 2 * 24 * 3600
 
-    /// The command that reads the marker key.
+    /// The command that reads `redlock.admitted`, the key that can shorten or prolong a server's restart
+    /// quarantine.
     static let query = ["GET", "\(LockKey.admittedName)"]
 
-    /// The command that admits this server process. The marker of a former replica never expires, because no uptime
-    /// ends its quarantine.
+    /// The command that exempts this server process from the restart quarantine, by storing an admission marker
+    /// key. For a former replica the key never expires, because no uptime ends its quarantine.
     package static func command(admitting server: ServerIdentity) -> [String] {
         let expiry = server.wasReplica ? [] : ["EX", "\(seconds)"]
         return ["SET", "\(LockKey.admittedName)", admitted.text(for: server)] + expiry
     }
 
-    /// The command that stores this marker on the server, to expire after `lifetime`.
+    /// The command that stores this correction of the restart quarantine in the server's key `redlock.admitted`, to
+    /// expire after `lifetime`.
     func command(for server: ServerIdentity, lasting lifetime: Nanoseconds) -> [String] {
         ["SET", "\(LockKey.admittedName)", text(for: server), "PX", "\(max(lifetime.wholeMilliseconds, 1))"]
     }
@@ -45,8 +48,8 @@ package enum AdmissionMark: Hashable, Sendable {
         return "\(server.runID) \(server.replicationID ?? "") \(word)"
     }
 
-    /// Parses the value of the marker key. Fails if it names another process or data set, as one restored from disk
-    /// does.
+    /// Parses the value of `redlock.admitted`, the key that corrects a server's restart quarantine. Fails if the
+    /// value names another process or data set, as one restored from disk does.
     init?(_ text: String, of server: ServerIdentity) {
         let words = text.split(separator: " ", omittingEmptySubsequences: false)
         guard words[0] == server.runID[...] else { return nil }
@@ -60,8 +63,8 @@ package enum AdmissionMark: Hashable, Sendable {
         }
     }
 
-    /// Parses the last word of a marker: a number of milliseconds. Any other word counts as `young`, the cautious
-    /// reading.
+    /// Parses the last word in the key `redlock.admitted`: for how many milliseconds the server is known to have
+    /// run. Any other word counts as `young`, the cautious choice, which keeps the server quarantined.
     private static func parse(word: Substring) -> AdmissionMark {
         guard let milliseconds = Int64(word) else { return .young }
         let span = Nanoseconds.milliseconds(milliseconds)

@@ -17,8 +17,8 @@ import RedlockCore
 /// A server is quarantined after a restart, after it was a replica, and after a large forward step of its clock. A pure
 /// value. `VoteVerifier` applies the result to single votes.
 struct NodeQuarantine {
-    /// How far the uptime of a new process may exceed the time since its predecessor's last answer and still be
-    /// believed.
+    /// The tolerance for the uptime that a restarted server reports: by how many seconds it may exceed the time
+    /// since the previous process last answered, and still be believed.
     private static let uptimeToleranceSeconds: Int64 = 2
 
     /// The length of the restart quarantine; nil if votes count however young the server is.
@@ -28,7 +28,8 @@ struct NodeQuarantine {
     private let drift: DriftBound
     /// Whether the configuration has no other node, so that extensions may count during the quarantine (F5).
     private let isOnlyNode: Bool
-    /// For a node that fails over, the window of its current term. The term's pause takes the place of the restart quarantine.
+    /// For a failover node, the time span in which the votes of its current primary count. The wait until that span
+    /// begins takes the place of the restart quarantine.
     private var termWindow: VotingWindow?
     private var isFirstTerm = false
 
@@ -41,7 +42,8 @@ struct NodeQuarantine {
     private var observedRestartQuarantineEnd = Instant.distantPast
     /// Since when this client has known the server with the same run id and replication id, and without a clock step.
     private var watchedSince = Instant.distantPast
-    /// When the latest request was sent that a process at this address answered. A successor started after that.
+    /// The last instant at which a server process at this address is known to have run: when the latest answered
+    /// request was sent. A process that replaces it must have started later.
     private var lastSeenAlive = Instant.distantPast
     /// How far the server overstated its uptime in the latest handshake, as far as this client can prove.
     private var uptimeOverstatement = Nanoseconds.zero
@@ -53,7 +55,8 @@ struct NodeQuarantine {
     /// The recent forward steps of the clock. Kept across restarts: if the locks of the former process survived, they
     /// expire by the clock of the new one.
     private(set) var forwardSteps = ForwardSteps()
-    /// Whether the last clock reading came from a former process, which may have run on another machine.
+    /// Whether the last reading of the server's clock came from the process before a restart, which may have run on
+    /// another machine.
     private var isClockOfFormerProcess = false
 
     init(quarantine: Nanoseconds?, longestLock: Nanoseconds, drift: DriftBound, isOnlyNode: Bool = false) {
@@ -66,7 +69,8 @@ struct NodeQuarantine {
 
     // MARK: Observations
 
-    /// Takes the identity that the server reported in the handshake of a new connection.
+    /// Updates the quarantine from the run id and uptime that the server reported in the handshake of a new
+    /// connection. A changed run id means that the server has restarted.
     mutating func recordHandshake(with server: ServerIdentity) {
         let previous = self.server
         let isSameProcess = previous?.runID == server.runID
@@ -91,18 +95,19 @@ struct NodeQuarantine {
         lastSeenAlive = max(lastSeenAlive, sentAt)
     }
 
-    /// Takes the current value of the server's admission marker; nil if it has none. An admission is never revoked.
+    /// Updates the restart quarantine from the server's admission marker, the key that can shorten or prolong it;
+    /// `mark` is nil if there is no such key. A server that was admitted stays admitted.
     mutating func updateMark(_ mark: AdmissionMark?) {
         guard server?.isAdmitted == false else { return }
         server?.mark = mark
         updateRestartQuarantineEnd()
     }
 
-    /// Takes a reading of the server's clock. After a forward step, its grants are delayed or ignored
-    /// (Protocol.md#clock-steps).
+    /// Checks a reading of the server's clock for a step. After a forward step, the server's grants are delayed or
+    /// ignored (Protocol.md#clock-steps).
     ///
-    /// - Returns: the largest step since the last reading that fits; nil if there was none, or if the last reading came
-    ///   from a former process.
+    /// - Returns: the largest step that can have happened since the last reading; nil if there was none, or if the
+    ///   last reading came from a former server process.
     mutating func readClock(_ time: Nanoseconds, askedAt: Instant, answeredAt now: Instant) -> Nanoseconds? {
         defer { isClockOfFormerProcess = false }
         guard let step = clock.observe(time, askedAt: askedAt, answeredAt: now) else { return nil }
@@ -113,9 +118,10 @@ struct NodeQuarantine {
         return step
     }
 
-    /// Takes the current window of a node that fails over.
+    /// Stores the time span in which a failover node's votes count, and quarantines the node until that span
+    /// begins.
     ///
-    /// - Parameter isFirstTerm: whether the server had no term marker before, as at first use.
+    /// - Parameter isFirstTerm: whether the server had no record of an earlier primary, as at first use.
     mutating func follow(_ window: VotingWindow, isFirstTerm: Bool) {
         termWindow = window
         self.isFirstTerm = isFirstTerm
@@ -158,7 +164,8 @@ struct NodeQuarantine {
         return termWindow?.extensionsFrom ?? .distantPast
     }
 
-    /// Until when the server's votes count without another lookup (F1); `distantFuture` for a plain node.
+    /// Until when a failover node's votes count unless its server is confirmed as the primary again (rule F1);
+    /// `distantFuture` for a node without failover.
     var countsUntil: Instant { termWindow?.countsUntil ?? .distantFuture }
 
     /// When the server's votes begin to count; nil if they count at `now`.
@@ -177,8 +184,8 @@ struct NodeQuarantine {
         return clock.agrees(with: proof.time, at: now)
     }
 
-    /// The admission marker that clients connecting later need, and its lifetime; nil if the server's uptime leads them
-    /// to the right verdict.
+    /// The admission marker to store on the server, and its lifetime. That key tells clients that connect later
+    /// whether to quarantine the server. Nil if the server's uptime leads them to the right verdict anyway.
     ///
     /// A client that has read a `young` marker does not repeat it, or clients might renew the marker for each other
     /// forever.

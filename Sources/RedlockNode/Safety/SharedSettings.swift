@@ -5,9 +5,10 @@ package import RedlockCore
 /// Each client appends them to its name in `CLIENT LIST`, where other clients and the command can compare them:
 /// `billing;ttl60000;drift10000;nodes5-9f31c2;prefix0b1c2d;quarantine1`.
 package struct SharedSettings: Hashable, Sendable {
-    /// How many fields the settings add to a connection's name.
+    /// How many fields a client appends to its name in `CLIENT LIST` to announce the settings that all clients must
+    /// share.
     private static let fieldCount = 5
-    /// How many hexadecimal digits of a hash are kept.
+    /// How many hexadecimal digits the short hashes of the node list and of the key prefix have.
     private static let digestDigits = 6
 
     /// The longest ttl that the client uses, in milliseconds.
@@ -80,7 +81,8 @@ package struct SharedSettings: Hashable, Sendable {
     /// One setting in which two clients differ, in words.
     package struct Difference: Hashable, Sendable, CustomStringConvertible {
         package let description: String
-        /// False if the two clients may agree after all, as when they reach the same nodes by different names.
+        /// Whether the two clients' settings certainly differ. False if they may agree after all, as when the clients
+        /// reach the same nodes by different names.
         package let isCertain: Bool
 
         fileprivate init(_ description: String, isCertain: Bool = true) {

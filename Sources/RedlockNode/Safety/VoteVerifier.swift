@@ -26,19 +26,21 @@ import RedlockCore
 /// Answers are released in the order of their requests. Handovers arrive on another connection with a proof of their
 /// own, which `NodeQuarantine.confirms` checks.
 struct VoteVerifier {
-    /// The commands that one verification consists of.
+    /// The commands that are sent after lock requests to verify the server's clock and its role as a primary.
     enum Checks {
-        /// `TIME` alone, because the proof that the server is a primary is recent.
+        /// Only `TIME` is sent to verify the grants, because the server has recently proved that it is a primary.
         case clock
-        /// `TIME`, then `INFO replication`.
+        /// `TIME` is sent to verify the server's clock, and then `INFO replication` to verify that it is a primary.
         case clockAndRole
     }
 
-    /// How far the server's restart quarantine, or the pause of its term, had come when a request was written.
+    /// Which votes could count when a request was written, given the server's quarantine after a restart or a
+    /// failover.
     enum Phase {
-        /// No vote counts.
+        /// The request was written during the server's quarantine, so its vote does not count.
         case quarantine
-        /// Only extensions count, because this is the only node, and no other client can have a lock from it (F5).
+        /// The server was quarantined when the request was written, but a vote on an extension counts: this is the only
+        /// node, and no other client can have a lock from it (rule F5).
         case extensionsOnly
         case noQuarantine
     }
@@ -48,10 +50,12 @@ struct VoteVerifier {
     /// A server takes 20 ms or more to become a replica, drop its keys and be a primary again. It was faster, 3 ms,
     /// only with `repl-diskless-sync-delay 0` and a program that waited for that moment.
     static let roleProofLifetime = Nanoseconds.milliseconds(10)
-    /// After this many refused lock requests in a row, the next ones are written without checks behind them.
+    /// After the server has refused this many lock requests in a row, the client stops sending clock and role
+    /// checks along with the next ones.
     static let refusalsBeforeSkippingChecks = 8
 
-    /// Whether extensions are held back like new locks, because they too must come from the current term (F1, F4).
+    /// Whether granted extensions are held back until they are verified, like new locks. That is so on a failover
+    /// node, where they too must come from the current primary (rules F1, F4).
     private let verifiesExtensions: Bool
     /// The answers that have not been delivered yet, in the order of their requests.
     private var answers: [NodeAnswer] = []
@@ -59,11 +63,13 @@ struct VoteVerifier {
     private var firstHeld: Int?
     /// How many of the next replies belong to requests that were written during the restart quarantine.
     private var repliesFromQuarantine = 0
-    /// How many of `repliesFromQuarantine` belong to requests that were written before even extensions counted.
+    /// How many of the next replies belong to requests that were written so early in the quarantine that not even
+    /// votes on extensions count. They are a part of `repliesFromQuarantine`.
     private var repliesBeforeExtensionsCount = 0
     /// How many requests for new locks the server has refused since its last grant.
     private var consecutiveRefusals = 0
-    /// Whether locks were requested without checks behind them since the last verification began.
+    /// Whether any lock request was sent without a check of the server's clock and role after it, since the last
+    /// such check began.
     private var hasUncheckedRequests = false
     /// The server is proved to have been a primary without interruption from the handshake until this instant.
     private var primaryUntil = Instant.distantPast
@@ -82,18 +88,21 @@ struct VoteVerifier {
         primaryUntil = now
     }
 
-    /// Whether checks should be written directly behind requests for new locks.
+    /// Whether requests for new locks should be directly followed by the commands that check the server's clock and
+    /// role.
     ///
-    /// Only grants need verification, so checks are skipped while the server refuses everything. A request that is
-    /// granted after all is verified afterwards, at the cost of a second round trip.
+    /// Only grants need verification, so the checks are skipped while the server refuses everything. A request that
+    /// is granted after all is verified afterwards, at the cost of a second round trip.
     var wantsChecksBehindRequests: Bool { consecutiveRefusals < Self.refusalsBeforeSkippingChecks }
 
-    /// Records that requests for new locks were written without checks behind them.
+    /// Records that requests for new locks were written without the commands that check the server's clock and
+    /// role.
     mutating func checksWereSkipped() {
         hasUncheckedRequests = true
     }
 
-    /// Begins a verification of all votes requested so far, and returns the checks that the connection must write.
+    /// Begins to verify the server's clock and role for all votes requested so far, and returns which commands the
+    /// connection must write for that.
     mutating func beginVerification(at now: Instant) -> Checks {
         // Half of the proof's lifetime is left for the reply. After unchecked requests the role is always requested,
         // because a grant from before the verification does not show that the server is still a primary.
@@ -115,7 +124,8 @@ struct VoteVerifier {
         if now < extensionsFrom { repliesBeforeExtensionsCount = unanswered }
     }
 
-    /// Ignores every vote that is held or still to come, because it was requested before the server's term was known.
+    /// Discards every vote that awaits verification or has not arrived yet, because it was requested before the
+    /// client learned that the failover node has a new epoch or quarantine.
     mutating func discardOutstandingVotes(unanswered: Int) {
         repliesFromQuarantine = unanswered
         repliesBeforeExtensionsCount = unanswered
@@ -124,7 +134,8 @@ struct VoteVerifier {
 
     // MARK: What the connection reads
 
-    /// Counts one reply of any kind, and returns the phase in which its request was written.
+    /// Counts one reply of any kind, and returns whether its request was written during the server's quarantine,
+    /// and in which phase of it.
     mutating func countReply() -> Phase {
         guard repliesFromQuarantine > 0 else { return .noQuarantine }
         repliesFromQuarantine -= 1
@@ -155,13 +166,14 @@ struct VoteVerifier {
         answers.append(answer)
     }
 
-    /// Ends a verification of the kind `Checks.clock`, after `NodeQuarantine` has taken the server's time.
+    /// Completes a verification that consists only of `TIME`, and releases the grants that waited for it. Call this
+    /// after `NodeQuarantine` has checked that time for a clock step.
     ///
     /// - Parameters:
     ///   - votesFrom: when the server's quarantine ends, in the light of that time.
-    ///   - countsUntil: when the latest lookup of a node that fails over expires (F1).
-    /// - Returns: false if the proof of the role expired while the reply was under way. The held grants then need
-    ///   another verification.
+    ///   - countsUntil: when the latest confirmation of a failover node's primary expires (rule F1).
+    /// - Returns: false if the proof that the server is a primary expired while the reply was under way. The held
+    ///   grants then need another verification.
     mutating func finishClockCheck(sentAt: Instant, at now: Instant, votesFrom: Instant, countsUntil: Instant = .distantFuture) -> Bool {
         guard now - primaryUntil <= Self.roleProofLifetime else { return false }
         // A grant renews the proof, because only a primary grants locks. A replica, too, says that a lock is taken.
@@ -197,7 +209,8 @@ struct VoteVerifier {
         return true
     }
 
-    /// Releases the held grants as `unknown`, because their checks will never be answered (C8).
+    /// Turns the grants that await verification into `unknown` votes, because the connection has closed and their
+    /// clock and role checks will never be answered (rule C8).
     mutating func connectionClosed() {
         releaseHeldGrants(as: .unknown)
     }
@@ -210,7 +223,8 @@ struct VoteVerifier {
     /// How many answers may be delivered: all before the first grant that awaits verification.
     var deliverableCount: Int { firstHeld ?? answers.count }
 
-    /// The answers that may be delivered. They are copied only if others are held behind them.
+    /// The answers that may be delivered: all before the first grant that awaits verification. The array is copied
+    /// only if there is such a grant.
     var deliverable: [NodeAnswer] {
         guard let firstHeld else { return answers }
         return Array(answers[..<firstHeld])
@@ -233,7 +247,8 @@ struct VoteVerifier {
         return answer.ticket.kind.asksForLock || (verifiesExtensions && answer.vote != .refused)
     }
 
-    /// Whether a held grant is for a new lock. An extension need not write, so a replica may grant it too.
+    /// Whether any grant that awaits verification is for a new lock, which only a primary can grant. An extension
+    /// need not write, so a replica may grant it too.
     private var isHoldingNewLock: Bool {
         guard let firstHeld else { return false }
         return answers[firstHeld...].contains { $0.ticket.kind.asksForLock && $0.needsTrust }
@@ -248,8 +263,8 @@ struct VoteVerifier {
         }
     }
 
-    /// Releases the held grants after a successful verification. They count unless the lookup has expired, or the server is
-    /// in quarantine.
+    /// Lets the waiting grants be delivered, after the server's clock and role were verified. They count unless the
+    /// server is in quarantine, or its confirmation as a failover node's primary has expired.
     private mutating func releaseVerifiedGrants(at now: Instant, votesFrom: Instant, countsUntil: Instant) {
         if now >= countsUntil {
             // Not `ignored`, because a client with a newer lookup may count this server's votes.
@@ -262,7 +277,8 @@ struct VoteVerifier {
         }
     }
 
-    /// Replaces every held grant by `vote`, and releases it together with the answers behind it.
+    /// Replaces every grant that awaits verification by `vote`, and lets it be delivered together with the answers
+    /// queued behind it.
     private mutating func releaseHeldGrants(as vote: Vote, exceptExtensions: Bool = false) {
         guard let first = firstHeld else { return }
         firstHeld = nil

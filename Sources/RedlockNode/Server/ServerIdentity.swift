@@ -18,7 +18,7 @@ package struct ServerIdentity: Hashable, Sendable {
     package var role = "master"
     /// How many hash slots a Cluster node serves; nil outside of a Cluster, or if the node did not say.
     package var servedSlots: Int?
-    /// Whether the server was reached through a node that fails over, so that it may have replicas or have been one.
+    /// Whether the server is the primary of a failover node, so that it may have replicas or have been one.
     package var failsOver = false
     /// The server's reply to `CLUSTER NODES` if it was found as the owner of a hash slot; nil otherwise.
     package var clusterNodes: RESPValue?
@@ -36,7 +36,8 @@ package struct ServerIdentity: Hashable, Sendable {
     package var hasFormerData = false
     /// Whether the server is a promoted replica. It dropped its own keys when it became a replica.
     package var wasReplica = false
-    /// The admission marker that an operator or a client stored for this process; nil if there is none.
+    /// The value of the key with which an operator or a client has shortened or prolonged this server process's
+    /// restart quarantine; nil if there is none.
     package var mark: AdmissionMark?
     /// The server's wall clock minus the client's lease clock, to within the round trip of `INFO`; nil if not reported.
     package var clock: Nanoseconds?

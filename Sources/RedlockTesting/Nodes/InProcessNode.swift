@@ -22,7 +22,8 @@ final class InProcessNode: @unchecked Sendable {
     /// The open connections, oldest first, so that every run visits them in the same order.
     private var connections: [ServerConnection] = []
     private var prefixes = KeyPrefixes()
-    /// The locks that `TestFleet.take` has assigned, kept to store them under key prefixes that are learned later.
+    /// The locks that `TestFleet.take` has assigned to a fictitious client. They are remembered so that the node
+    /// can also store them under the key prefix of a client that connects later.
     private var takenByTest: [LockKey: (holder: LockToken, until: Instant)] = [:]
     private(set) var isUp = true
     var isPaused = false
@@ -85,7 +86,8 @@ final class InProcessNode: @unchecked Sendable {
         apply(.flush)
     }
 
-    /// Derives a client's key prefix from its commands. If the prefix is new, stores the test's locks under it, too.
+    /// Works out a client's key prefix from the commands that it sends. If the prefix is new to this node, the
+    /// locks that `TestFleet.take` has assigned are stored under it, too.
     private func learnPrefix(from command: [[UInt8]], of connection: ServerConnection) {
         guard let hash = connection.prefixHash else {
             connection.prefixHash = KeyPrefixes.hash(announcedBy: command)
@@ -122,7 +124,8 @@ final class InProcessNode: @unchecked Sendable {
     /// The locks whose wait queues are not empty.
     var waitedFor: [LockKey] { server.node.waitedFor(at: clock()) }
 
-    /// Sends the pending handover messages to the connections that have subscribed to them.
+    /// Tells waiting clients that a lock was handed to them, by sending the node's pending pub/sub messages to the
+    /// connections that have subscribed to them.
     private func publishHandovers() {
         for message in server.takeMessages() {
             for subscriber in connections where subscriber.handoverChannel == message.inbox { subscriber.send(message.bytes) }

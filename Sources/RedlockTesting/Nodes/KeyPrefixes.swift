@@ -7,7 +7,7 @@ import RedlockNode
 /// leading part of the client's keys until one matches: `s`, `sh`, … `shop:` for the key `shop:stock`. This also works
 /// for clients in other processes.
 struct KeyPrefixes {
-    /// The length in bytes up to which a prefix is found.
+    /// The longest key prefix, in bytes, that a test node can detect in a client's keys.
     private static let longestPrefix = 1_024
 
     /// The prefixes found so far, by hash. The empty prefix is always known.
@@ -23,7 +23,8 @@ struct KeyPrefixes {
         return fields.last { $0.hasPrefix("prefix") }.map { String($0.dropFirst("prefix".count)) }
     }
 
-    /// Searches the first key of `command` for a prefix with this hash, and remembers it.
+    /// Finds a client's key prefix by hashing each leading part of the first key in `command` until one matches
+    /// `hash`, and remembers it.
     ///
     /// - Returns: the prefix, or nil if it was already known or is not in this key.
     mutating func learn(hash: String, from command: [[UInt8]]) -> String? {

@@ -12,7 +12,8 @@ final class ServerConnection {
     private let node: InProcessNode
     private let wire: any ReplyTransport
     private var reader = CommandReader()
-    /// The ID of the handover channel to which the connection has subscribed, if any.
+    /// The ID of the pub/sub channel on which this connection's client learns that a lock was handed to it; nil if
+    /// the connection has not subscribed.
     var handoverChannel: UInt64?
     /// The hash of the client's key prefix; see `KeyPrefixes`.
     var prefixHash: String?

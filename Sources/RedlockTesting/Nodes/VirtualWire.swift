@@ -81,7 +81,8 @@ private final class VirtualWire: NodeWire, ReplyTransport {
 
     func abort() { close() }
 
-    /// Schedules `body` on the receiver's event loop. In a test with a seed, the shuffler chooses when.
+    /// Schedules the delivery `body` on the receiver's event loop. In a test with a nonzero seed, deliveries on
+    /// different connections happen in a random order that the seed determines.
     private func deliver(over link: Shuffler.Link, to receiver: any VirtualTimers, _ body: @escaping () -> Void) {
         guard let shuffler else {
             receiver.plan(in: 0, body)

@@ -9,7 +9,7 @@ final class Shuffler {
     }
 
     private var random: Jitter
-    /// The links that have pending deliveries.
+    /// The connections, one entry for each direction, on which messages are waiting to be delivered.
     private var busyLinks: [Link] = []
 
     init(seed: UInt64) { random = Jitter(seed: seed) }
@@ -17,13 +17,15 @@ final class Shuffler {
     /// Draws a random index below `count`, which must be positive.
     func index(below count: Int) -> Int { Int(random.next() % UInt64(count)) }
 
-    /// Queues `delivery` behind the pending deliveries of `link`.
+    /// Queues the delivery of a message behind those that are already waiting on the same direction of a
+    /// connection.
     func send(over link: Link, _ delivery: @escaping () -> Void) {
         if link.deliveries.isEmpty { busyLinks.append(link) }
         link.deliveries.append(delivery)
     }
 
-    /// Runs the oldest pending delivery of a random link. Returns false if no delivery is pending.
+    /// Picks a random direction of a connection on which messages are waiting, and delivers its oldest message.
+    /// Returns false if no message is waiting.
     func deliverNext() -> Bool {
         guard !busyLinks.isEmpty else { return false }
         let index = index(below: busyLinks.count)

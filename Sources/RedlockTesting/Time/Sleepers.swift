@@ -6,7 +6,8 @@ final class Sleeper: @unchecked Sendable {
     let deadline: Int64
     fileprivate var continuation: UnsafeContinuation<Void, Never>?
     fileprivate var isAwake = false
-    /// The sleeper's sequence number, which breaks ties between equal deadlines.
+    /// The order in which this task went to sleep on the test clock. Of tasks with equal deadlines, the earlier one
+    /// wakes first.
     fileprivate var order = 0
 
     init(deadline: Int64) { self.deadline = deadline }
@@ -45,9 +46,10 @@ final class Sleepers: @unchecked Sendable {
         sleeper.continuation.take()?.resume()
     }
 
-    /// Advances only `TestFleet.clock`: to the next deadline, where it wakes that sleeper, or to `end` if that is earlier.
+    /// Moves `TestFleet.clock` forward without letting time pass for clients and nodes. It stops at the next
+    /// deadline of a sleeping task and wakes that task, or stops at `end` if that is earlier.
     ///
-    /// - Returns: whether a sleeper woke.
+    /// - Returns: whether a task woke.
     func fastForward(toward end: Int64, on thread: VirtualThread) -> Bool {
         let due = sleeping.values.filter { $0.deadline <= end }.min { ($0.deadline, $0.order) < ($1.deadline, $1.order) }
         fastForwarded.add(max((due?.deadline ?? end) - now(at: thread.now), 0), ordering: .relaxed)

@@ -7,7 +7,7 @@ final class VirtualProcess: VirtualTimers {
 
     private let thread: VirtualThread
     private var isPaused = false
-    /// The events that became due while the process was frozen, in order.
+    /// The timers and message deliveries that became due while the test had frozen this event loop, in order.
     private var deferred: [() -> Void] = []
 
     init(on thread: VirtualThread) { self.thread = thread }

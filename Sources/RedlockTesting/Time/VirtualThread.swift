@@ -41,20 +41,24 @@ final class VirtualThread: @unchecked Sendable {
     private let skipsIdleTime: Bool
     /// The number of active `withClockStopped` calls, which keep the clock from advancing by itself.
     private var clockStops = 0
-    /// The real and the virtual time from which the clock follows real time.
+    /// The real time and the virtual time at a common moment. While the virtual clock follows real time, both are
+    /// measured from that moment.
     private var anchor = (real: NIODeadline.now(), virtual: Int64(0))
     /// How far the clock may run ahead of real time while following it, so that short waits cost no real time.
     private static let maxLeadOverRealTime = TimeAmount.milliseconds(10)
 
-    /// How many jobs run before the next event gets a turn, because a task may yield until something happens.
+    /// How many jobs of ready tasks the scheduler runs before it turns to the next timer or delivery. Without a
+    /// limit, a task that yields in a loop until something happens would keep that from happening.
     private static let jobsPerStep = 10_000
-    /// How much each ready task raises `jobsPerStep`, so that many tasks are not mistaken for one spinning task.
+    /// How many extra jobs the scheduler may run in one step for each ready task, on top of `jobsPerStep`, so that
+    /// many tasks are not mistaken for one task in a busy loop.
     private static let jobsPerReadyTask = 20
 
     /// How long the test may wait in real time, or spin without advancing the clock.
     private let limit: Duration
     private let watchdog = Watchdog()
-    /// The watchdog allows one job at least this long. A shorter limit would fail correct tests on a busy machine.
+    /// The least time that one job may run before the test is failed as stuck. A shorter limit would fail correct
+    /// tests on a busy machine.
     private static let shortestWatchdogLimit = Duration.seconds(2)
     /// How much virtual time clients get after the test to release their locks.
     private static let drainTime = Duration.seconds(60)
@@ -93,9 +97,10 @@ final class VirtualThread: @unchecked Sendable {
         return try await test.value
     }
 
-    /// Starts the scheduler's thread and its watchdog, and returns when the test ends or the thread is stuck.
+    /// Starts the scheduler's thread and a watchdog that detects if that thread is stuck. Returns when the test
+    /// ends or the thread is stuck.
     ///
-    /// - Returns: the error with which the kit has failed the test, if any.
+    /// - Returns: the error with which `RedlockTesting` has failed the test, if any.
     private func supervise(cancel: @escaping @Sendable () -> Void) async -> TestFleetError? {
         await withCheckedContinuation { (continuation: CheckedContinuation<TestFleetError?, Never>) in
             let caller = Mutex(Optional(continuation))
@@ -132,7 +137,8 @@ final class VirtualThread: @unchecked Sendable {
         return failure
     }
 
-    /// Fails the test if it has waited or spun for longer than its limit.
+    /// Fails the test if it has waited in real time, or kept the CPU busy without the virtual clock moving, for
+    /// longer than its limit.
     private func enforce(_ budget: WaitBudget) {
         if budget.isSpent {
             fail(.timeout(after: limit, clock: .nanoseconds(now), skipsIdleTime: skipsIdleTime, nodes: nodes.values.map(\.node)))
@@ -167,7 +173,8 @@ final class VirtualThread: @unchecked Sendable {
         return count
     }
 
-    /// Runs the next event if the clock may reach it. Otherwise, completes an `advance(by:)` or blocks in real time.
+    /// Runs the next timer or message delivery if virtual time may advance to it. Otherwise, resumes a call of
+    /// `advance(by:)` whose target comes first, or waits in real time.
     private func runNextEvent(_ budget: inout WaitBudget) {
         let next = events.nextTime ?? .max
         if next <= now {
@@ -210,7 +217,8 @@ final class VirtualThread: @unchecked Sendable {
         advance.continuation.resume()
     }
 
-    /// Blocks until another thread submits work, or for `span` at most, and charges that time to `budget`.
+    /// Blocks the test's thread until another thread submits work, or for `span` at most, and deducts the time from
+    /// how long the test may still wait.
     private func waitForSubmission(atMost span: TimeAmount, _ budget: inout WaitBudget) {
         let start = NIODeadline.now()
         watchdog.idle()
@@ -226,7 +234,8 @@ final class VirtualThread: @unchecked Sendable {
         event.body()
     }
 
-    /// Runs on briefly after the test, so that abandoned clients release their locks. Then drops all remaining state.
+    /// Keeps running tasks and timers briefly after the test has ended, so that clients that were not shut down
+    /// release their locks. Then discards the remaining timers, sleeping tasks and nodes.
     private func drain() {
         let end = now + Self.nanoseconds(Self.drainTime)
         for _ in 0..<Self.maxDrainSteps {
@@ -281,10 +290,11 @@ final class VirtualThread: @unchecked Sendable {
         }
     }
 
-    /// Keeps the clock from moving by itself until `startClock`.
+    /// Stops virtual time from advancing by itself until `startClock` is called. `advance(by:)` still moves it.
     func stopClock() { run { self.clockStops += 1 } }
 
-    /// Ends one `stopClock`. The real time that has passed meanwhile is not made up for.
+    /// Undoes one call of `stopClock`. Virtual time does not catch up with the real time that passed while it was
+    /// stopped.
     func startClock() {
         run {
             self.clockStops -= 1

@@ -1,9 +1,11 @@
 import Foundation
 import NIOCore
 
-/// Decides when a test in virtual time has waited or spun for too long.
+/// Decides when a test in virtual time has waited too long, or has kept the CPU busy too long without the clock
+/// moving.
 ///
-/// A blocked thread is charged real time. A working thread is charged CPU time, so a busy machine does not shorten the budget.
+/// While the test's thread is blocked, real time counts. While it works, only its CPU time counts, so that a
+/// busy machine does not use up the limit.
 struct WaitBudget {
     /// Reading the CPU clock is a system call, so it is read only once per this many jobs and events.
     private static let sampleInterval = 256
@@ -11,7 +13,7 @@ struct WaitBudget {
     private let limit: TimeAmount
     /// How much longer the test may wait before it fails.
     private(set) var remaining: TimeAmount
-    /// The CPU time spent since the test last made progress.
+    /// The CPU time that the test's thread has used since the test was last known not to be in a busy loop.
     private var spinning = TimeAmount.zero
     private var sampledAt = WaitBudget.cpuTime
     private var stepsSinceSample = 0
@@ -26,20 +28,23 @@ struct WaitBudget {
     var isSpent: Bool { remaining <= .zero }
     var isSpinning: Bool { spinning > limit }
 
-    /// Charges real time during which the thread was blocked because all tasks were suspended.
+    /// Deducts `span` from how long the test may still wait. It is real time in which the thread was blocked
+    /// because all tasks were suspended.
     mutating func chargeWait(for span: TimeAmount) {
         remaining -= span
         hasProgressed = true
     }
 
-    /// Records that no task is spinning: all were suspended, and the clock has moved or nobody waits for it.
+    /// Records that the test is not in a busy loop: all tasks were suspended, and the virtual clock has moved or no
+    /// task is waiting for it to move.
     mutating func recordProgress() { hasProgressed = true }
 
-    /// Records that the clock skipped idle time. The CPU time for that counts as waiting; otherwise a test that waits
-    /// forever would never end.
+    /// Records that the virtual clock jumped ahead because all tasks were waiting. The CPU time spent on such jumps
+    /// counts toward the test's limit on waiting; otherwise a test that waits forever would never end.
     mutating func recordSkip() { hasSkipped = true }
 
-    /// Counts jobs and events that have run, and periodically charges their CPU time.
+    /// Counts the jobs and events that have run, and periodically adds their CPU time to the totals that decide
+    /// whether the test has waited or busy-looped for too long.
     mutating func chargeWork(steps: Int) {
         stepsSinceSample += steps
         guard stepsSinceSample >= Self.sampleInterval else { return }

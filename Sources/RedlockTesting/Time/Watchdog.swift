@@ -4,20 +4,21 @@ import Synchronization
 
 /// Detects from another thread that a test's thread is stuck in one job, such as a loop that never suspends.
 final class Watchdog: Sendable {
-    /// How many checks in a row must find no heartbeat. Counting checks instead of elapsed time keeps a process that was
-    /// paused from looking stuck.
+    /// How many checks in a row must find that the test's thread has started no new job before it counts as stuck.
+    /// Counting checks instead of elapsed time keeps a process that was paused from looking stuck.
     private static let checksPerLimit: Int64 = 20
 
     private let heartbeats = Atomic<Int>(0)
     private let isIdle = Atomic(true)
 
-    /// Records a heartbeat. The scheduler calls this before each job and event.
+    /// Records that the test's thread is not stuck. The scheduler calls this before each job and event.
     func beat() {
         heartbeats.add(1, ordering: .relaxed)
         isIdle.store(false, ordering: .relaxed)
     }
 
-    /// Suspends stall detection until the next heartbeat, before the thread blocks on purpose or ends.
+    /// Tells the watchdog not to treat the test's thread as stuck until its next job or event. Call it before the
+    /// thread blocks on purpose or ends.
     func idle() { isIdle.store(true, ordering: .relaxed) }
 
     /// Calls `onStall` if one job runs for longer than `limit`. The checks stop when the watchdog is deallocated.

@@ -32,7 +32,8 @@ struct BenchTrial: Encodable, Sendable {
         }
     }
 
-    /// The number of latencies below `belowUs` that are not below the limit of the previous bucket.
+    /// One bucket of the latency histogram: how many latencies lie between the previous bucket's limit (inclusive)
+    /// and `belowUs` microseconds (exclusive).
     struct Bucket: Encodable {
         let belowUs, count: UInt64
     }

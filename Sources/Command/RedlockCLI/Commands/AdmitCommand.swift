@@ -69,7 +69,7 @@ struct AdmitCommand: AsyncParsableCommand {
         guard faults.isEmpty, status.isAvailable else { throw ExitCode(ExitStatus.unavailable) }
     }
 
-    /// The message for a node that does not vote although it was admitted, or nil if it votes.
+    /// The error message for a node that still cannot vote after `redlock admit` has run, or nil if the node votes.
     private static func fault(of node: NodeRow) -> String? {
         if node.state == "votes" { return nil }
         if node.pauseMs != nil { return "\(node.node) still does not vote: it has failed over or restarted since" }
@@ -93,7 +93,7 @@ struct AdmitCommand: AsyncParsableCommand {
         }
     }
 
-    /// Asks the operator to confirm a risky admission.
+    /// Asks the operator whether to end the nodes' restart quarantine despite signs that locks were granted before.
     ///
     /// - Returns: the messages that explain why nothing is admitted, or nil if the operator confirmed.
     private func refusal(of admission: Admission) -> [String]? {
@@ -126,13 +126,15 @@ struct Admission: Sendable {
     /// For each node, the name of one lock that it stores, if any.
     let responses: [NodeResponse<String?>]
 
-    /// The uptime that a server needs before the absence of locks on it means anything.
+    /// How long a server must have been up before `redlock admit` trusts that finding no locks on it means that
+    /// none are held.
     ///
-    /// Lock holders reconnect to a restarted server and restore their keys. That takes up to a second until the next
-    /// retry, and another second to connect.
+    /// Lock holders reconnect to a restarted server and restore their keys. That takes up to a second until the
+    /// next retry, and another second to connect.
     private static let settlingSeconds: Int64 = 3
 
-    /// The chosen nodes that are quarantined and otherwise fit to vote, by index.
+    /// The nodes that the operator wants to admit and that only their restart quarantine keeps from voting, by
+    /// index.
     private var candidates: [Int: NodeVotingStatus] {
         chosen.reduce(into: [:]) { candidates, index in
             if responses[index].fault == nil, responses[index].votingStatus?.quarantine != nil {
@@ -141,7 +143,8 @@ struct Admission: Sendable {
         }
     }
 
-    /// The time until every candidate votes without admission, or nil if one never will, because it was a replica.
+    /// The time until the quarantine of all nodes to be admitted would end by itself. Nil if one of them was a
+    /// replica, whose quarantine never ends by itself.
     var longestQuarantine: Duration? {
         candidates.values.contains { $0.endlessQuarantineReason != nil }
             ? nil : candidates.values.compactMap(\.quarantine).max() ?? .zero
@@ -154,7 +157,8 @@ struct Admission: Sendable {
     /// happen to run during a failover, so `--yes` does not cover this.
     var endsPauseAfterFailover: Bool { !successors.isEmpty }
 
-    /// Signs that locks were granted before the candidates started, one sentence each. A new deployment shows none.
+    /// Signs that locks were granted before the quarantined nodes started, which makes admitting those nodes risky.
+    /// Each sign is one sentence for the operator. A new deployment shows none.
     var riskSigns: [String] {
         guard !candidates.isEmpty else { return [] }
         let failovers = successors.map {
@@ -174,7 +178,8 @@ struct Admission: Sendable {
         }
     }
 
-    /// Writes the admission marker to each candidate. Returns a message for each chosen node that was not admitted.
+    /// Ends the restart quarantine of the nodes that the operator chose, by writing a key to each that tells
+    /// clients to count its votes. Returns an error message for each chosen node that could not be admitted.
     func admit() async -> [String] {
         let answers = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
             guard let candidate = candidates[node.client.id.index] else { return }
@@ -201,11 +206,12 @@ struct Admission: Sendable {
         }
     }
 
-    /// The name of a lock on the node whose value is unchanged after 100 ms, or nil if there is none.
+    /// The name of any lock that the node stores with the same value in two reads 100 ms apart, or nil if there is
+    /// none.
     ///
-    /// The second read skips the keys of older clients that are waiting for the new servers, because those clients roll
-    /// their attempts back at once. An admission affects every client, so the search includes other prefixes, as far as
-    /// the ACL allows.
+    /// The second read filters out short-lived keys: clients that are already waiting for the new servers store
+    /// keys, but roll those attempts back at once. Admitting a node affects every client, so the search includes
+    /// other key prefixes, as far as the ACL allows.
     private static func lock(on node: ConnectedNode, prefix: [UInt8]) async throws(NodeFault) -> String? {
         var scan = KeyScan(pattern: "*")
         while let keys = try await scan.next(from: node) {
@@ -221,9 +227,10 @@ struct Admission: Sendable {
         return nil
     }
 
-    /// For each key, the first bytes of its value if it is a lock, and otherwise no bytes.
+    /// Reads the first bytes of each key's value. The result is empty for a key that is not a lock.
     ///
-    /// Under our prefix, every string is a lock. Elsewhere, only values in this library's format are.
+    /// Under the configured key prefix, every string counts as a lock. Elsewhere, only values in this library's
+    /// format do.
     private static func values(of keys: [[UInt8]], _ prefix: [UInt8], on node: ConnectedNode) async throws(NodeFault)
         -> [[UInt8]]
     {

@@ -121,8 +121,8 @@ extension InspectReport.Lock {
         nodes = zip(names, snapshots).map { NodeRow($0, $1) }
     }
 
-    /// Sentences that give the client's name for each token in the table. Empty for a held lock, whose verdict names
-    /// the holder.
+    /// Sentences that say which client name belongs to each lock token in the table of `redlock inspect`. Empty if
+    /// the lock is held, because the summary then names the holder.
     private var tokenOwners: [String] {
         guard verdict != "held" else { return [] }
         return nodes.reduce(into: []) { sentences, node in

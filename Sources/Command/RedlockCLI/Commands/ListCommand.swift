@@ -81,7 +81,8 @@ struct LockList: Encodable {
         /// The remaining ttl, or nil if the lock never expires.
         let ttlMs: Int64?
 
-        /// Combines the nodes' snapshots of one key. Fails if no node stores a value for it.
+        /// Creates one row of `redlock list` from what each node stores under the lock's key. Returns nil if no node
+        /// stores a value for it.
         init?(_ name: [UInt8], _ prefix: String, _ snapshots: [LockSnapshot]) {
             let held = snapshots.filter { $0.token != nil }
             guard !held.isEmpty else { return nil }
@@ -138,7 +139,7 @@ struct LockListWriter {
     private static let head = "{\n  \"locks\" : ["
     private static let tail = "\n  ]\n}"
 
-    /// The output for the next page of locks.
+    /// Formats the next page of locks for `redlock list`, as table rows or as a piece of the JSON output.
     mutating func text(of locks: [LockList.Lock]) -> String {
         guard !locks.isEmpty else { return "" }
         guard let width else {
@@ -157,7 +158,8 @@ struct LockListWriter {
         return table.nextLines(width: width).map { $0 + "\n" }.joined()
     }
 
-    /// The end of the output, with the summary that is known only after the last page.
+    /// The text that ends the output of `redlock list`, including the summary, which is known only after the last
+    /// page of locks.
     func end(of list: LockList) -> String {
         if let width { return list.remarks(width: width).map { $0 + "\n" }.joined() }
         return (hasWrittenLocks ? "" : Self.head) + "\n  ],\(list.json(isPretty: true, snakeCase: true).dropFirst())\n"

@@ -84,7 +84,8 @@ struct ReleaseCommand: AsyncParsableCommand {
         return (RemovalVerdict(outcomes, anyHolder: false), outcomes, nil)
     }
 
-    /// Lua numbers are doubles, so a fencing counter cannot be raised beyond 2^53.
+    /// The largest value to which a forced release can raise a fencing counter: 2^53, because Lua numbers are
+    /// doubles.
     private static let fencingTokenLimit: UInt64 = 1 << 53
 
     /// Takes the lock from whoever holds it, after asking for confirmation unless `--yes` was given.

@@ -69,7 +69,7 @@ struct StatusCommand: AsyncParsableCommand {
         guard status.isAvailable else { throw ExitCode(ExitStatus.unavailable) }
     }
 
-    /// Prints one update of `--watch`.
+    /// Prints the nodes' current status as one update of `redlock status --watch`.
     private func show(_ status: StatusReport) throws(CommandFailure) {
         let now = clockTime(Date())
         if json {
@@ -96,9 +96,10 @@ struct StatusReport: Report {
 
     /// The measurements that `redlock status` makes on one node.
     struct Health: Sendable {
-        /// The shortest of several round trips.
+        /// The shortest of several measured round-trip times to the node, in microseconds.
         var roundTripUs: Int64
-        /// Why the probe lock failed or the node is too slow to vote. Nil if the node passed or was not tested.
+        /// Why the node cannot vote: acquiring a test lock on it failed, or it answers too slowly. Nil if the node
+        /// passed or was not tested.
         var fault: NodeFault?
         var clients: Set<ConnectedClient> = []
     }
@@ -124,7 +125,8 @@ struct StatusReport: Report {
         oddClients = outliers.isEmpty ? nil : outliers
     }
 
-    /// No further round trip is measured after this time, so a distant node is measured only once.
+    /// The time budget for measuring round trips to one node. No further measurement starts after it, so a distant
+    /// node is measured only once.
     private static let measurementBudget = Nanoseconds.milliseconds(50)
 
     /// Queries all nodes: measures the round trip, acquires a probe lock, and lists the connected clients.

@@ -9,7 +9,8 @@ struct ACLPermission: Sendable, Hashable {
     /// Whether the server does not know the command at all, because it was renamed. No ACL rule can then grant it.
     var isUnknown = false
 
-    /// The feature that needs a permission. The raw value tells the operator what fails without it.
+    /// The feature that needs an ACL permission. The raw value tells the operator what fails without the
+    /// permission.
     enum Purpose: String, Sendable, CaseIterable {
         case locks = "A node cannot vote if the user may not run the commands of a lock."
         case waiting = "Clients cannot wait in line there, so some may wait much longer than others."
@@ -27,7 +28,8 @@ struct ACLProbe: Sendable {
         let arguments: [[UInt8]]
         let purpose: ACLPermission.Purpose
         let grant: String
-        /// The ACL pattern that allows the command's key or channel, if it has one. NOPERM can refer to either rule.
+        /// The ACL pattern that allows the command's key or channel, if it has one. A NOPERM reply can mean that either
+        /// this pattern or the permission for the command itself is missing.
         let pattern: String?
 
         fileprivate init(_ purpose: ACLPermission.Purpose, _ command: [String], _ pattern: String?) {
@@ -40,14 +42,16 @@ struct ACLProbe: Sendable {
         }
     }
 
-    /// The commands to send, in order. The last ones delete the keys that the first ones wrote.
+    /// The commands that test the user's ACL permissions, in the order in which they are sent. The last ones delete
+    /// the keys that the first ones wrote.
     private(set) var attempts: [Attempt] = []
 
-    /// The ACL rule that allows the handover channels.
+    /// The ACL rule that allows the pub/sub channels on which nodes tell waiting clients that a lock was handed to
+    /// them.
     static let channels = "&\(LockKey.inboxPrefix)*"
 
-    /// A probe for SUBSCRIBE, which waiting clients use for handovers. It needs a dedicated connection, which is
-    /// useless for other commands afterwards.
+    /// Tests whether the ACL allows SUBSCRIBE, by which waiting clients learn that a lock was handed to them. The
+    /// test needs a dedicated connection, which is useless for other commands afterwards.
     static let listening = ACLProbe(attempts: [
         Attempt(.waiting, ["SUBSCRIBE", "\(LockKey.inboxPrefix)doctor.listens"], channels)
     ])

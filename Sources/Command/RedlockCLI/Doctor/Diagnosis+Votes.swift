@@ -124,8 +124,8 @@ extension Diagnosis {
             unless: problems)
     }
 
-    /// How this command's settings differ from those of the connected clients. If they differ, the diagnosis may be
-    /// about other locks than the clients'.
+    /// How the settings given to `redlock doctor` differ from those of the clients that are connected to the nodes.
+    /// If they differ, the doctor may be examining other locks than those that the clients use.
     private func differences(from comparison: ClientSettingsComparison) -> [String] {
         let own = deployment.terms
         guard let majority = comparison.majority[own.prefix] else {

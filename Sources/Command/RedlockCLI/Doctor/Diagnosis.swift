@@ -7,7 +7,8 @@ import RedlockNode
 /// It is pure: it uses no server and no clock. Each check is a property in one of the extensions.
 struct Diagnosis: Sendable {
     let facts: [NodeFacts]
-    /// The settings of this command, which should be those of the clients.
+    /// The nodes and settings given to `redlock doctor`, which should match those of the clients that use the
+    /// nodes.
     var deployment: Deployment
     /// The ttl that clients are assumed to use.
     var ttl: Nanoseconds
@@ -33,7 +34,8 @@ struct Diagnosis: Sendable {
         ok(check, detail, unless: nodeFindings(judge))
     }
 
-    /// The findings that `judge` returns, each labelled with its node.
+    /// Calls `judge` with the facts about each node, and returns the problems that it finds, each labelled with its
+    /// node.
     func nodeFindings(_ judge: (NodeFacts) -> Finding?) -> [Finding] {
         facts.compactMap { node in
             var finding = judge(node)

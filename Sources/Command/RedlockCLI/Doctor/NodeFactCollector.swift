@@ -5,7 +5,7 @@ import RedlockNode
 /// Everything that the doctor found out about one node. ``Diagnosis`` evaluates it.
 struct NodeFacts: Sendable {
     var name: String
-    /// Why the node could not be examined completely.
+    /// The error that kept `redlock doctor` from examining the node completely, if any.
     var fault: NodeFault?
     /// Why a library client could not use the node: its handshake failed, or the node is too slow.
     var libraryFault: NodeFault?
@@ -48,7 +48,8 @@ struct NodeFacts: Sendable {
         var absentWitnesses: [String] = []
     }
 
-    /// The result of scanning the prefix for keys without a ttl: `count` such keys among `seen` scanned keys.
+    /// The result of scanning a node for keys under the key prefix that never expire: `count` such keys among
+    /// `seen` scanned keys.
     struct Leftovers: Sendable {
         var seen = 0
         var isComplete = false
@@ -56,7 +57,8 @@ struct NodeFacts: Sendable {
         var example: String?
     }
 
-    /// Why the library's preflight check rejects this server. Duplicate servers are detected elsewhere.
+    /// Why clients would reject this server as a node when they connect, or nil if they would accept it. A server
+    /// that is listed twice is detected elsewhere.
     var refusal: NodeFault? { server.flatMap(Preflight.refusal(of:)) }
 
     /// Whether the user has all ACL permissions that locking itself needs.
@@ -167,7 +169,8 @@ struct NodeFactCollector: Sendable {
             runID: ServerInfo(replies[0].text ?? "")["run_id"], missing: probe.read(Array(replies.dropFirst())).missing)
     }
 
-    /// Combines the results of the three connections to one node.
+    /// Merges what `redlock doctor` learned about one node from its three connections: the examination of the
+    /// server, a client's full handshake, and the test of SUBSCRIBE.
     private func merge(
         _ examination: Result<NodeFacts, NodeFault>, handshake: Result<NodeVotingStatus, NodeFault>,
         subscription: SubscriptionFacts?, endpoint: NodeEndpoint
@@ -256,7 +259,8 @@ struct NodeFactCollector: Sendable {
         facts.roundTrips.sort()
     }
 
-    /// Scans the prefix for keys without a ttl, up to `scanLimit` keys and within the deadline.
+    /// Counts the keys under the key prefix that never expire. The scan stops after `scanLimit` keys, or shortly
+    /// before the deadline.
     private func readLeftovers(_ node: ConnectedNode, _ facts: inout NodeFacts, until end: Instant)
         async throws(NodeFault)
     {
@@ -283,10 +287,11 @@ struct NodeFactCollector: Sendable {
         }
     }
 
-    /// Searches the first SCAN page of the whole database for a key that cannot be a lock.
+    /// Looks for a sign that the server also stores other data: a key in the first SCAN page of the whole database
+    /// that cannot be a lock.
     ///
-    /// Such a key has a ttl above maxTTL, or has no ttl and is outside our prefix. Under the prefix, it counts as a
-    /// leftover instead.
+    /// Such a key has a ttl above maxTTL, or has no ttl and is outside the configured key prefix. Keys without a
+    /// ttl under the prefix are reported by a separate check.
     private func foreignKey(on node: ConnectedNode) async throws(NodeFault) -> String? {
         var scan = KeyScan(pattern: "*")
         guard let keys = try await scan.next(from: node) else { return nil }

@@ -8,8 +8,8 @@ struct ClientSettingsComparison: Sendable {
         /// The clients as `name@host`, sorted.
         let clients: [String]
         let differences: [String]
-        /// Whether the difference certainly lets two clients hold the same lock. Other host names for the nodes might
-        /// not.
+        /// Whether these clients' settings differ from the majority's in a way that certainly lets two clients hold the
+        /// same lock. Different host names for the nodes, for example, may be harmless.
         let isCertain: Bool
 
         enum CodingKeys: CodingKey { case clients, differences }
@@ -26,9 +26,11 @@ struct ClientSettingsComparison: Sendable {
     let outliers: [Outliers]
     /// The client names that occur with several key prefixes. Such clients do not exclude each other.
     let namesWithSeveralPrefixes: [String]
-    /// The most common settings, by the hash of the key prefix.
+    /// For each key prefix, identified by its hash, the settings that most of its connected clients use.
     let majority: [String: SharedSettings]
 
+    /// Groups the clients by key prefix, and finds those whose settings differ from the majority of their group.
+    ///
     /// - Parameter clients: the connected clients of all nodes together.
     init(_ clients: Set<ConnectedClient>) {
         hosts = Set(clients.map(\.host)).count

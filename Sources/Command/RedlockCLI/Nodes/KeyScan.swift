@@ -11,7 +11,8 @@ struct KeyScan: Sendable {
     private(set) var rounds = 0
     private var cursor: String? = "0"
 
-    /// The COUNT of each SCAN, which takes an idle server about a third of a millisecond.
+    /// The COUNT argument of each SCAN command. An idle server needs about a third of a millisecond for that many
+    /// keys.
     private static let perStep = 1000
 
     init(pattern: String) { self.pattern = pattern }

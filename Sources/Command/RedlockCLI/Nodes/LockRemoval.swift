@@ -6,7 +6,8 @@ import RedlockNode
 enum LockRemoval {
     /// The result of the deletion on one node.
     struct Outcome: Sendable, Hashable {
-        /// The state that was deleted, or the state that remains. An unavailable node may have deleted the lock.
+        /// What the node stored for the lock before it was deleted or, if nothing was deleted, what the node stores
+        /// now. A node that did not answer may still have deleted the lock.
         let state: LockSnapshot.State
         var isReleased = false
     }
@@ -25,10 +26,11 @@ enum LockRemoval {
         }
     }
 
-    /// Deletes the values that the operator was shown, but no value that has changed since.
+    /// Force-releases a lock: deletes on each node the value that the operator was shown, unless it has changed
+    /// since.
     ///
-    /// It also writes a marker key that keeps the holder from restoring the lock, and raises the fencing counters to at
-    /// least `fence`, if that is given.
+    /// It also writes a key that records the forced release, which keeps the holder from restoring the lock, and
+    /// raises the fencing counters to at least `fence`, if that is given.
     static func forceRelease(
         _ key: LockKey, seen before: [LockSnapshot], raising fence: UInt64?, _ deployment: Deployment
     ) async -> [Outcome] {
@@ -45,8 +47,8 @@ enum LockRemoval {
         }
     }
 
-    /// On each node: reads the lock, sends the command that `command` builds from it, and reads again if nothing was
-    /// deleted.
+    /// Tries to delete a lock on every node: reads the lock, sends the deletion command that `command` builds from
+    /// what was read, and, if nothing was deleted, reads the lock again to report what remains.
     private static func remove(
         _ key: LockKey, _ deployment: Deployment, _ command: @escaping @Sendable (Int, LockSnapshot) -> [[UInt8]]
     ) async -> [Outcome] {
@@ -96,6 +98,8 @@ struct RemovalVerdict: Sendable, Hashable {
 }
 
 extension RemovalVerdict {
+    /// Derives the overall result of `redlock release` from the outcome on each node.
+    ///
     /// - Parameters:
     ///   - anyHolder: whether the release was forced, instead of limited to the holder of a token.
     ///   - quarantined: how many nodes had no value, but are quarantined and may have forgotten one.

@@ -14,6 +14,8 @@ struct LockScan {
     private var outcomes: [NodeResponse<Void>] = []
     private var counts = LockList.Counts()
 
+    /// Prepares a scan of all nodes for the locks whose names match a pattern.
+    ///
     /// - Parameter pattern: a glob pattern for the part of the key after the prefix.
     init(_ nodes: NodeConnections, pattern: String) {
         self.nodes = nodes

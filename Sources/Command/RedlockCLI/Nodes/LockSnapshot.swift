@@ -24,7 +24,7 @@ struct LockSnapshot: Sendable, Hashable {
         case free
         /// The key holds a string, which any library may have written. `ttl` is nil if the key never expires.
         case held(token: [UInt8], ttl: Duration?)
-        /// A key of another type, so it is not a lock.
+        /// The lock's key has a Redis type other than string, so it is not a lock.
         case wrongType(String)
         /// The node does not answer, or cannot vote.
         case unavailable(NodeFault)
@@ -35,8 +35,8 @@ struct LockSnapshot: Sendable, Hashable {
 }
 
 extension NodeResponse {
-    /// Extracts a lock's snapshot from the response and adds the node's quarantine. A failed response yields an
-    /// unavailable state.
+    /// What this node stores for one lock, picked from the node's response by `find`, together with the node's
+    /// remaining quarantine. If the query failed, the snapshot says that the node is unavailable.
     func snapshot(_ find: (Value) -> LockSnapshot) -> LockSnapshot {
         switch vote {
         case .success(let value):
@@ -58,7 +58,7 @@ extension LockSnapshot {
         return keys.indices.map { index in responses.map { $0.snapshot { $0[index] } } }
     }
 
-    /// How much to read of each lock.
+    /// How much information about each lock to read from a node.
     enum Detail {
         /// Read only the holder and the ttl.
         case holder
@@ -145,10 +145,12 @@ extension LockSnapshot {
         }
     }
 
-    /// The entries of a wait queue whose clients are still waiting, or nil if the node refused to show the queue.
+    /// The entries of a lock's wait queue whose clients are still waiting, or nil if the node refused to show the
+    /// queue.
     ///
-    /// Two kinds of entry are skipped: that of a dead client, which stays queued until it reaches the head, and that of
-    /// a holder which lacks its key on this node and has enqueued under the name of its own value.
+    /// Two kinds of entry are skipped. One is that of a dead client, which stays queued until it reaches the head.
+    /// The other is that of a client which already holds the lock, but lacks the key on this node and has queued
+    /// for it; such an entry is named after the holder's own lock value.
     ///
     /// - Parameter requests: the hash `redlock.turn:KEY`. Each value has seven fields, separated by spaces.
     private static func liveWaiters(in queue: RESPValue, requests: RESPValue, now: Int64) -> [[UInt8]]? {

@@ -3,21 +3,24 @@ import RedlockCore
 
 /// The state of one lock, derived from the snapshots of all nodes. Pure.
 enum LockVerdict: Sendable, Hashable {
-    /// A quorum stores the same value, for at least `atLeast`. That is nil if the keys never expire, which means that
-    /// another program wrote them.
+    /// The lock is held: a quorum of the nodes stores the same value, and will for at least `atLeast` unless it is
+    /// released. `atLeast` is nil if the keys never expire, which means that another program wrote them.
     case held(token: [UInt8], nodes: Int, atLeast: Duration?)
-    /// No node stores a value, and the unavailable nodes are too few to hold the lock.
+    /// The lock is free: no node stores a value for it, and the unavailable nodes are too few to form a quorum.
     case free
     /// So many nodes restarted recently that they may have forgotten a lock that is still held. `left` is the time
     /// until that is ruled out. `isPause` is set if one of them is a node that fails over.
     case quarantined(nodes: Int, left: Duration, isPause: Bool = false)
-    /// No value has a quorum, even with the unavailable nodes. Several clients tried at the same time or left keys
-    /// behind, or a key of another type (`isForeign`) blocks the lock.
+    /// Nobody holds the lock, but its key exists on some nodes: no value has a quorum, even if the unavailable
+    /// nodes stored it too. Several clients tried at the same time or left keys behind, or a key of another Redis
+    /// type (`isForeign`) blocks the lock.
     case split(String, isForeign: Bool = false)
-    /// The unavailable nodes could complete a quorum.
+    /// Whether the lock is held is unknown, because a holder could have a quorum with the nodes that did not
+    /// answer.
     case unknown(answering: Int)
 
-    /// A quarantine longer than this is treated as endless: the node was a replica, and must be restarted.
+    /// A remaining quarantine longer than this is treated as endless: it means that the node was a replica, and
+    /// must be restarted.
     static let longestQuarantine = Duration.seconds(10 * 86_400)
 
     init(_ snapshots: [LockSnapshot]) {

@@ -6,16 +6,17 @@ import RedlockNode
 struct NodeResponse<Value: Sendable>: Sendable {
     /// The server's identity and quarantine, or nil if the handshake failed.
     var votingStatus: NodeVotingStatus?
-    /// Why the node is unfit to vote, by the same preflight rules as in the library.
+    /// Why the server is unfit to be a node, by the checks that a library client makes when it connects. Nil if it
+    /// is fit.
     var refusal: NodeFault?
     /// The result of the query, whether or not the node may vote.
     var answer: Result<Value, NodeFault>
 
-    /// The result of the query, or the refusal if the node is unfit to vote.
+    /// The result of the query on this node or, if the node is unfit to vote, a failure with the reason.
     var vote: Result<Value, NodeFault> { refusal.map { .failure($0) } ?? answer }
     var fault: NodeFault? { if case .failure(let fault) = vote { fault } else { nil } }
 
-    /// The response without its value.
+    /// A copy of this node's response that keeps the voting status and any failure, but drops the query's value.
     var outcome: NodeResponse<Void> {
         NodeResponse<Void>(votingStatus: votingStatus, refusal: refusal, answer: answer.map { _ in })
     }
@@ -89,8 +90,8 @@ extension [String] {
 }
 
 extension NodeFault {
-    /// Whether the fault means that the node answers but cannot vote. After any other fault, the node's contents are
-    /// unknown.
+    /// Whether this error means that the node answers but cannot vote. After any other error, what the node stores
+    /// is unknown.
     var isRefusal: Bool {
         switch kind {
         case .unfit, .denied, .cannotListen, .protocolViolation, .notServing: true

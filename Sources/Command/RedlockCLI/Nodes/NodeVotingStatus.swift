@@ -22,7 +22,8 @@ struct NodeVotingStatus: Sendable, Hashable {
         return "was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)"
     }
 
-    /// Takes the status from what the connection's handshake found, without sending a request.
+    /// Returns the node's server identity and remaining quarantine as found when the connection was opened, without
+    /// sending a request.
     static func read(from node: NodeClient) async throws(NodeFault) -> NodeVotingStatus {
         let now = BootClock.now()
         let lost = NodeFault(.notConnected, "closed the connection before it answered")

@@ -10,7 +10,7 @@ struct ProbeLock {
     private let token = String(UInt64.random(in: .min ... .max), radix: 16)
     private let usesScripts: Bool
 
-    /// The ttl of the probe's keys, which removes them if the release fails.
+    /// The ttl of the test lock's keys, so that they expire even if the release fails.
     private static let ttlMilliseconds = "1000"
 
     init(prefix: String, usesScripts: Bool) {
@@ -18,7 +18,7 @@ struct ProbeLock {
         self.usesScripts = usesScripts
     }
 
-    /// Acquires and releases the lock, and throws the first error that the node replies.
+    /// Acquires and releases the test lock on one node, and throws the first error that the node replies.
     func take(on node: ConnectedNode) async throws(NodeFault) {
         for case .error(let text) in try await node.replies(to: commands.map(\.asBytes)) {
             throw NodeFault(errorReply: text)

@@ -4,7 +4,8 @@ import RedlockCore
 /// The number and names of the clients that wait for a lock or share it, merged over all nodes. Pure.
 struct WaiterTally: Sendable, Hashable {
     let count: Int
-    /// The name of each client that has one, in queue order.
+    /// The names of the clients that wait for the lock or share it, in queue order. Clients without a name are left
+    /// out.
     let names: [String]
 
     private static let mostShown = 8

@@ -160,8 +160,8 @@ struct ConfigurationReader {
             node, "\(key) is not a text; write one word or path there, in quotes if it reads as a number, true or null")
     }
 
-    /// The node's value if YAML types it as a string. Unquoted `null` or `007` is rejected, because other parsers would
-    /// read it as nothing or as 7.
+    /// The value of a YAML node if YAML types it as a string, and otherwise nil. Unquoted `null` or `007` is
+    /// rejected, because other parsers would read it as nothing or as 7.
     private func string(_ node: Node) -> String? { node.tag == Tag(.str) ? node.scalar?.string : nil }
 
     /// Converts a YAML mapping to a dictionary, and rejects unknown keys, duplicate keys and inline passwords.

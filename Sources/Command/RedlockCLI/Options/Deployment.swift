@@ -43,8 +43,8 @@ struct Deployment: Sendable {
 }
 
 extension Redlock {
-    /// Creates a client that logs nothing, because standard error belongs to the child command. `redlock status` shows
-    /// what it would log.
+    /// Creates a Redlock client that logs nothing, because standard error belongs to the command that `redlock run`
+    /// starts. `redlock status` shows what the client would log.
     static func withoutLogging(_ configuration: RedlockConfiguration) throws(CommandFailure) -> Redlock {
         let logger = Logger(label: "redlock", factory: { _ in SwiftLogNoOpLogHandler() })
         var configuration = configuration

@@ -36,8 +36,8 @@ enum ResourceName {
             "the pattern has \(pattern.utf8.count) bytes; write for example 'orders/*', or leave it out for all")
     }
 
-    /// Rejects a node URL in place of a name. After `--node U1 U2 U3`, two URLs would be lock names, and the lock would
-    /// use only one node.
+    /// Rejects a lock name that is a node URL. In `--node U1 U2 U3`, the last two URLs would be parsed as lock
+    /// names, and the lock would use only one node.
     ///
     /// The message omits the URL, which may contain a password.
     private static func refuseURL(_ name: String) throws {

@@ -6,7 +6,8 @@ enum Confirmation {
     /// Whether standard input and standard error are terminals, so that the user can be prompted.
     static var isPossible: Bool { isatty(0) == 1 && isatty(2) == 1 }
 
-    /// Prints the lines and a prompt. Returns whether the user typed the name, either verbatim or in its escaped form.
+    /// Prints the lines, and asks the user to confirm by typing `name`. Returns whether the user typed it, either
+    /// verbatim or in the escaped form that the prompt shows.
     static func ask(_ lines: [String], for name: String) -> Bool {
         let shown = Escaping.name(name)
         // The prompt goes to standard error, because standard output carries the result. A failed write counts as no.

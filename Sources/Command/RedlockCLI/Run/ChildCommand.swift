@@ -76,7 +76,8 @@ struct ChildCommand: Sendable {
     }
 
     #if os(Linux)
-    /// Whether any thread of a process still runs; nil if the process is not in the group.
+    /// Whether a process in the child command's process group still has a running thread; nil if the process is not
+    /// in that group.
     private func isAlive(member process: String) -> Bool? {
         // Read as bytes, because the name of a process need not be UTF-8.
         guard process.first?.isNumber == true, let stat = FileManager.default.contents(atPath: "/proc/\(process)/stat"),

@@ -30,8 +30,11 @@ struct CommandGuard {
         kill -s KILL -- "-$group"
         """
 
-    /// Starts the guard, before the command is started. If this process dies, the lock stays valid for longer than
-    /// `grace`.
+    /// Starts the watchdog process that kills the command if `redlock run` dies. Call it before starting the
+    /// command.
+    ///
+    /// `grace` is the time from the watchdog's SIGTERM to its SIGKILL. If this process dies, the lock stays valid
+    /// for longer than that.
     static func start(grace: Duration) throws(CommandFailure) -> CommandGuard {
         InheritedState.atStart.hideLaterDescriptors()
         var pipe: Int32 = -1
@@ -40,17 +43,20 @@ struct CommandGuard {
         return CommandGuard(pipe: pipe)
     }
 
-    /// Sends the command's process group to a replacement guard. The first guard receives it from the forked child.
+    /// Tells a restarted watchdog process which process group to kill if `redlock run` dies. The first watchdog
+    /// learns that from the forked child instead.
     func watch(_ command: ChildCommand) { send("\(command.group)") }
 
-    /// Makes the guard skip the grace period. The lock is about to end, so the command must not get a second one if
-    /// this process dies now.
+    /// Tells the watchdog process to kill the command at once, without a grace period, if `redlock run` dies. The
+    /// lock is about to end, so there is no time for a second grace period.
     func skipGrace() { send("0") }
 
-    /// Makes the guard exit without signalling the command.
+    /// Tells the watchdog process, which would kill the command if `redlock run` died, to exit without signalling
+    /// the command.
     func dismiss() { send("") }
 
-    /// Whether the guard has died, so that the pipe has no reader.
+    /// Whether the watchdog process, which kills the command if `redlock run` dies, has itself died. The pipe to it
+    /// then has no reader.
     ///
     /// Linux reports that as POLLERR. macOS reports POLLHUP, but only if some event is requested.
     var isGone: Bool {

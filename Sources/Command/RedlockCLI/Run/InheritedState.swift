@@ -9,8 +9,8 @@ struct InheritedState: Sendable {
     /// The inherited descriptors above standard error, which are meant for the command.
     let descriptors: Set<Int32>
 
-    /// The state at launch. `main` reads it first, because `SignalRelay` ignores SIGPIPE later, and so does SwiftNIO on
-    /// Linux.
+    /// The ignored signals and open descriptors that this process had at launch. `main` reads this property first,
+    /// because `SignalRelay` ignores SIGPIPE later, and so does SwiftNIO on Linux.
     static let atStart = InheritedState(
         ignoredSignals: Set((1..<32).filter(child_ignores)), descriptors: openDescriptors())
 

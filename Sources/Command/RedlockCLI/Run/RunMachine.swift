@@ -15,10 +15,11 @@ struct RunMachine: Hashable {
         case waiting
         /// A signal interrupted the wait, and the acquisition is being cancelled. Can transition to: finished.
         case leaving(signal: Int32)
-        /// The command runs under the lock, or is suspended by the signal `stop`. Can transition to: ending, finished.
+        /// The command has been started under the lock. If `stop` is set, that signal has suspended the command. Can
+        /// transition to: ending, finished.
         case running(stop: Int32?)
-        /// The process group is being terminated. Once the outcome is set, the command itself has exited and only its
-        /// descendants remain. Can transition to: finished.
+        /// The command's process group is being terminated. Once the outcome is set, the command itself has exited and
+        /// only its descendants remain. Can transition to: finished.
         case ending(Outcome?, isKilled: Bool)
         case finished
     }
@@ -41,8 +42,8 @@ struct RunMachine: Hashable {
     /// How long processes may take to disappear after SIGKILL. Only uninterruptible I/O takes longer.
     static let killTimeout = Duration.seconds(1)
 
-    /// Applies an event and returns the effects to perform. An event that is irrelevant in the current state is
-    /// ignored.
+    /// Updates the state of `redlock run` for one event, and returns the effects that the caller must perform. An
+    /// event that is irrelevant in the current state is ignored.
     mutating func handle(_ event: Event) -> [Effect] {
         switch (state, event) {
         case (.waiting, .locked(isUsable: false)): return [.takeLock]
@@ -108,7 +109,8 @@ struct RunMachine: Hashable {
         }
     }
 
-    /// The effect that returns the terminal to a command that uses it.
+    /// The effects that move the command back to the terminal's foreground; empty if the command does not use the
+    /// terminal.
     private var terminalEffects: [Effect] { usesTerminal ? [.giveTerminal] : [] }
 
     private mutating func finish(_ outcome: Outcome) -> [Effect] {
@@ -143,7 +145,7 @@ struct RunMachine: Hashable {
             + [.armGrace(lockIsValid ? descendantGrace : .zero), .watchGroup] + announcement
     }
 
-    /// Applies the loss policy to the running command.
+    /// Terminates the running command, kills it, or lets it continue without the lock, as `--on-lost` says.
     private mutating func end(within grace: Duration) -> [Effect] {
         if onLost == .ignore { return continueWithoutLock() }
         guard onLost == .term, grace > .zero else { return kill() }
@@ -166,8 +168,8 @@ struct RunMachine: Hashable {
 
 extension RunMachine {
     enum Event: Hashable {
-        /// The lock was acquired. It is unusable if it has nearly expired, because this process was paused just after
-        /// the grant.
+        /// The lock was acquired. `isUsable` is false if the lease has already nearly expired, because this process was
+        /// paused just after the grant.
         case locked(isUsable: Bool)
         /// The lock was not acquired, or the command could not be started. The error has been printed.
         case failed(status: Int32)
@@ -183,14 +185,16 @@ extension RunMachine {
         case notStopped
         case childStopped(by: Int32, foreground: Foreground)
         case childContinued
-        /// The command has been suspended for a whole ttl. If the lock is given up, the command has `grace` to exit.
+        /// The command has been suspended for a whole ttl, so `redlock run` gives up the lock. If the command is then
+        /// sent SIGTERM, it has `grace` to exit.
         case stoppedTooLong(grace: Duration)
         case childEnded(Outcome, lockIsValid: Bool)
         /// The time limit of `--at-most` has passed. The command has `grace` to exit.
         case timeOver(grace: Duration)
         /// The lock cannot be kept. The command has `grace` to exit.
         case lost(grace: Duration)
-        /// The timer of ``Effect/armGrace(_:)`` has fired.
+        /// The timer that ``Effect/armGrace(_:)`` started has fired: the time allowed for the command to exit, or for
+        /// the wait for the lock to be cancelled, is over.
         case graceOver
         /// The last process of the command's group has exited.
         case groupGone
@@ -215,10 +219,11 @@ extension RunMachine {
         case announceLoss
         /// Print that the lock expired before the command exited.
         case announceLateEnd
-        /// Deliver ``Event/graceOver`` after this time. There is only one timer, so this also cancels
-        /// ``armSuspensionLimit``.
+        /// Start a timer that delivers ``Event/graceOver`` after this time. `redlock
+        /// run` has only one such timer, so this cancels the one that ``armSuspensionLimit`` started.
         case armGrace(Duration)
-        /// Deliver ``Event/stoppedTooLong(grace:)`` after one ttl.
+        /// Start a timer that delivers ``Event/stoppedTooLong(grace:)`` after one ttl, so that a suspended command
+        /// cannot keep the lock forever.
         case armSuspensionLimit
         /// Poll the command's process group, and deliver ``Event/groupGone`` when it is empty.
         case watchGroup

@@ -24,8 +24,8 @@ struct RunRequest: Sendable {
             ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"]?.split(separator: "\n").map(String.init) ?? []
         return !command.resources.filter(outer.contains).isEmpty
     }
-    /// Whether to report the holder during a long wait. Background runs normally skip this, because a thousand of them
-    /// would query the nodes for nobody to read.
+    /// Whether `redlock run` prints who holds the lock when it has waited long. Background runs normally do not,
+    /// because a thousand of them would query the nodes for a message that nobody reads.
     var explainsWait: Bool { isNested || !command.quiet && isatty(STDERR_FILENO) == 1 }
 
     /// Whether to wait for the end of a pause however long it is, because the user has set no limit for outages.

@@ -21,7 +21,8 @@ final class RunSession: @unchecked Sendable {
     private var lease: Lease?
     private var child: ChildCommand?
     private var childGuard: CommandGuard?
-    /// Incremented whenever the timer is armed, so that earlier timers are ignored when they fire.
+    /// Counts how often the timer of `redlock run` has been set, so that a timer that was replaced is ignored when
+    /// it fires.
     private var timerGeneration = 0
     /// The explanation to print if the lock ends before the command.
     private var lossExplanation: String
@@ -30,8 +31,8 @@ final class RunSession: @unchecked Sendable {
     private var outcome: RunMachine.Outcome?
     private var isOver = false
 
-    /// Sets up the signal pipe, the threads and the client, so that a shortage of resources fails before the lock is
-    /// acquired.
+    /// Prepares one `redlock run`: creates the pipe for signals, the threads and the Redlock client, so that a
+    /// shortage of system resources causes a failure before the lock is acquired.
     init(_ request: RunRequest) throws(CommandFailure) {
         self.request = request
         machine = RunMachine(onLost: request.timing.onLost, descendantGrace: request.timing.descendantGrace)
@@ -75,7 +76,8 @@ final class RunSession: @unchecked Sendable {
         await redlock.shutdown()
     }
 
-    /// Dies by SIGINT if Ctrl-C ended the command. Shells expect that, and would otherwise continue the calling script.
+    /// Ends this process by SIGINT if Ctrl-C ended the command. Shells expect that, and would otherwise continue
+    /// the calling script.
     func endIfInterrupted(_ outcome: RunMachine.Outcome) {
         guard outcome == .signal(SIGINT), terminal?.isOurs == true else { return }
         // If the command was in the foreground, only it received Ctrl-C. Forward the signal to the script that called
@@ -97,9 +99,10 @@ final class RunSession: @unchecked Sendable {
         }
     }
 
-    /// The grace period, shortened if the validity ends sooner, for example after the machine was suspended.
+    /// How long the command may take to exit after SIGTERM: the configured grace period, or less if the lease ends
+    /// sooner, for example after the machine was suspended.
     ///
-    /// No grace is left if the lock was taken away: cleaning up would touch the protected resource, which another
+    /// No time is left if the lock was taken away: cleaning up would touch the protected resource, which another
     /// holder may be using.
     private var graceLeft: Duration {
         guard let lease else { return .zero }
@@ -113,7 +116,8 @@ final class RunSession: @unchecked Sendable {
         handle(.lost(grace: graceLeft))
     }
 
-    /// Handles the child's pending changes of state, and replaces the guard if that has died.
+    /// Handles each time that the command has stopped, continued or ended since the last call. Also restarts the
+    /// watchdog process, which kills the command if `redlock run` dies, if the watchdog itself has died.
     private func pollChild() {
         while let child,
             let event = child.change(foreground: foreground(of: child), lockIsValid: lease?.isValid ?? false)
@@ -137,7 +141,8 @@ final class RunSession: @unchecked Sendable {
         executor.after(delay) { self.pollGroup(next: min(delay * 2, .milliseconds(100))) }
     }
 
-    /// Checks at least once a second that the lease is still being extended and that the guard is alive.
+    /// Checks at least once a second that the lease is still being extended, and that the watchdog process, which
+    /// kills the command if `redlock run` dies, is alive.
     private func watch(_ lease: Lease, _ child: ChildCommand) {
         guard outcome == nil else { return }
         // Normally the client reports the loss first. This deadline covers a client whose thread hangs.
@@ -147,7 +152,8 @@ final class RunSession: @unchecked Sendable {
         executor.after(left <= .zero ? .seconds(1) : min(left, .seconds(1))) { self.watch(lease, child) }
     }
 
-    /// Starts a new guard if the old one was killed. The guard is our child, so SIGCHLD reports its death at once.
+    /// Restarts the watchdog process, which kills the command if `redlock run` dies, if the watchdog was killed. It
+    /// is a child of this process, so SIGCHLD reports its death at once.
     private func replaceGuard(of child: ChildCommand) {
         guard childGuard?.isGone == true, let another = try? CommandGuard.start(grace: request.timing.grace) else {
             return
@@ -270,7 +276,8 @@ final class RunSession: @unchecked Sendable {
         }
     }
 
-    /// Arms the session's single timer, which cancels the previous one.
+    /// Schedules `step` to run after `delay`, and cancels the step that the previous call scheduled, if it has not
+    /// run yet.
     private func arm(_ delay: Duration, _ step: @escaping @Sendable (RunSession) -> Void) {
         timerGeneration += 1
         let number = timerGeneration

@@ -22,7 +22,8 @@ struct RunTiming: Sendable, Hashable {
     let grace: Duration
     /// The time from the command's death by a signal to SIGKILL for its descendants. The lock is extended meanwhile.
     let descendantGrace: Duration
-    /// The time from SIGKILL to the end of validity, which covers delays in the kernel and in this process.
+    /// The time reserved between sending SIGKILL to the command and the end of the lease. It covers delays in the
+    /// kernel and in this process.
     let reserve: Duration
 
     /// How long before the end of validity the termination of the command must begin.
@@ -30,8 +31,9 @@ struct RunTiming: Sendable, Hashable {
 
     private static let leastTTL = Duration.milliseconds(500)
 
-    /// Validates the options. The safety margin may take at most half of the ttl, which after the drift allowance
-    /// leaves two fifths for an extension and its retries.
+    /// Computes when `redlock run` sends SIGTERM and SIGKILL, and validates the options for that. Stopping the
+    /// command may take at most half of the ttl. After the drift allowance, that leaves two fifths of the ttl for
+    /// an extension and its retries.
     init(ttl: Duration, grace: Duration?, maxTTL: Duration, onLost: LossPolicy = .term) throws {
         try require(
             ttl >= Self.leastTTL,

@@ -13,7 +13,7 @@ struct WatchEvent: Encodable, Sendable, Hashable {
     var holderName: String?
     var fencingToken: UInt64?
     var node: String?
-    /// The description that follows the name of the lock or node.
+    /// What happened, in words. In the text output of `redlock watch`, it follows the name of the lock or node.
     let detail: String
 
     /// The event as a line of text: the time, the lock or node, and the description.
@@ -33,7 +33,8 @@ struct WatchSummary: Encodable {
     /// nodes answered to decide.
     let held, contended, unknown: Int
     let grantsPerS, lossesPerS: Double
-    /// Whether the counts cover all existing locks.
+    /// Whether the counts in this summary include every existing lock: the key scan has completed, and `--limit`
+    /// has left out no lock.
     let complete: Bool
 
     var hasQuorum: Bool { voting >= quorum }

@@ -16,7 +16,7 @@ struct WatchModel: Sendable {
 
     private let prefix: String
     private var samples = 0
-    /// The times of the grants and of the losses within the rate window.
+    /// The times of recent grants and losses of locks, from which `redlock watch` computes their rates per second.
     private var grants: [Duration] = []
     private var losses: [Duration] = []
 
@@ -33,7 +33,8 @@ struct WatchModel: Sendable {
         var fencing: UInt64?
         var waiting = 0
         var sharing = 0
-        /// The value of the last confirmed holder. It is kept while the lock's state is uncertain.
+        /// The value that the lock's last confirmed holder stored on the nodes. It is kept while it is uncertain who
+        /// holds the lock.
         var holder: [UInt8]?
         /// When the holder was first seen.
         var heldSince: Duration?
@@ -42,7 +43,7 @@ struct WatchModel: Sendable {
         /// The longest ttl that was seen with this holder.
         var longestTTL: Duration?
         var grants = 0
-        /// Whether the lock's current lack of a quorum has been reported as an event.
+        /// Whether `redlock watch` has already reported that some nodes store this lock but no holder has a quorum.
         var isReported = false
     }
 
@@ -67,7 +68,8 @@ struct WatchModel: Sendable {
             complete: sample.isComplete && !sample.isTruncated)
     }
 
-    /// Applies a sample, and returns the events since the previous one.
+    /// Updates the state of `redlock watch` with a new reading of the nodes and locks, and returns the events that
+    /// describe what has changed since the previous reading.
     @discardableResult
     mutating func take(_ sample: WatchSample) -> [WatchEvent] {
         var newEvents = zip(nodes, sample.nodes).compactMap { change(from: $0.state, to: $1, at: sample.date) }
@@ -94,7 +96,8 @@ struct WatchModel: Sendable {
         return WatchEvent(event: state, at: date, node: node.node, detail: node.vote)
     }
 
-    /// Updates the tracked state of one lock, and returns the event that its change amounts to, if any.
+    /// Updates what `redlock watch` knows about one lock from what the nodes store now, and returns an event, such
+    /// as a grant or a release, if the lock has changed.
     private mutating func update(_ key: [UInt8], with snapshots: [LockSnapshot]) -> WatchEvent? {
         let old = locks[key]
         var lock = old ?? Lock(resource: Escaping.text(key.dropFirst(prefix.utf8.count)))
@@ -169,7 +172,8 @@ struct WatchModel: Sendable {
         return event("granted", detail, of: lock)
     }
 
-    /// Whether the ttl that was last seen for the lock's holder has run out by the current sample.
+    /// Whether the lock's remaining ttl, as last read from the nodes, has run out by the time of the current
+    /// reading.
     private func isPastExpiry(_ lock: Lock?) -> Bool {
         guard let lock, lock.holder != nil, let endsAt = lock.endsAt else { return false }
         return endsAt <= sample.elapsed

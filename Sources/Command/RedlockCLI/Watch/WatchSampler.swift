@@ -6,9 +6,10 @@ import RedlockNode
 struct WatchSample: Sendable {
     /// The wall-clock time of the sample, for display.
     var date = Date(timeIntervalSince1970: 0)
-    /// The time since the first sample.
+    /// The time from the start of `redlock watch` to this reading of the nodes.
     var elapsed = Duration.zero
-    /// The state of each node. A voting node is `unseen` if its ACL denies reading locks, which clients do not need.
+    /// The state of each node. A node that votes is shown as `unseen` if its ACL denies the commands with which
+    /// `redlock watch` finds and reads locks. Clients do not need those permissions.
     var nodes: [NodeRow] = []
     /// For each key, what each node stores.
     var locks: [[UInt8]: [LockSnapshot]] = [:]
@@ -16,19 +17,20 @@ struct WatchSample: Sendable {
     var isComplete = false
     /// Whether there are more locks than `--limit` allows to track.
     var isTruncated = false
-    /// Whether all locks were known before this sample. If not, a newly seen lock may have been held all along.
+    /// Whether the key scan had found all held locks before this reading of the nodes. If not, a lock that appears
+    /// for the first time may have been held all along.
     var knewAllLocks = true
 }
 
-/// Takes the samples of `redlock watch`. Each sample continues the scan for lock names, and then reads the tracked
-/// locks from all nodes.
+/// Reads the current state of the nodes and locks, a *sample*, for each refresh of `redlock watch`. Each sample
+/// continues the scan for lock names, and then reads the locks found so far from all nodes.
 struct WatchSampler {
-    /// The key scan on one node, which continues from sample to sample.
+    /// The progress of the scan for lock keys on one node. Each refresh of `redlock watch` continues the scan.
     private struct Search: Sendable {
         var scan: KeyScan
-        /// Whether the current pass skipped keys because of the limit.
+        /// Whether the current SCAN pass over the node's keys has skipped locks because `--limit` was reached.
         var currentPassSkipped = false
-        /// Whether the previous pass skipped keys because of the limit.
+        /// Whether the previous SCAN pass over the node's keys skipped locks because `--limit` was reached.
         var previousPassSkipped = false
 
         var isTruncated: Bool { currentPassSkipped || previousPassSkipped }
@@ -38,16 +40,21 @@ struct WatchSampler {
     private let nodes: NodeConnections
     private let interval: Nanoseconds
     private let limit: Int
-    /// How long a free lock stays tracked, because the scan could miss a lock that is constantly acquired and released.
+    /// How long `redlock watch` keeps reading a lock after it was last seen held. The key scan alone could miss a
+    /// lock that is constantly acquired and released.
     private let retention: Nanoseconds
-    /// The keys to read in each sample, with the time at which each is dropped.
+    /// The lock keys that `redlock watch` reads at each refresh, each with the time at which it is dropped unless
+    /// it is seen again.
     private var tracked: [[UInt8]: Instant] = [:]
     private var searches: [Search]
     private let begunAt = BootClock.now()
 
     private static let scansPerSample = 20
 
-    /// - Parameter interval: the time between samples. A lock stays tracked for at least two intervals.
+    /// Creates the reader of node and lock states for `redlock watch`, for the locks whose names match `pattern`.
+    ///
+    /// - Parameter interval: the time between two readings. A lock that was found is read for at least two
+    ///   intervals.
     init(_ nodes: NodeConnections, pattern: String, interval: Duration, limit: Int) {
         self.nodes = nodes
         self.interval = Nanoseconds(interval)
@@ -99,11 +106,12 @@ struct WatchSampler {
             isTruncated: searches.contains(where: \.isTruncated), knewAllLocks: knewAllLocks)
     }
 
-    /// One node's part of a sample.
+    /// What one refresh of `redlock watch` has read from one node: its round-trip time, its voting status and its
+    /// locks.
     private struct NodeSample: Sendable {
         let roundTrip: Nanoseconds
         let votingStatus: NodeVotingStatus
-        /// The snapshots of the tracked locks, or nil if the ACL denies reading them.
+        /// What the node stores for each watched lock, or nil if its ACL denies reading the locks.
         var snapshots: [LockSnapshot]?
     }
 
