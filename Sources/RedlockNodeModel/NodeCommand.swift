@@ -10,7 +10,7 @@ package enum NodeKey: Hashable, Sendable {
 
 /// The fencing counter that an extension keeps alive: its value, in case the node has lost it, and its ttl in
 /// milliseconds.
-package struct KeptCounter: Hashable, Sendable {
+package struct ExtendedCounter: Hashable, Sendable {
     package let fence: UInt64
     package let ttl: Int64
 
@@ -30,7 +30,7 @@ package enum NodeCommand: Hashable, Sendable {
     /// The acquire script. `hint` and `clamp` are in microseconds.
     case acquire(LockKey, token: LockToken, ttl: Int64, hint: Int64, clamp: Int64, fenceTTL: Int64)
     case raise(LockKey, token: LockToken, fence: UInt64, fenceTTL: Int64)
-    case extend(LockKey, token: LockToken, ttl: Int64, keeping: KeptCounter? = nil)
+    case extend(LockKey, token: LockToken, ttl: Int64, keeping: ExtendedCounter? = nil)
     /// The release script. `member` is the lease's name in the wait queue, if it has waited. `rest` is the time after
     /// which the key expires; nil releases it at once.
     case release(LockKey, token: LockToken, member: LockToken?, rest: Int64? = nil)

@@ -17,7 +17,7 @@ extension NodeServer {
     package mutating func promote(with copy: SimulatedNode) {
         node.keys = copy.keys
         node.waitQueues = copy.waitQueues
-        node.lineEnds = copy.lineEnds
+        node.waitQueueExpiries = copy.waitQueueExpiries
         node.readerSets = copy.readerSets
         isReplica = false
         admitsFirstTerm = false

@@ -127,7 +127,7 @@ package struct NodeServer {
             let leaseID = waiter.member.wireForm.suffix(16)
             let proof = waiter.wantsProof ? " \(time.nanoseconds / 1_000) \(replicationID)" : ""
             let text = "\(leaseID) \(fence) \(waiter.token.wireForm)\(proof)"
-            let parts = ["message", "\(LockKey.inboxPrefix)\(channelID)", text].map { Self.bulk(Array($0.utf8)) }
+            let parts = ["message", "\(LockKey.handoverChannelPrefix)\(channelID)", text].map { Self.bulk(Array($0.utf8)) }
             return (waiter.member.high, Self.array(parts))
         }
     }
@@ -177,7 +177,7 @@ package struct NodeServer {
         case LockScripts.raise:
             return .raise(key, token: token, fence: UInt64(clamping: argv.number(1)), fenceTTL: argv.number(2))
         case LockScripts.extend:
-            let counter = KeptCounter(fence: UInt64(clamping: argv.number(3)), ttl: argv.number(2))
+            let counter = ExtendedCounter(fence: UInt64(clamping: argv.number(3)), ttl: argv.number(2))
             return .extend(key, token: token, ttl: argv.number(1), keeping: argv.count > 3 ? counter : nil)
         case LockScripts.enqueue:
             // `LockScripts+WaitQueue.swift` has the table of kinds.

@@ -23,7 +23,7 @@ extension SimulatedNode {
 
     /// Models `LockScripts.acquireShared`.
     mutating func acquireShared(_ key: LockKey, _ token: LockToken, ttl: Int64, at now: Instant) -> NodeReply {
-        dropLine(key, at: now)
+        dropExpiredQueue(key, at: now)
         let holder = entry(.lock(key), at: now)?.value
         guard holder == nil || holder == .shared else { return .integer(0) }
         guard line(for: key).isEmpty, !isReader(key, token, at: now) else { return .integer(0) }

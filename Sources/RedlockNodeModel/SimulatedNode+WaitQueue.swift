@@ -23,7 +23,7 @@ package struct QueuedRequest: Hashable, Sendable {
     /// The ttl of the fencing counter, in milliseconds.
     package var fenceTTL: Int64
     /// When the entry expires unless the waiter renews it, in milliseconds of the node's wall clock.
-    package internal(set) var believedUntil: Int64 = 0
+    package internal(set) var aliveUntil: Int64 = 0
 
     package init(
         member: LockToken, since: Int64, listens: Bool, token: LockToken, ttl: Int64, hint: Int64 = 0, clamp: Int64 = 0,
@@ -62,14 +62,14 @@ extension SimulatedNode {
     /// The locks that have waiters at `now`.
     package func waitedFor(at now: Instant) -> [LockKey] {
         waitQueues.keys.filter { key in
-            guard !line(for: key).isEmpty, let expiry = lineEnds[key] else { return false }
+            guard !line(for: key).isEmpty, let expiry = waitQueueExpiries[key] else { return false }
             return Self.milliseconds(now) <= expiry
         }
     }
 
     /// Deletes the wait queue of a lock if the queue has expired.
-    package mutating func dropLine(_ key: LockKey, at now: Instant) {
-        if let expiry = lineEnds[key], hasExpired(expiry, at: now) { deleteQueue(key) }
+    package mutating func dropExpiredQueue(_ key: LockKey, at now: Instant) {
+        if let expiry = waitQueueExpiries[key], hasExpired(expiry, at: now) { deleteQueue(key) }
     }
 
     /// Models `LockScripts.enqueue`.
@@ -90,7 +90,7 @@ extension SimulatedNode {
     mutating func release(
         _ key: LockKey, _ token: LockToken, _ member: LockToken?, keepingFor delay: Int64?, at now: Instant
     ) -> NodeReply {
-        dropLine(key, at: now)
+        dropExpiredQueue(key, at: now)
         let hadWaiters = !line(for: key).isEmpty
         leaveQueue(key, token, member)
         let holder = entry(.lock(key), at: now)?.value
@@ -116,11 +116,11 @@ extension SimulatedNode {
 
     /// Adds or renews an entry, which stays valid for `lifetime` milliseconds.
     private mutating func joinQueue(_ key: LockKey, _ request: QueuedRequest, lifetime: Int64, at now: Instant) {
-        dropLine(key, at: now)
+        dropExpiredQueue(key, at: now)
         var request = request
-        request.believedUntil = Self.milliseconds(now) + lifetime
+        request.aliveUntil = Self.milliseconds(now) + lifetime
         removeEntry(key, request.member)
-        lineEnds[key] = Self.milliseconds(now) + Self.queueTTL
+        waitQueueExpiries[key] = Self.milliseconds(now) + Self.queueTTL
         let index = line(for: key).firstIndex { request.isAhead(of: $0) } ?? line(for: key).count
         waitQueues[key, default: []].insert(request, at: index)
     }
@@ -139,7 +139,7 @@ extension SimulatedNode {
 
     private mutating func deleteQueue(_ key: LockKey) {
         waitQueues[key] = nil
-        lineEnds[key] = nil
+        waitQueueExpiries[key] = nil
     }
 
     /// Gives a lock without an exclusive holder to the first live waiter, or to all readers up to the first writer.
@@ -154,13 +154,13 @@ extension SimulatedNode {
         var hasReaders = hasReaders
         var callerReply: Int64?
         while let head = line(for: key).first {
-            let isAlive = now.nanoseconds < head.believedUntil * 1_000_000
+            let isAlive = now.nanoseconds < head.aliveUntil * 1_000_000
             // R3: a reader is not served twice.
             let isAlreadyReader = hasReaders && isReader(key, head.token, at: now)
             let isWaiting = isAlive && !isAlreadyReader
             if isWaiting, hasReaders, !head.isShared {
                 // A writer must wait for the readers.
-                lineEnds[key] = Self.milliseconds(now) + Self.queueTTL
+                waitQueueExpiries[key] = Self.milliseconds(now) + Self.queueTTL
                 return callerReply
             }
             removeEntry(key, head.member)

@@ -32,7 +32,7 @@ package struct SimulatedNode: Sendable {
     /// The wait queue of each lock, from its head to its tail.
     var waitQueues: [LockKey: [QueuedRequest]] = [:]
     /// When the wait queue of each lock expires, in milliseconds of the node's wall clock.
-    package internal(set) var lineEnds: [LockKey: Int64] = [:]
+    package internal(set) var waitQueueExpiries: [LockKey: Int64] = [:]
     /// The readers of each shared lock, in the order of their expiry.
     var readerSets: [LockKey: [Reader]] = [:]
     /// The IDs of the handover channels that have a subscriber. The model has no connections, so the code that
@@ -99,7 +99,7 @@ package struct SimulatedNode: Sendable {
         case .flush:
             keys = [:]
             waitQueues = [:]
-            lineEnds = [:]
+            waitQueueExpiries = [:]
             readerSets = [:]
             return .ok
         }
@@ -109,7 +109,7 @@ package struct SimulatedNode: Sendable {
 
     /// Models `LockScripts.extend`.
     private mutating func extend(
-        _ key: LockKey, _ token: LockToken, ttl: Int64, keeping counter: KeptCounter?, at now: Instant
+        _ key: LockKey, _ token: LockToken, ttl: Int64, keeping counter: ExtendedCounter?, at now: Instant
     ) -> NodeReply {
         let holder = entry(.lock(key), at: now)?.value
         if holder == .list { return .integer(0) }

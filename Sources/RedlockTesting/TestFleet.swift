@@ -99,7 +99,7 @@ public final class TestFleet: Sendable {
     ///
     /// - Returns: the count, or nil if the caller is not on the thread of a test in virtual time.
     package func nodesRightNow(holding resource: String) -> Int? {
-        guard let thread, thread.isHere else { return nil }
+        guard let thread, thread.isOnVirtualThread else { return nil }
         return nodes.count { $0.storesLock(resource) }
     }
 

@@ -21,12 +21,13 @@ package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
 
     private var jobs = Deque<UnownedJob>()
     /// Submits a closure from another thread to the capturing thread.
-    private let runHere: @Sendable (@escaping () -> Void) -> Void
+    private let submitToThread: @Sendable (@escaping () -> Void) -> Void
 
     package init(
-        runHere: @escaping @Sendable (@escaping () -> Void) -> Void = { _ in preconditionFailure("nothing comes from other threads") }
+        submitToThread: @escaping @Sendable (@escaping () -> Void) -> Void = { _ in preconditionFailure("nothing comes from other threads")
+        }
     ) {
-        self.runHere = runHere
+        self.submitToThread = submitToThread
     }
 
     /// Runs `body`. Until it returns, every task that the calling thread starts or resumes is queued on this executor.
@@ -40,15 +41,15 @@ package final class CapturedTasks: TaskExecutor, @unchecked Sendable {
     }
 
     /// Whether the caller is on the thread that this executor is capturing.
-    package var isHere: Bool { pthread_getspecific(Self.key) == Unmanaged.passUnretained(self).toOpaque() }
+    package var isOnVirtualThread: Bool { pthread_getspecific(Self.key) == Unmanaged.passUnretained(self).toOpaque() }
 
     /// Queues a job of a task that prefers this executor. May be called from any thread.
     package func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
-        if isHere {
+        if isOnVirtualThread {
             jobs.append(job)
         } else {
-            runHere { self.jobs.append(job) }
+            submitToThread { self.jobs.append(job) }
         }
     }
 

@@ -6,11 +6,11 @@ package protocol VirtualTimers: AnyObject {
     /// The reading of the clock that timers use, in nanoseconds. That clock may stop while the machine is suspended.
     var timerClock: Int64 { get }
     /// Whether the caller is on the thread that runs the scheduled closures.
-    var isHere: Bool { get }
+    var isOnVirtualThread: Bool { get }
     /// Schedules `body` to run after `wait` nanoseconds of virtual time.
     func plan(in wait: Int64, _ body: @escaping () -> Void)
     /// Schedules `body` to run once `timerClock` has reached `deadline`.
-    func planTimer(at deadline: Int64, _ body: @escaping () -> Void)
+    func scheduleTimer(at deadline: Int64, _ body: @escaping () -> Void)
 }
 
 /// A SwiftNIO event loop without a thread or sockets, whose tasks and timers run in virtual time.
@@ -19,14 +19,14 @@ package final class VirtualLoop: EventLoop, @unchecked Sendable {
 
     package init(_ timers: any VirtualTimers) { self.timers = timers }
 
-    package var inEventLoop: Bool { timers.isHere }
+    package var inEventLoop: Bool { timers.isOnVirtualThread }
     package var now: NIODeadline { .uptimeNanoseconds(UInt64(max(timers.timerClock, 0))) }
 
     package func execute(_ task: @escaping @Sendable () -> Void) { timers.plan(in: 0) { task() } }
 
     package func scheduleTask<T>(deadline: NIODeadline, _ task: @escaping @Sendable () throws -> T) -> Scheduled<T> {
         let timer = Timer(makePromise(of: T.self))
-        timers.planTimer(at: Int64(clamping: deadline.uptimeNanoseconds)) {
+        timers.scheduleTimer(at: Int64(clamping: deadline.uptimeNanoseconds)) {
             if !timer.isOver { timer.end(Result { try task() }) }
         }
         return Scheduled(promise: timer.promise) { timer.isOver = true }

@@ -12,16 +12,16 @@ struct AutoExtensionTests {
     }
 
     @Test("What is due within a 512th of the ttl is due at once, never later than it was, and not earlier by more than that")
-    func inStep() {
+    func aligned() {
         let beat = Nanoseconds.seconds(30) / 512
         for random in 0..<2000 as Range<Int64> {
             let instant = Instant(nanoseconds: 1_000_000_000_000 + random * 7_919_000)
-            let due = plan.inStep(instant, ttl: .seconds(30))
+            let due = plan.aligned(instant, ttl: .seconds(30))
             #expect(due <= instant && instant - due < beat)
             #expect(due.nanoseconds % beat.count == 0)
         }
         for ttl in [Int64.min, -1, 0, 1, 511, .max] {
-            for instant in [Int64.min, -1, 0, 1, .max] { _ = plan.inStep(Instant(nanoseconds: instant), ttl: Nanoseconds(ttl)) }
+            for instant in [Int64.min, -1, 0, 1, .max] { _ = plan.aligned(Instant(nanoseconds: instant), ttl: Nanoseconds(ttl)) }
         }
     }
 

@@ -34,9 +34,10 @@ struct LockKeyTests {
         #expect(LockKey("orders:7").name == "orders:7")
         #expect(LockKey("orders:7").fenceName == "redlock.fence:orders:7")
         // Whatever part of the name a Redis Cluster hashes, it is the same for all three.
-        #expect(LockKey("{orders}:7").lineName == "redlock.line:{orders}:7")
-        #expect(LockKey("{orders}:7").brokenName(of: "a b") == "redlock.broken:{orders}:7:a b" && LockKey("redlock.broken:x").isReserved)
-        for name in [LockKey("x").fenceName, LockKey("x").lineName, LockKey("x").turnName, "\(LockKey.admittedName)"] {
+        #expect(LockKey("{orders}:7").waitQueueName == "redlock.line:{orders}:7")
+        #expect(
+            LockKey("{orders}:7").forcedReleaseName(of: "a b") == "redlock.broken:{orders}:7:a b" && LockKey("redlock.broken:x").isReserved)
+        for name in [LockKey("x").fenceName, LockKey("x").waitQueueName, LockKey("x").queuedRequestsName, "\(LockKey.admittedName)"] {
             #expect(LockKey(name).isReserved)
         }
         #expect(!LockKey("redlock.fenced").isReserved && !LockKey("orders:7").isReserved)

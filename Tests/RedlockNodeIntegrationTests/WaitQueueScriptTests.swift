@@ -97,7 +97,7 @@ struct WaitQueueScriptTests {
             #expect(try await server.cli("EVAL", LockScripts.extendShared.source, "1", "k", a.token, "40000") == "1")
             #expect(try await server.cli("EVAL", LockScripts.raise.source, "2", "own", "fence", own, "7", "60000") == "1")
             #expect(try await server.cli("GET", "fence") == "7")
-            #expect(try await server.cli("EVAL", LockScripts.breakSource, "1", "own", own, own, "60000") == "1")
+            #expect(try await server.cli("EVAL", LockScripts.forceReleaseSource, "1", "own", own, own, "60000") == "1")
             #expect(try await server.cli("EXISTS", "own", "redlock.broken:own:\(own)") == "1")
         }
     }
@@ -117,7 +117,7 @@ struct WaitQueueScriptTests {
         try await withHeldLock { server async throws in
             #expect(try await server.cli("EVAL", LockScripts.extend.withEntryLifetime(), "1", "k", a.token, "30000") == "0")
             #expect(try await queue(server) == [a.token])
-            #expect(try await server.cli("EVAL", LockScripts.breakSource, "1", "k", Self.holder, a.token, "60000") == "1")
+            #expect(try await server.cli("EVAL", LockScripts.forceReleaseSource, "1", "k", Self.holder, a.token, "60000") == "1")
             #expect(try await queue(server).isEmpty)
         }
     }

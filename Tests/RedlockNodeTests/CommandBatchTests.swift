@@ -149,7 +149,7 @@ struct CommandBatchTests {
         batch.append(
             .enqueue(token: Self.token, ttl: .seconds(1), insteadOf: LockToken(high: 1, low: 2), fencing: true), key: LockKey("k"),
             fences: Self.fences, hint: 5, at: place, to: Self.all, Self.ticket)
-        batch.append(releaseOf: Self.token, standingAs: place.member, key: LockKey("k"), to: Self.all, Self.ticket)
+        batch.append(releaseOf: Self.token, queuedAs: place.member, key: LockKey("k"), to: Self.all, Self.ticket)
         let value = Self.digits + suffix
         #expect(
             String(buffer: batch.buffer)

@@ -90,7 +90,7 @@ struct NodeFaultTests {
         let text =
             "ERR Error running script (call to f_bda16d9ec2409d04fb4a7716757f370d73bc28b0): @user_script:4: @user_script: 4: -\(error) "
         #expect(NodeFault(errorReply: text).detail.hasPrefix(words))
-        #expect(NodeFault.endsMastership(text) == error.hasPrefix("READONLY"))
+        #expect(NodeFault.indicatesDemotion(text) == error.hasPrefix("READONLY"))
     }
 
     @Test("an error reply in a fault is made safe too")

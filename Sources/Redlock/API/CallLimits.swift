@@ -44,7 +44,7 @@ struct CallLimits {
     /// The `waitingForNodes` to give each lock request of this call. It is zero, so that a request fails at once if
     /// too few nodes can vote and the call can time the outage itself; or nil if the call has no separate limit for
     /// outages.
-    var reportingOutages: Nanoseconds? { outageBudget == nil ? nil : .zero }
+    var ordinaryWaitingForNodes: Nanoseconds? { outageBudget == nil ? nil : .zero }
 
     /// Whether `error` says that too few nodes can vote, and the call has some of its `waitingForNodes` left to
     /// wait for them.

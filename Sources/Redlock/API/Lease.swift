@@ -204,17 +204,17 @@ extension Lease {
 
     /// Releases a lock that was acquired but never used. The lock is freed at once, even if
     /// ``LeaseOptions/atLeast`` sets a minimum time to keep it.
-    package func giveBack() async { await release(isUnused: true) }
+    package func releaseUnused() async { await release(isUnused: true) }
 
     /// Releases a lease on one resource that was acquired but never used, without waiting for the nodes to confirm.
-    func giveBackInBackground() {
+    func releaseUnusedInBackground() {
         record.coordinator.submit(.release(record, isUnused: true, nil))
         endHoldSpan()
     }
 
     /// Releases the lock, and returns once the release is written to the connections, without waiting for confirmation.
     /// The process can then exit without leaving the lock behind.
-    package func writeRelease() async {
+    package func releaseWithoutConfirmation() async {
         let records = parts.isEmpty ? [record] : parts.map(\.record)
         var coordinators: [QuorumCoordinator] = []
         for record in records {

@@ -79,11 +79,11 @@ struct LockSetAcquisition {
         }
         do throws(RedlockError) {
             let lease = try await acquireAndCombine(waitsForHolders: waitsForHolders)
-            redlock.noteEnd(of: limits.startedAt, wasTaken: wasRefused)
+            redlock.recordEnd(of: limits.startedAt, wasTaken: wasRefused)
             return lease
         } catch {
             await rollBack(held, awaitingConfirmation: error.code != .unreachable)
-            redlock.noteEnd(of: limits.startedAt, error, wasTaken: wasRefused || error.code == .contended)
+            redlock.recordEnd(of: limits.startedAt, error, wasTaken: wasRefused || error.code == .contended)
             guard waitsForHolders, let request = requests.first(where: { $0.resource == error.resource }) else {
                 throw error
             }
@@ -107,7 +107,7 @@ struct LockSetAcquisition {
             } catch {
                 let isOutageWithOwnLimit = error.code == .unreachable && limits.outageBudget != nil
                 let hasTime = isOutageWithOwnLimit ? limits.mayOutlast(error) : waitsForHolders && hasTimeToWait
-                guard error.isRetryable, hasTime, !redlock.waitsNoLonger else { throw error }
+                guard error.isRetryable, hasTime, !redlock.mustStopWaiting else { throw error }
                 await rollBack(held, awaitingConfirmation: false)
                 held = []
                 failures += 1
@@ -163,7 +163,7 @@ struct LockSetAcquisition {
     private mutating func wait(for request: LockRequest) async throws(RedlockError) {
         do throws(RedlockError) {
             let waiting = limits.waiting(at: redlock.now)
-            let part = limits.part(request, waiting: waiting, waitingForNodes: limits.reportingOutages)
+            let part = limits.part(request, waiting: waiting, waitingForNodes: limits.ordinaryWaitingForNodes)
             held.append(try await redlock.acquire(part))
         } catch {
             guard limits.mayOutlast(error) else { throw error }
@@ -231,7 +231,7 @@ struct LockSetAcquisition {
     private mutating func requestOutlastingOutage(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
         let requestedAt = redlock.now
         do throws(RedlockError) {
-            let round = try await requestConcurrently(wanted, waitingForNodes: limits.reportingOutages)
+            let round = try await requestConcurrently(wanted, waitingForNodes: limits.ordinaryWaitingForNodes)
             if round.refusal != nil { wasRefused = true }
             return round
         } catch {
@@ -257,7 +257,7 @@ struct LockSetAcquisition {
     private func requestConcurrently(
         _ wanted: [LockRequest], waitingForNodes: Nanoseconds?
     ) async throws(RedlockError) -> Round {
-        let waiting = redlock.timeToBegin(within: limits)
+        let waiting = redlock.postponementLimit(within: limits)
         let parts = wanted.map { limits.part($0, waiting: waiting, waitingForNodes: waitingForNodes) }
         let results = await results(ofRequesting: parts)
         var round = Round(granted: results.compactMap { try? $0.get() })
@@ -298,9 +298,9 @@ struct LockSetAcquisition {
     private func rollBack(_ leases: [Lease], awaitingConfirmation: Bool = true) async {
         guard !leases.isEmpty else { return }
         if awaitingConfirmation {
-            await Lease(leases).giveBack()
+            await Lease(leases).releaseUnused()
         } else {
-            for lease in leases { lease.giveBackInBackground() }
+            for lease in leases { lease.releaseUnusedInBackground() }
         }
     }
 

@@ -131,7 +131,7 @@ extension Redlock {
 
     /// How long a lock request may be postponed while the client connects or is overloaded, if it is one of several
     /// requests that share the time limits of one call.
-    func timeToBegin(within limits: CallLimits) -> Nanoseconds {
+    func postponementLimit(within limits: CallLimits) -> Nanoseconds {
         limits.waiting(at: now) + configuration.attemptTimeout / 2
     }
 

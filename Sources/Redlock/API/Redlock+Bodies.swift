@@ -31,7 +31,7 @@ extension Redlock {
         do throws(RedlockError) {
             try refuseEnded(lease)
         } catch {
-            await lease.giveBack()
+            await lease.releaseUnused()
             throw error
         }
         return HeldScope(lease, waitsForRelease: options.waitsForRelease ?? configuration.settings.waitsForRelease)
@@ -106,7 +106,7 @@ extension Redlock {
             if scope.waitsForRelease {
                 await lease.release()
             } else {
-                await lease.writeRelease()
+                await lease.releaseWithoutConfirmation()
             }
         }
 

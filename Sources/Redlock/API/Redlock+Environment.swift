@@ -43,7 +43,7 @@ extension Redlock {
     /// - Parameters:
     ///   - failure: The error that the call throws; nil if it succeeded.
     ///   - wasTaken: Whether the call found a lock held by someone else.
-    func noteEnd(of callStartedAt: Instant, _ failure: RedlockError? = nil, wasTaken: Bool) {
+    func recordEnd(of callStartedAt: Instant, _ failure: RedlockError? = nil, wasTaken: Bool) {
         let event = MetricsReport.Event.acquired(
             failure: failure?.code, after: now - callStartedAt, attempts: max(failure?.attempts ?? 1, 1), wasTaken: wasTaken)
         coordinators[0].submit(.note(event))

@@ -76,7 +76,7 @@ extension Redlock {
                 isElected = true
                 hasWarnedOfOutage = false
                 nextTermAt = now + Self.minimumTermInterval
-                noteEnd(of: request.callStartedAt ?? now, wasTaken: false)
+                recordEnd(of: request.callStartedAt ?? now, wasTaken: false)
                 // After its term, this process joins the wait queue at the back.
                 defer { request.callStartedAt = now }
                 try await GracefulShutdown.cancel {
@@ -123,7 +123,7 @@ extension Redlock {
         let lease = try await acquire(request)
         // A candidate can be elected during a shutdown, when the leader in its own service steps down.
         guard !GracefulShutdown.hasBegun else {
-            await lease.giveBack()
+            await lease.releaseUnused()
             return nil
         }
         return try await enter(lease, request.options)

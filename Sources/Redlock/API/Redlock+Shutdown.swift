@@ -30,5 +30,5 @@ extension Redlock {
     var isClosed: Bool { coordinators.contains(where: \.mailbox.isClosed) }
 
     /// Whether the `ServiceGroup` around the calling task is shutting down, so that the call may only take a free lock.
-    var waitsNoLonger: Bool { GracefulShutdown.hasBegun && !configuration.settings.waitsThroughShutdown }
+    var mustStopWaiting: Bool { GracefulShutdown.hasBegun && !configuration.settings.waitsThroughShutdown }
 }

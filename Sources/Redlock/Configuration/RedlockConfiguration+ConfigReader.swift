@@ -81,7 +81,7 @@ extension ConfigReader {
     /// would treat a value of another type as missing.
     fileprivate func text(_ name: String, isSecret: Bool = false) -> String? {
         let key = ConfigKey(name)
-        if let text = string(forKey: key, isSecret: isSecret) { return text.withoutSurroundings.isEmpty ? nil : text }
+        if let text = string(forKey: key, isSecret: isSecret) { return text.trimmedSetting.isEmpty ? nil : text }
         if let number = int(forKey: key, isSecret: isSecret) { return "\(number)" }
         if let number = double(forKey: key, isSecret: isSecret) { return "\(number)" }
         if let flag = bool(forKey: key, isSecret: isSecret) { return "\(flag)" }
@@ -101,7 +101,7 @@ extension ConfigReader {
     /// is missing.
     fileprivate func login() throws(RedlockError) -> NodeEndpoint.Login? {
         if let password = text("password", isSecret: true) {
-            let user = text("user", isSecret: true)?.withoutSurroundings
+            let user = text("user", isSecret: true)?.trimmedSetting
             return .credentials(.init(user: user, password: Setting.password(in: password)))
         }
         for name in ["user", "password-env", "password-file"] where text(name) != nil {

@@ -95,7 +95,7 @@ package struct Setting: Sendable {
     ///
     /// - Parameter name: What the error calls the value.
     private static func sanitized(_ text: String, _ name: String) throws(Remedy) -> String {
-        let text = text.withoutSurroundings
+        let text = text.trimmedSetting
         guard !text.hasControlCharacter else { throw Remedy("\(name) has a control character in it; remove that") }
         return text
     }

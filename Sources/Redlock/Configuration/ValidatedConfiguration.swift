@@ -203,7 +203,7 @@ struct ValidatedConfiguration: Sendable {
     func key(_ resource: String) throws(RedlockError) -> LockKey {
         try Self.require(!resource.isEmpty, "the name of the resource is empty")
         let key = LockKey(settings.keyPrefix.isEmpty ? resource : settings.keyPrefix + resource)
-        try Self.require(!key.isReserved, LockKey.besideFault)
+        try Self.require(!key.isReserved, LockKey.reservedNameMessage)
         try Self.require(
             key.name.utf8.count <= LockKey.byteLimit,
             "the resource's key has \(key.name.utf8.count) bytes; at most \(LockKey.byteLimit) are allowed; use a hash of the name")

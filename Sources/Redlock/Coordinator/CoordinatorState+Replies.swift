@@ -37,7 +37,7 @@ extension CoordinatorState {
         if record.runtime.status.openRound != round {
             // The votes beyond a quorum arrive after their round is decided, and most need no full step.
             switch vote {
-            case .granted: return record.runtime.machine.learnLate(vote, of: id, in: round)
+            case .granted: return record.runtime.machine.recordLateVote(vote, of: id, in: round)
             case .found: return
             default: guard record.runtime.status.isHeld else { return }
             }

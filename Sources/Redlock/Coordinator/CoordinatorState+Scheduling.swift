@@ -78,7 +78,7 @@ extension CoordinatorState {
     private mutating func isBehindRejectedHead(_ record: LeaseRecord, at now: Instant) -> Bool {
         guard record.runtime.status.isQueuedLocally, let head = leases.head(of: record.key)?.runtime.machine else { return false }
         // Answers that were merely lost say nothing about the nodes now.
-        guard head.isCutOff, head.lastTally?.failed.isEmpty == false else { return false }
+        guard head.lacksQuorum, head.lastTally?.failed.isEmpty == false else { return false }
         nodeGroup.updateAvailability(at: now)
         return nodeGroup.health.outageSince == nil
     }

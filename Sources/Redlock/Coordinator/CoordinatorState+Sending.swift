@@ -17,7 +17,7 @@ extension CoordinatorState {
         nodeGroup.shortenReplacementTimeout(to: record.runtime.machine.parameters.attemptTimeout / 4)
         if case .enqueue(_, let ttl, let previousToken, _) = request {
             // One node is asked for the holder's name, which the error needs if the wait is in vain.
-            let probe = NodeTicket(.probeHolder, lease: id, round: record.runtime.machine.takeNumber().number)
+            let probe = NodeTicket(.probeHolder, lease: id, round: record.runtime.machine.allocateRoundID().number)
             addToBatch(.probeHolder, of: record, to: NodeSet(nodes.prefix(1)), probe)
             if let previousToken {
                 // The enqueue request itself releases the previous token. It is tracked in case that request is lost.
@@ -66,7 +66,7 @@ extension CoordinatorState {
         // After the connections are closed, the key can only expire.
         guard !shutdown.isOver else { return record.runtime.resumeReleaseCall() }
         var release = PendingRelease(
-            token: token, number: record.runtime.machine.takeNumber(), to: nodes, confirmedBy: now + configuration.attemptTimeout,
+            token: token, number: record.runtime.machine.allocateRoundID(), to: nodes, confirmedBy: now + configuration.attemptTimeout,
             until: until, quorum: configuration.quorum)
         release.wasHeld = record.runtime.heldSince != nil
         leases.track(release, of: record)
@@ -81,7 +81,7 @@ extension CoordinatorState {
         let connected = nodes.intersection(nodeGroup.up)
         guard let id = record.runtime.id, !connected.isEmpty else { return }
         nodeGroup.batch.append(
-            releaseOf: release.token, standingAs: queuePosition(of: record)?.member,
+            releaseOf: release.token, queuedAs: queuePosition(of: record)?.member,
             keepingFor: release.wasHeld ? remainingMinimumHold(of: record) : .zero,
             key: record.key, isShared: record.isShared, as: form, to: connected,
             NodeTicket(.release, lease: id, round: release.number.number))

@@ -80,7 +80,7 @@ struct LeaseSchedule {
     private mutating func remove(_ record: LeaseRecord, id: UInt32) {
         record.runtime.id = nil
         deadlines.disarm(id)
-        records.remove(id, next: record.runtime.machine.nextNumber.number)
+        records.remove(id, next: record.runtime.machine.nextRoundID.number)
         guard record.runtime.releases.capacity > 0, releaseBuffers.count < Self.releaseBufferLimit else { return }
         releaseBuffers.append([])
         swap(&releaseBuffers[releaseBuffers.count - 1], &record.runtime.releases)

@@ -124,11 +124,11 @@ extension QuorumCoordinator: NodeClientDelegate {
         enter { $0.receive(answers, from: id) }
     }
 
-    func node(_ id: NodeID, hasLockOf holder: String?, _ ticket: NodeTicket) {
+    func node(_ id: NodeID, isLockedBy holder: String?, _ ticket: NodeTicket) {
         enter { $0.leases[ticket.lease]?.runtime.otherHolderName = holder }
     }
 
-    func node(_ id: NodeID, refusesForEver ticket: NodeTicket) {
+    func node(_ id: NodeID, hasForeignKey ticket: NodeTicket) {
         enter { $0.leases[ticket.lease]?.runtime.nodesWithForeignKey.insert(id) }
     }
 
@@ -136,7 +136,7 @@ extension QuorumCoordinator: NodeClientDelegate {
         enter { $0.connectionChanged(of: id, isUp: isUp) }
     }
 
-    func node(_ id: NodeID, clockWasSetBy step: Nanoseconds) {
+    func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds) {
         enter { $0.clockStepped(on: id, by: step) }
     }
 

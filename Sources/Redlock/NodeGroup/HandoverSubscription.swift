@@ -69,7 +69,7 @@ final class HandoverSubscription: NodeClientDelegate {
     /// Logs once that a node's ACL does not allow the subscription.
     private func warnIfForbidden(on id: NodeID) {
         guard !hasWarned, let node = subscriptions.first(where: { $0.id == id }) else { return }
-        guard let fault = node.fault, fault.kind == .cannotListen else { return }
+        guard let fault = node.fault, fault.kind == .cannotSubscribe else { return }
         hasWarned = true
         coordinator?.logger.log(
             .warning,

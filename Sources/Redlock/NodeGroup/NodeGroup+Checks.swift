@@ -86,7 +86,7 @@ extension NodeGroup {
         guard comparesClients, node.refusal == nil, let others = node.identity?.connectedClients else { return }
         comparesClients = false
         guard others <= Self.comparingClientsLimit || handovers.id % UInt64(others) < Self.comparingClientsLimit else { return }
-        node.askForClients()
+        node.requestClientList()
     }
 
     /// Logs a warning if other clients of a node have different settings, because two such clients can hold the same lock.

@@ -62,7 +62,7 @@ extension NodeGroup {
     private func quarantineMessage(for name: String, quorumAt: Instant, at now: Instant) -> String {
         let secondsLeft = (quorumAt - now).count / 1_000_000_000 + 1
         let quarantined = nodes.filter { serves($0) && $0.quarantineEnd(at: now) != nil }
-        let stepped = quarantined.count { !$0.mayHaveForgotten(at: now) }
+        let stepped = quarantined.count { !$0.mayHaveForgottenLocks(at: now) }
         if stepped > 0 {
             return
                 "quarantined for \(secondsLeft) s more: the clocks of \(stepped) of \(nodes.count) nodes were set forward and may have ended locks "

@@ -16,7 +16,7 @@ extension PermitSearch {
     /// Whether the semaphore call must next wait for a quorum of nodes to return. That time counts against its
     /// `waitingForNodes` limit instead of `waiting`.
     var mustWaitOutOutage: Bool {
-        limits.outageBudget != nil && !redlock.waitsNoLonger && (lastRequestMetOutage || isOutageReported)
+        limits.outageBudget != nil && !redlock.mustStopWaiting && (lastRequestMetOutage || isOutageReported)
     }
 
     /// Makes a semaphore call wait for a quorum of nodes to return, and counts that time against its
@@ -44,10 +44,10 @@ extension PermitSearch {
     /// Prepares a retry after a lock request has failed, or rethrows `error` if the call's limits allow none.
     mutating func recover(from error: RedlockError) throws(RedlockError) {
         if error.code == .unreachable, limits.outageBudget != nil {
-            guard limits.mayOutlast(error), !redlock.waitsNoLonger else { throw error }
+            guard limits.mayOutlast(error), !redlock.mustStopWaiting else { throw error }
             lastRequestMetOutage = true
         } else {
-            guard error.isRetryable, hasTimeToWait, !redlock.waitsNoLonger else { throw error }
+            guard error.isRetryable, hasTimeToWait, !redlock.mustStopWaiting else { throw error }
             // Skip the race for free permits and wait at the nodes, where retries have a backoff.
             refusals = Self.maxConsecutiveRefusals
         }

@@ -24,7 +24,7 @@ extension PermitSearch {
     mutating func request(_ claim: PermitQueue.Claim) async throws(RedlockError) -> Permit? {
         let requestedAt = redlock.now
         do throws(RedlockError) {
-            return try await request(claim, waitingForNodes: limits.reportingOutages)
+            return try await request(claim, waitingForNodes: limits.ordinaryWaitingForNodes)
         } catch {
             if error.code == .unreachable { limits.chargeOutage(from: requestedAt, to: redlock.now) }
             try recover(from: error)
@@ -57,7 +57,7 @@ extension PermitSearch {
     private func attempt(_ slot: Int, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
         do {
             let part = limits.part(
-                try lockRequest(for: slot), waiting: redlock.timeToBegin(within: limits), waitingForNodes: waitingForNodes)
+                try lockRequest(for: slot), waiting: redlock.postponementLimit(within: limits), waitingForNodes: waitingForNodes)
             return try await redlock.tryAcquire(part).map { Permit(slot: slot, lease: $0) }
         } catch {
             throw error.naming(semaphore.name, insteadOf: lockName(of: slot))
@@ -89,7 +89,7 @@ extension PermitSearch {
     /// instead of throwing.
     func attemptAsBranch(_ slot: Int) async -> BranchResult {
         do {
-            guard let permit = try await attempt(slot, waitingForNodes: limits.reportingOutages) else { return .refused }
+            guard let permit = try await attempt(slot, waitingForNodes: limits.ordinaryWaitingForNodes) else { return .refused }
             return .granted(permit)
         } catch {
             return .failed(error)
@@ -116,7 +116,7 @@ extension PermitSearch {
                     winner = permit
                 case .granted(let surplus):
                     // Awaiting this release would use up the winner's validity.
-                    surplus.lease.giveBackInBackground()
+                    surplus.lease.releaseUnusedInBackground()
                 case .failed(let error):
                     // After `cancelAll`, an error only reports that cancellation.
                     if !group.isCancelled { failure = error }

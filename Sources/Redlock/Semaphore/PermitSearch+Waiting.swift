@@ -40,7 +40,7 @@ extension PermitSearch {
             return try await waitAtNodes(until: min(limits.giveUpAt, redlock.now + Self.nodeQueueTimeout))
         } catch {
             // During a graceful shutdown, the call still takes a free permit, so it goes on to the verifying step.
-            if error.code == .cancelled, redlock.waitsNoLonger { return nil }
+            if error.code == .cancelled, redlock.mustStopWaiting { return nil }
             try recover(from: error)
             return nil
         }
@@ -70,7 +70,7 @@ extension PermitSearch {
     /// Waits for the lock of one permit, as `Redlock.acquire` does for any lock.
     private func waitInNodeQueue(for slot: Int, waiting: Nanoseconds) async -> BranchResult {
         do throws(RedlockError) {
-            let part = limits.part(try lockRequest(for: slot), waiting: waiting, waitingForNodes: limits.reportingOutages)
+            let part = limits.part(try lockRequest(for: slot), waiting: waiting, waitingForNodes: limits.ordinaryWaitingForNodes)
             return .granted(Permit(slot: slot, lease: try await redlock.acquire(part)))
         } catch {
             // An enclosing call holds this permit, but another permit may become free.
@@ -90,7 +90,7 @@ extension PermitSearch {
     ///   and the call requests the permit next.
     private func watchForFreePermit(until deadline: Instant, hasQueueEntries: Bool) async -> BranchResult {
         var mustStop: Bool {
-            redlock.now >= deadline || Task.isCancelled || queue.isClosed || mustWaitOutOutage || redlock.waitsNoLonger
+            redlock.now >= deadline || Task.isCancelled || queue.isClosed || mustWaitOutOutage || redlock.mustStopWaiting
         }
         var lastSurveyAt = queue.lastSurveyEndedAt ?? redlock.now
         while !mustStop {

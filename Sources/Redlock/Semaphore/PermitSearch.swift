@@ -96,10 +96,10 @@ struct PermitSearch {
         }
         do {
             let permit = try await stepUntilGranted()
-            redlock.noteEnd(of: limits.startedAt, wasTaken: hasWaited)
+            redlock.recordEnd(of: limits.startedAt, wasTaken: hasWaited)
             return permit
         } catch {
-            redlock.noteEnd(of: limits.startedAt, error, wasTaken: hasWaited || error.code == .contended)
+            redlock.recordEnd(of: limits.startedAt, error, wasTaken: hasWaited || error.code == .contended)
             guard waitsForHolders, error.code == .contended, try enclosingCallsHoldAllPermits() else { throw error }
             throw self.error(
                 .nested,
@@ -116,7 +116,7 @@ struct PermitSearch {
             let permit: Permit?
             if mustWaitOutOutage {
                 permit = try await outageStep()
-            } else if hasTimeToWait, !redlock.waitsNoLonger {
+            } else if hasTimeToWait, !redlock.mustStopWaiting {
                 permit = try await waitingStep()
             } else {
                 permit = try await verifyingStep()
@@ -159,7 +159,7 @@ struct PermitSearch {
     /// The error after verifying that all permits are taken: `contended`, or `cancelled` if a graceful shutdown has cut
     /// the wait short.
     var allTakenError: RedlockError {
-        if hasTimeToWait, redlock.waitsNoLonger { return GracefulShutdown.error(semaphore.name) }
+        if hasTimeToWait, redlock.mustStopWaiting { return GracefulShutdown.error(semaphore.name) }
         return error(.contended, "\(allPermitsPhrase) \(semaphore.permits == 1 ? "is" : "are") taken; try again later")
     }
 

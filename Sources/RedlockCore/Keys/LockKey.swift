@@ -7,28 +7,28 @@ package struct LockKey: Sendable {
     package static let fencePrefix: StaticString = "redlock.fence:"
 
     /// The prefix of the key that holds the order of a lock's wait queue.
-    package static let linePrefix: StaticString = "redlock.line:"
+    package static let waitQueuePrefix: StaticString = "redlock.line:"
 
     /// The prefix of the key that holds each waiter's request: the token and ttl that the node stores at a handover.
-    package static let turnPrefix: StaticString = "redlock.turn:"
+    package static let queuedRequestsPrefix: StaticString = "redlock.turn:"
 
     /// The prefix of the key that lists the holders of a shared lock.
     package static let readersPrefix: StaticString = "redlock.readers:"
 
     /// The prefix of the Pub/Sub channel on which nodes notify a client of handovers.
-    package static let inboxPrefix: StaticString = "redlock.inbox:"
+    package static let handoverChannelPrefix: StaticString = "redlock.inbox:"
 
     /// The prefix of the marker key that a forced release leaves. The marker's name ends with the removed value, so that
     /// the former holder's extensions do not restore the lock.
-    package static let brokenPrefix: StaticString = "redlock.broken:"
+    package static let forcedReleasePrefix: StaticString = "redlock.broken:"
 
     /// The key of a server's admission marker, which names a server process that may vote without a quarantine. Each
     /// server has one, whatever the key prefix.
     package static let admittedName: StaticString = "redlock.admitted"
 
     /// The error message for a lock name that has a reserved prefix.
-    package static let besideFault =
-        "names that begin with \(fencePrefix), \(linePrefix), \(turnPrefix), \(readersPrefix), \(brokenPrefix) or \(admittedName) are reserved; choose another name"
+    package static let reservedNameMessage =
+        "names that begin with \(fencePrefix), \(waitQueuePrefix), \(queuedRequestsPrefix), \(readersPrefix), \(forcedReleasePrefix) or \(admittedName) are reserved; choose another name"
 
     package let name: String
 
@@ -38,7 +38,7 @@ package struct LockKey: Sendable {
     package static func isReserved(_ name: some Sequence<UInt8>) -> Bool {
         // Saves the six comparisons for nearly every name.
         guard name.starts(with: "redlock.".utf8) else { return false }
-        return [fencePrefix, linePrefix, turnPrefix, readersPrefix, brokenPrefix, admittedName].contains {
+        return [fencePrefix, waitQueuePrefix, queuedRequestsPrefix, readersPrefix, forcedReleasePrefix, admittedName].contains {
             $0.withUTF8Buffer { name.starts(with: $0) }
         }
     }
@@ -51,10 +51,10 @@ package struct LockKey: Sendable {
     }
 
     package var fenceName: String { "\(Self.fencePrefix)\(name)" }
-    package var lineName: String { "\(Self.linePrefix)\(name)" }
-    package var turnName: String { "\(Self.turnPrefix)\(name)" }
+    package var waitQueueName: String { "\(Self.waitQueuePrefix)\(name)" }
+    package var queuedRequestsName: String { "\(Self.queuedRequestsPrefix)\(name)" }
     package var readersName: String { "\(Self.readersPrefix)\(name)" }
-    package func brokenName(of value: String) -> String { "\(Self.brokenPrefix)\(name):\(value)" }
+    package func forcedReleaseName(of value: String) -> String { "\(Self.forcedReleasePrefix)\(name):\(value)" }
 }
 
 extension LockKey: Hashable {

@@ -17,7 +17,7 @@ package struct AutoExtension: Hashable, Sendable {
 
     /// Rounds the planned time of an extension down to a multiple of ttl/512, so that leases that are due at about
     /// the same time are extended in one batch.
-    package func inStep(_ instant: Instant, ttl: Nanoseconds) -> Instant {
+    package func aligned(_ instant: Instant, ttl: Nanoseconds) -> Instant {
         instant - Nanoseconds(instant.nanoseconds % max(ttl.count / 512, 1))
     }
 

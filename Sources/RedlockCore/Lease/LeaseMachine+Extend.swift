@@ -159,7 +159,7 @@ extension LeaseMachine {
         guard let plan = parameters.autoExtension else { return }
         let halfway = max((holding.stopAt - start) / 2, AutoExtension.shortestInterval)
         let interval = min(plan.interval(ttl: ttl, random: random), halfway)
-        let next = plan.inStep(start + interval, ttl: ttl)
+        let next = plan.aligned(start + interval, ttl: ttl)
         holding.extendAt = mayExtend(holding, at: next, under: plan) ? next : nil
     }
 

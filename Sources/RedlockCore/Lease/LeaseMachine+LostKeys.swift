@@ -43,7 +43,7 @@ extension LeaseMachine {
     ///
     /// Every request has such votes, from the nodes beyond the quorum, so the code that runs the state machine may
     /// call this instead of the slower `handle`.
-    package mutating func learnLate(_ vote: Vote, of node: NodeID, in round: RoundID) {
+    package mutating func recordLateVote(_ vote: Vote, of node: NodeID, in round: RoundID) {
         switch state {
         case .held(var holding):
             holding.continuity.recordKey(on: node, in: round)

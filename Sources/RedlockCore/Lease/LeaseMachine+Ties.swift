@@ -69,7 +69,7 @@ extension LeaseMachine {
     mutating func probeHolders(_ step: inout Step) {
         let nodes = reachableVoters(step)
         let deadline = min(step.now + parameters.attemptTimeout, parameters.giveUpAt ?? .distantFuture)
-        let probe = HolderProbe(round: takeNumber(), deadline: deadline, outstanding: nodes)
+        let probe = HolderProbe(round: allocateRoundID(), deadline: deadline, outstanding: nodes)
         if !nodes.isEmpty { step.effects.append(.send(.probeHolder, to: nodes, round: probe.round)) }
         decide(probe, &step)
     }

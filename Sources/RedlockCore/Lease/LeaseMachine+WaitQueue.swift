@@ -183,7 +183,7 @@ extension LeaseMachine {
     }
 
     /// Whether the lease's latest round reached too few nodes to learn who has the lock.
-    package var isCutOff: Bool {
+    package var lacksQuorum: Bool {
         if case .queuedAtNodes(let entry) = state, entry.attempt.round.isAnswered { return false }
         return lastFailure == .unreachable
     }

@@ -33,7 +33,7 @@ package struct LeaseMachine: Hashable, Sendable {
     var jitter = Jitter(seed: 0)
     /// The ID of the lease's next request to the nodes. A later lease that reuses this lease's ID continues
     /// numbering from here, so that it never takes a late reply for its own.
-    package private(set) var nextNumber: RoundID
+    package private(set) var nextRoundID: RoundID
 
     /// Creates the state machine of a lease that has not been requested yet.
     ///
@@ -41,13 +41,13 @@ package struct LeaseMachine: Hashable, Sendable {
     ///   must not share IDs.
     package init(parameters: LeaseParameters, firstRound: RoundID = RoundID(0)) {
         self.parameters = parameters
-        self.nextNumber = firstRound
+        self.nextRoundID = firstRound
     }
 
     /// Sets the ID of the lease's first request to the nodes. Has no effect once the lease has been requested.
     package mutating func begin(at firstRound: RoundID) {
         guard case .idle = state else { return }
-        nextNumber = firstRound
+        nextRoundID = firstRound
     }
 
     // MARK: Events
@@ -123,7 +123,7 @@ package struct LeaseMachine: Hashable, Sendable {
             holding.pending = pending
             decide(pending, of: holding, &step)
         default:
-            learnLate(vote, of: node, in: id)
+            recordLateVote(vote, of: node, in: id)
         }
     }
 
@@ -156,13 +156,13 @@ package struct LeaseMachine: Hashable, Sendable {
     mutating func openRound(asking nodes: NodeSet, fenced: Bool = false, isInWaitQueue: Bool = false) -> VotingRound {
         let quorum = parameters.quorum
         let asked = nodes.count < quorum.needed ? .empty : nodes
-        return VotingRound(id: takeNumber(), quorum: quorum, asked: asked, fenced: fenced, isInWaitQueue: isInWaitQueue)
+        return VotingRound(id: allocateRoundID(), quorum: quorum, asked: asked, fenced: fenced, isInWaitQueue: isInWaitQueue)
     }
 
     /// Allocates the ID for a new request. Every request of a lease has its own, so no reply is matched to the wrong one.
-    package mutating func takeNumber() -> RoundID {
-        defer { nextNumber = nextNumber.next }
-        return nextNumber
+    package mutating func allocateRoundID() -> RoundID {
+        defer { nextRoundID = nextRoundID.next }
+        return nextRoundID
     }
 
     /// The request of an open round, for resending it to a node that answered `NOSCRIPT`; nil if the round is over.

@@ -18,13 +18,13 @@ package struct CommandBatch {
         /// requests are encoded.
         package var tickets: Range<Int>
         /// Whether any of these consecutive requests is a step in acquiring a new lock.
-        var asksForLocks = false
+        var hasAcquisitions = false
         /// The offset in the batch's buffer at which the `TIME` command after these requests ends, or 0 if none follows
         /// them.
-        var clockEnd = 0
+        var timeCommandEnd = 0
         /// The offset in the batch's buffer at which the `INFO replication` command after these requests and their
         /// `TIME` ends, or 0 if none follows them.
-        var mastershipEnd = 0
+        var roleCommandEnd = 0
         /// Whether this group of consecutive requests has reached its size limit. A full group is flushed by itself, so
         /// that the server works on it while the client writes the next one.
         var isFull: Bool { tickets.count >= Self.requestLimit }
@@ -60,11 +60,11 @@ package struct CommandBatch {
     /// A grant counts only after the node's clock and role are verified (Protocol.md#votes). Without these commands
     /// in the batch, each connection would need another write for them.
     package mutating func end() {
-        guard let last = runs.indices.last, runs[last].asksForLocks, runs[last].clockEnd == 0 else { return }
+        guard let last = runs.indices.last, runs[last].hasAcquisitions, runs[last].timeCommandEnd == 0 else { return }
         buffer.writeBytes(Self.clock)
-        runs[last].clockEnd = buffer.writerIndex
+        runs[last].timeCommandEnd = buffer.writerIndex
         buffer.writeBytes(Self.mastership)
-        runs[last].mastershipEnd = buffer.writerIndex
+        runs[last].roleCommandEnd = buffer.writerIndex
     }
 
     /// The encoded `TIME` command, whose reply shows whether the server's clock was stepped.
@@ -166,7 +166,7 @@ package struct CommandBatch {
     ///   - member: the lease's name in the wait queue, if it has waited. Its queue entry is removed.
     ///   - delay: if positive, the key expires after this time instead of being released at once.
     package mutating func append(
-        releaseOf token: LockToken, standingAs member: LockToken? = nil, keepingFor delay: Nanoseconds = .zero,
+        releaseOf token: LockToken, queuedAs member: LockToken? = nil, keepingFor delay: Nanoseconds = .zero,
         key: LockKey, isShared: Bool = false, as form: ScriptForm = .digest, to nodes: NodeSet, _ ticket: NodeTicket
     ) {
         let isDelayed = delay > .zero
@@ -251,6 +251,6 @@ package struct CommandBatch {
         let last = runs.count - 1
         runs[last].bytes = runs[last].bytes.lowerBound..<buffer.writerIndex
         runs[last].tickets = runs[last].tickets.lowerBound..<tickets.count
-        if ticket.kind.asksForLock { runs[last].asksForLocks = true }
+        if ticket.kind.isAcquisitionStep { runs[last].hasAcquisitions = true }
     }
 }

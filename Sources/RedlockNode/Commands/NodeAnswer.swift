@@ -18,7 +18,7 @@ package struct NodeAnswer: Hashable, Sendable {
 
     /// Whether the vote must be ignored if the node is quarantined. A restarted node may have lost keys, so its grants
     /// prove nothing. Nor does its refusal of an extension: it may have lost our key and stored another client's.
-    var needsTrust: Bool {
+    var isSubjectToQuarantine: Bool {
         switch vote {
         case .granted, .restored: !ticket.kind.isRelease
         case .refused: ticket.kind == .extend || ticket.kind == .plainExtend

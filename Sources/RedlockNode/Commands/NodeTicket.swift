@@ -16,12 +16,12 @@ package struct NodeTicket: Hashable, Sendable {
         package var isEnqueue: Bool { self == .enqueue || self == .fencedEnqueue }
 
         /// Whether the request takes a lock that the lease does not hold yet.
-        package var takesLock: Bool { asksForLock && self != .raise }
+        package var takesLock: Bool { isAcquisitionStep && self != .raise }
 
         /// Whether the request is a step in acquiring a new lock, which includes raising its fencing counter. A grant
         /// then counts only after the node's clock and role are verified, because the node may have dropped the
         /// previous holder's key too early.
-        var asksForLock: Bool {
+        var isAcquisitionStep: Bool {
             switch self {
             case .acquire, .fencedAcquire, .acquireShared, .enqueue, .fencedEnqueue, .raise: true
             case .extend, .release, .plainExtend, .plainRelease, .probeHolder: false

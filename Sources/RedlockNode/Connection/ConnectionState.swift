@@ -35,7 +35,7 @@ enum ConnectionState {
 
     /// Whether the next connection is not opened yet, because the client waits for the credentials provider or for
     /// the address of a failover node's primary.
-    var awaitsCredentials: Bool {
+    var awaitsConnection: Bool {
         switch self {
         case .connecting(nil), .replacing(_, with: nil): true
         default: false

@@ -74,7 +74,7 @@ struct Handshake {
 
     private static func channelName(_ channelID: UInt64) -> String {
         let digits = LockToken(high: channelID, low: 0).wireForm.prefix(channelIDDigits)
-        return "\(LockKey.inboxPrefix)\(digits)"
+        return "\(LockKey.handoverChannelPrefix)\(digits)"
     }
 
     /// Checks the reply to the next command of the connection's handshake.
@@ -161,7 +161,8 @@ struct Handshake {
                 "does not know SET with IFEQ (\(shown)), so a client without scripts could not release its locks; "
                     + "use Valkey 8.1 or Redis 8.4, or later, or turn scripts on")
         case .subscribe where lacksPermission:
-            NodeFault(.cannotListen, "does not let this user subscribe (\(shown)); grant +subscribe and &\(LockKey.inboxPrefix)*")
+            NodeFault(
+                .cannotSubscribe, "does not let this user subscribe (\(shown)); grant +subscribe and &\(LockKey.handoverChannelPrefix)*")
         case .info, .loadScript, .subscribe, .setName, .clusterSlots, .probeConditionalSet, .readAdmissionMark:
             NodeFault(errorReply: text)
         }

@@ -19,7 +19,7 @@ extension NodeClient {
 
     /// Whether the server may have forgotten locks, in a restart or as a replica. If not, only a clock step can have
     /// put it into quarantine.
-    package func mayHaveForgotten(at now: Instant) -> Bool { now < quarantine.restartQuarantineEnd }
+    package func mayHaveForgottenLocks(at now: Instant) -> Bool { now < quarantine.restartQuarantineEnd }
 
     /// How long a grant that arrives at `now` must wait before it counts, because the server's clock was stepped (C4).
     package func grantDelay(at now: Instant) -> Nanoseconds { quarantine.forwardSteps.grantDelay(at: now) }

@@ -77,7 +77,7 @@ extension NodeClient {
             return
         }
         credentialsProvider.refresh(within: options.connectTimeout) { [weak self] fault in
-            guard let self, self.state.awaitsCredentials else { return }
+            guard let self, self.state.awaitsConnection else { return }
             if let fault {
                 self.connectionDidEnd(nil, because: fault)
             } else {

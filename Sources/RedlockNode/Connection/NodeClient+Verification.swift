@@ -40,7 +40,7 @@ extension NodeClient {
         if step != nil || hasLeftQuarantine { publishAdmissionMark() }
         guard let step else { return }
         failover.tracker?.recordClockStep(at: now)
-        delegate?.node(id, clockWasSetBy: step)
+        delegate?.node(id, clockWasSteppedBy: step)
     }
 
     /// Runs the closures passed to `verify(then:)` whose verification is complete.

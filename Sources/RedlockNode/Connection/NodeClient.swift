@@ -171,7 +171,7 @@ package final class NodeClient: @unchecked Sendable {
     }
 
     /// Requests the server's list of clients, and reports those of this library to the delegate's `node(_:isUsedBy:)`.
-    package func askForClients() {
+    package func requestClientList() {
         send(["CLIENT", "LIST"]) { reply in
             guard let list = reply.text else { return }
             self.delegate?.node(self.id, isUsedBy: ConnectedClient.all(in: list))

@@ -7,28 +7,28 @@ package protocol NodeClientDelegate: AnyObject {
     func node(_ id: NodeID, answered answers: [NodeAnswer])
     /// Reports who holds a lock, as a GET of its key has found, before the answer to that GET is delivered.
     /// `holder` is nil if the holder stored no name.
-    func node(_ id: NodeID, hasLockOf holder: String?, _ ticket: NodeTicket)
+    func node(_ id: NodeID, isLockedBy holder: String?, _ ticket: NodeTicket)
     /// Reports that a lock was refused because another program has a key of that name, which never expires or is not a
     /// string. Called before the refusal is delivered.
-    func node(_ id: NodeID, refusesForEver ticket: NodeTicket)
+    func node(_ id: NodeID, hasForeignKey ticket: NodeTicket)
     /// Delivers locks that the node handed over to entries of its wait queues. Only a subscribed client gets this call.
     func node(_ id: NodeID, handed handovers: [Handover])
     /// Reports that a new connection takes requests, or that the node has none. `NodeClient.fault` then says why.
     func nodeChanged(_ id: NodeID, isUp: Bool)
     /// Reports that the node's wall clock was stepped: forward if `step` is positive, back if it is negative.
-    func node(_ id: NodeID, clockWasSetBy step: Nanoseconds)
+    func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds)
     /// Reports that a failover node's primary has changed or restarted since this client last saw it, so that the
     /// node is quarantined for a while.
     func node(_ id: NodeID, didFailOver status: FailoverStatus)
-    /// Delivers the clients of this library that are connected to the node, after `NodeClient.askForClients`.
+    /// Delivers the clients of this library that are connected to the node, after `NodeClient.requestClientList`.
     func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>)
 }
 
 extension NodeClientDelegate {
-    package func node(_ id: NodeID, hasLockOf holder: String?, _ ticket: NodeTicket) {}
-    package func node(_ id: NodeID, refusesForEver ticket: NodeTicket) {}
+    package func node(_ id: NodeID, isLockedBy holder: String?, _ ticket: NodeTicket) {}
+    package func node(_ id: NodeID, hasForeignKey ticket: NodeTicket) {}
     package func node(_ id: NodeID, handed handovers: [Handover]) {}
-    package func node(_ id: NodeID, clockWasSetBy step: Nanoseconds) {}
+    package func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds) {}
     package func node(_ id: NodeID, didFailOver status: FailoverStatus) {}
     package func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) {}
 }

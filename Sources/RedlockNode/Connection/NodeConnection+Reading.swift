@@ -68,7 +68,7 @@ extension NodeConnection {
         let answer = NodeAnswer(ticket, reply: reply, fault: &error)
         if ticket.kind == .probeHolder { reportHolder(in: reply, to: ticket) }
         updateAvailability(after: answer, isError: error != nil, at: now)
-        if isRefusedByForeignKey(answer, reply) { client.delegate?.node(client.id, refusesForEver: ticket) }
+        if isRefusedByForeignKey(answer, reply) { client.delegate?.node(client.id, hasForeignKey: ticket) }
         if ticket.kind.takesLock, case .granted = answer.vote { client.writeFault = nil }
         verifier.add(answer, sentIn: phase)
         if let error { try recordLockError(error, in: reply) }
@@ -78,7 +78,7 @@ extension NodeConnection {
     /// free.
     private func reportHolder(in reply: ReplyTape, to ticket: NodeTicket) {
         guard let value = NodeAnswer.value(reply), !value.isEmpty else { return }
-        client.delegate?.node(client.id, hasLockOf: LockValue(value).name, ticket)
+        client.delegate?.node(client.id, isLockedBy: LockValue(value).name, ticket)
     }
 
     /// Records whether the node is worth sending further attempts and enqueue requests to.
@@ -106,7 +106,7 @@ extension NodeConnection {
         guard let head = reply.head else { return }
         let text = reply.text(head)
         if NodeFault.stopsAllWrites(text) { client.writeFault = error }
-        if NodeFault.endsMastership(text) { throw error }
+        if NodeFault.indicatesDemotion(text) { throw error }
         if client.endpoint.isCluster, NodeFault.indicatesMovedSlot(text) { throw error }
     }
 

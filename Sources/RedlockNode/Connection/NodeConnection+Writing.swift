@@ -30,12 +30,12 @@ extension NodeConnection {
     ///
     /// - Returns: the offset in the batch's buffer at which the bytes for this node end.
     private func addChecks(behind run: CommandBatch.Run, at now: Instant) -> Int {
-        let hasEncodedChecks = run.clockEnd > 0
+        let hasEncodedChecks = run.timeCommandEnd > 0
         guard hasEncodedChecks, verifier.wantsChecksBehindRequests else {
-            if run.asksForLocks { verifier.checksWereSkipped() }
+            if run.hasAcquisitions { verifier.checksWereSkipped() }
             return run.bytes.upperBound
         }
-        return beginVerification(at: now) == .clockAndRole ? run.mastershipEnd : run.clockEnd
+        return beginVerification(at: now) == .clockAndRole ? run.roleCommandEnd : run.timeCommandEnd
     }
 
     /// Writes the checks that verify the server's clock and role for all votes requested so far.

@@ -3,7 +3,7 @@
 extension String {
     /// The text without accidental characters at either end: white space, Windows line endings, a byte-order mark, and
     /// matching quotes, which `docker --env-file` does not remove.
-    package var withoutSurroundings: String {
+    package var trimmedSetting: String {
         var rest = Substring(self).unicodeScalars
         while let first = rest.first, let last = rest.last {
             if first.isPadding {
@@ -28,7 +28,7 @@ extension String {
     /// different keys depending on its source.
     package var faultInCode: String? {
         if hasControlCharacter { return "has a control character, such as a line end of Windows; remove it" }
-        guard withoutSurroundings.utf8.count == utf8.count else {
+        guard trimmedSetting.utf8.count == utf8.count else {
             return "has white space or quotes around it, which are ignored in files and variables; remove them here, too"
         }
         return nil

@@ -22,7 +22,7 @@ extension NodeEndpoint {
 
     /// Parses the URL of a node. An ambiguous URL is rejected with an error that says what to write instead.
     package init(_ text: String) throws(NodeEndpointError) {
-        let url = text.withoutSurroundings
+        let url = text.trimmedSetting
         guard url.utf8.count <= Self.longestURL else { throw .tooLong }
         guard !url.hasControlCharacter, !url.unicodeScalars.contains(where: \.properties.isWhitespace) else { throw .invisible }
         let bytes = Array(url.utf8)

@@ -72,7 +72,7 @@ extension NodeClient {
         let lookup = PrimaryLookup(for: self, timeout: options.connectTimeout)
         failover.connectLookup = lookup
         lookup.locate { [weak self, startedAt = lookup.startedAt] result in
-            guard let self, self.state.awaitsCredentials else { return }
+            guard let self, self.state.awaitsConnection else { return }
             switch result {
             case .success(let location): self.openConnection(at: location, lookupStartedAt: startedAt)
             case .failure(let fault): self.connectionDidEnd(nil, because: fault)

@@ -13,7 +13,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         /// The server rejected the user, the password or a command.
         case denied
         /// The server does not let this user subscribe to a channel. Only handover subscriptions have this fault.
-        case cannotListen
+        case cannotSubscribe
         /// The server replies, but not as Redis does.
         case protocolViolation
         /// The server is Redis, but cannot serve locks now: it is loading, read-only, out of memory or misconfigured.
@@ -79,14 +79,14 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Whether an error reply shows that the server has stopped being the primary that the handshake found.
-    static func endsMastership(_ errorReply: String) -> Bool { ["READONLY", "MASTERDOWN", "LOADING"].contains(code(of: errorReply)) }
+    static func indicatesDemotion(_ errorReply: String) -> Bool { ["READONLY", "MASTERDOWN", "LOADING"].contains(code(of: errorReply)) }
 
     /// Whether an error reply says that another Cluster node owns the key's hash slot.
     static func indicatesMovedSlot(_ errorReply: String) -> Bool { code(of: errorReply) == "MOVED" }
 
     /// Whether an error reply means that the server refuses all writes, and not only one key or command.
     static func stopsAllWrites(_ errorReply: String) -> Bool {
-        endsMastership(errorReply)
+        indicatesDemotion(errorReply)
             || ["OOM", "MISCONF", "NOREPLICAS", "BUSY", "CLUSTERDOWN", "MOVED", "ASK", "TRYAGAIN"].contains(code(of: errorReply))
     }
 

@@ -149,8 +149,8 @@ struct VoteVerifier {
     /// - Parameter phase: what `countReply` returned for this reply.
     mutating func add(_ answer: NodeAnswer, sentIn phase: Phase) {
         var answer = answer
-        if phase != .noQuarantine, answer.needsTrust {
-            guard phase == .extensionsOnly, !answer.ticket.kind.asksForLock else {
+        if phase != .noQuarantine, answer.isSubjectToQuarantine {
+            guard phase == .extensionsOnly, !answer.ticket.kind.isAcquisitionStep else {
                 answers.append(NodeAnswer(answer.ticket, .ignored))
                 return
             }
@@ -160,7 +160,7 @@ struct VoteVerifier {
         if needsVerification(answer) {
             if firstHeld == nil { firstHeld = answers.count }
             consecutiveRefusals = 0
-        } else if answer.ticket.kind.asksForLock, answer.vote == .refused {
+        } else if answer.ticket.kind.isAcquisitionStep, answer.vote == .refused {
             consecutiveRefusals += 1
         }
         answers.append(answer)
@@ -243,15 +243,15 @@ struct VoteVerifier {
     /// Whether an answer grants a new lock or part of one, or extends a lease on a node that fails over. On a plain node,
     /// an extension needs no verification, because the server says whether it kept the key (Protocol.md#lost-keys).
     private func needsVerification(_ answer: NodeAnswer) -> Bool {
-        guard answer.needsTrust else { return false }
-        return answer.ticket.kind.asksForLock || (verifiesExtensions && answer.vote != .refused)
+        guard answer.isSubjectToQuarantine else { return false }
+        return answer.ticket.kind.isAcquisitionStep || (verifiesExtensions && answer.vote != .refused)
     }
 
     /// Whether any grant that awaits verification is for a new lock, which only a primary can grant. An extension
     /// need not write, so a replica may grant it too.
     private var isHoldingNewLock: Bool {
         guard let firstHeld else { return false }
-        return answers[firstHeld...].contains { $0.ticket.kind.asksForLock && $0.needsTrust }
+        return answers[firstHeld...].contains { $0.ticket.kind.isAcquisitionStep && $0.isSubjectToQuarantine }
     }
 
     /// Throws unless `info` shows a primary that has not been a replica since it had `replicationID`.
@@ -284,7 +284,7 @@ struct VoteVerifier {
         firstHeld = nil
         for index in first..<answers.count where needsVerification(answers[index]) {
             let ticket = answers[index].ticket
-            if ticket.kind.asksForLock || !exceptExtensions { answers[index] = NodeAnswer(ticket, vote) }
+            if ticket.kind.isAcquisitionStep || !exceptExtensions { answers[index] = NodeAnswer(ticket, vote) }
         }
     }
 }

@@ -190,7 +190,7 @@ package enum LockScripts {
     /// first one's marker, and the first holder could store its key again. The marker's name is not sent in `KEYS`,
     /// because every extension would have to send it. So markers do not work in Cluster mode, or for users whose ACL
     /// permissions do not let them read the marker.
-    package static let breakSource = """
+    package static let forceReleaseSource = """
         local lockKey = KEYS[1]
         local counterKey = KEYS[2] -- optional
         local seenValue = ARGV[1] -- '' if this node had no key

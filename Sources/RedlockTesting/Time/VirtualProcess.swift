@@ -12,12 +12,12 @@ final class VirtualProcess: VirtualTimers {
 
     init(on thread: VirtualThread) { self.thread = thread }
 
-    var isHere: Bool { thread.isHere }
+    var isOnVirtualThread: Bool { thread.isOnVirtualThread }
     var timerClock: Int64 { thread.now + Self.origin }
 
-    func plan(in wait: Int64, _ body: @escaping () -> Void) { planTimer(at: timerClock + wait, body) }
+    func plan(in wait: Int64, _ body: @escaping () -> Void) { scheduleTimer(at: timerClock + wait, body) }
 
-    func planTimer(at deadline: Int64, _ body: @escaping () -> Void) {
+    func scheduleTimer(at deadline: Int64, _ body: @escaping () -> Void) {
         thread.run { self.thread.schedule(at: max(deadline - Self.origin, self.thread.now)) { self.runOrDefer(body) } }
     }
 

@@ -70,7 +70,7 @@ final class VirtualThread: @unchecked Sendable {
     private init(skipsIdleTime: Bool, seed: UInt64, limit: Duration) {
         self.skipsIdleTime = skipsIdleTime
         self.limit = limit
-        tasks = CapturedTasks(runHere: submissions.add)
+        tasks = CapturedTasks(submitToThread: submissions.add)
         random = Mutex(Jitter(seed: seed &+ 1))
         shuffler = seed == 0 ? nil : Shuffler(seed: ~seed)
     }
@@ -306,11 +306,11 @@ final class VirtualThread: @unchecked Sendable {
     func schedule(at time: Int64, _ body: @escaping () -> Void) { events.push(at: time, body) }
 
     /// Whether the caller is on the test's thread.
-    var isHere: Bool { tasks.isHere }
+    var isOnVirtualThread: Bool { tasks.isOnVirtualThread }
 
     /// Runs `body` on the test's thread: immediately if the caller is on it, and otherwise in the scheduler's next step.
     func run(_ body: @escaping () -> Void) {
-        if isHere {
+        if isOnVirtualThread {
             body()
         } else {
             submissions.add(body)

@@ -111,7 +111,7 @@ struct SimulatedNodeContractTests {
             let hint = now.nanoseconds / 1_000 + random.pick([-10_000_000, 0, 10_000_000])
             return .acquire(key, token: token, ttl: ttl, hint: hint, clamp: 1_000_000, fenceTTL: 86_400_000)
         case 4: return .raise(key, token: token, fence: fence, fenceTTL: 86_400_000)
-        case 5, 6: return .extend(key, token: token, ttl: ttl, keeping: ttl == 60_000 ? KeptCounter(fence: fence, ttl: 60_000) : nil)
+        case 5, 6: return .extend(key, token: token, ttl: ttl, keeping: ttl == 60_000 ? ExtendedCounter(fence: fence, ttl: 60_000) : nil)
         case 7, 8:
             return .release(
                 key, token: token, member: random.chance(1, in: 2) ? LockToken(high: 1, low: token.low) : nil,

@@ -14,7 +14,7 @@ extension NodeCommand {
             switch key {
             case .lock(let key): key.name
             case .fence(let key): key.fenceName
-            case .broken(let key, let value): key.brokenName(of: NodeReply.value(value).text)
+            case .broken(let key, let value): key.forcedReleaseName(of: NodeReply.value(value).text)
             }
         }
         switch self {

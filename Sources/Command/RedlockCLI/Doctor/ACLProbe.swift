@@ -48,12 +48,12 @@ struct ACLProbe: Sendable {
 
     /// The ACL rule that allows the pub/sub channels on which nodes tell waiting clients that a lock was handed to
     /// them.
-    static let channels = "&\(LockKey.inboxPrefix)*"
+    static let channels = "&\(LockKey.handoverChannelPrefix)*"
 
     /// Tests whether the ACL allows SUBSCRIBE, by which waiting clients learn that a lock was handed to them. The
     /// test needs a dedicated connection, which is useless for other commands afterwards.
     static let listening = ACLProbe(attempts: [
-        Attempt(.waiting, ["SUBSCRIBE", "\(LockKey.inboxPrefix)doctor.listens"], channels)
+        Attempt(.waiting, ["SUBSCRIBE", "\(LockKey.handoverChannelPrefix)doctor.listens"], channels)
     ])
 
     private let database: Int
@@ -70,13 +70,13 @@ struct ACLProbe: Sendable {
         let probeLock = ProbeLock(prefix: prefix, usesScripts: usesScripts)
         let name = key.name
         let fence = key.fenceName
-        let queue = key.lineName
-        let requests = key.turnName
+        let queue = key.waitQueueName
+        let requests = key.queuedRequestsName
         let readers = key.readersName
         let value = "redlock-doctor"
         let ttl = "1000"
-        let channel = "\(LockKey.inboxPrefix)doctor"
-        let broken = key.brokenName(of: value)
+        let channel = "\(LockKey.handoverChannelPrefix)doctor"
+        let broken = key.forcedReleaseName(of: value)
         let admitted = "\(LockKey.admittedName)"
         let termMarker = TermMarker.key(prefix: prefix)
 
@@ -85,9 +85,9 @@ struct ACLProbe: Sendable {
             "~\("\(beginning)\(prefix)".asPattern.replacing(" ", with: "?"))*"
         }
         let patterns = [
-            name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.linePrefix),
-            requests: keys(LockKey.turnPrefix), readers: keys(LockKey.readersPrefix),
-            broken: keys(LockKey.brokenPrefix),
+            name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.waitQueuePrefix),
+            requests: keys(LockKey.queuedRequestsPrefix), readers: keys(LockKey.readersPrefix),
+            broken: keys(LockKey.forcedReleasePrefix),
             admitted: "~\(admitted)*", termMarker: "~\(admitted):*", channel: Self.channels,
         ]
         func attempt(_ purpose: ACLPermission.Purpose, _ commands: [String]...) {

@@ -49,7 +49,7 @@ extension Diagnosis {
         if let hint = hints.first(where: { fault.detail.contains($0.0) }) { return hint.1 }
         return switch fault.kind {
         case .protocolViolation: "correct the URL, because another program listens there"
-        case .denied, .cannotListen, .notServing, .tls, .unfit: "fix the error shown above, then run doctor again"
+        case .denied, .cannotSubscribe, .notServing, .tls, .unfit: "fix the error shown above, then run doctor again"
         case .notConnected where fault.detail.contains("does not answer"), .stalled, .timedOut: checkProcess
         case .tooBusy: "run doctor again when this machine has less to do"
         case .notConnected, .closed, .overloaded, .quarantined: "start the server, or correct its URL"

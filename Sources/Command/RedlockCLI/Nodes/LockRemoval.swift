@@ -42,7 +42,7 @@ enum LockRemoval {
         // The marker must outlast the lease, which ends within maxTTL once it cannot be extended.
         let markerTTL = Array("\((deployment.maxTTL * 2).wholeMilliseconds)".utf8)
         return await remove(key, deployment) { index, _ in
-            (["EVAL", LockScripts.breakSource] + keys).asBytes + [before[index].token ?? [], holder, markerTTL]
+            (["EVAL", LockScripts.forceReleaseSource] + keys).asBytes + [before[index].token ?? [], holder, markerTTL]
                 + counter.asBytes
         }
     }

@@ -102,13 +102,13 @@ extension LockSnapshot {
         case .holder: return holder
         case .counts:
             return holder + [
-                command("GET", LockKey.fencePrefix), command("ZCARD", LockKey.linePrefix),
+                command("GET", LockKey.fencePrefix), command("ZCARD", LockKey.waitQueuePrefix),
                 command("ZCARD", LockKey.readersPrefix),
             ]
         case .clients:
             return [
                 command("GET"), command("PTTL"), command("GET", LockKey.fencePrefix), command("TYPE"),
-                command("ZRANGE", LockKey.linePrefix, "0", "-1"), command("HGETALL", LockKey.turnPrefix),
+                command("ZRANGE", LockKey.waitQueuePrefix, "0", "-1"), command("HGETALL", LockKey.queuedRequestsPrefix),
                 command("ZRANGE", LockKey.readersPrefix, "0", "-1", "WITHSCORES"),
             ]
         }

@@ -94,7 +94,7 @@ extension NodeFault {
     /// is unknown.
     var isRefusal: Bool {
         switch kind {
-        case .unfit, .denied, .cannotListen, .protocolViolation, .notServing: true
+        case .unfit, .denied, .cannotSubscribe, .protocolViolation, .notServing: true
         case .notConnected, .tls, .stalled, .overloaded, .timedOut, .tooBusy, .closed, .quarantined: false
         }
     }

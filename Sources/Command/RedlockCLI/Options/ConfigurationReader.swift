@@ -155,7 +155,7 @@ struct ConfigurationReader {
     }
 
     private func text(_ node: Node, _ key: String) throws -> String {
-        if let text = string(node)?.withoutSurroundings, !text.isEmpty { return text }
+        if let text = string(node)?.trimmedSetting, !text.isEmpty { return text }
         throw usageError(
             node, "\(key) is not a text; write one word or path there, in quotes if it reads as a number, true or null")
     }

@@ -57,7 +57,7 @@ struct NodeOptions: ParsableArguments, Sendable {
         let environment = ProcessInfo.processInfo.environment
         UnknownVariables.warnings(about: environment).forEach(StandardError.log)
         var settings = Settings()
-        if config == nil, let path = environment["REDLOCK_CONFIG"]?.withoutSurroundings, !path.isEmpty {
+        if config == nil, let path = environment["REDLOCK_CONFIG"]?.trimmedSetting, !path.isEmpty {
             do { try ConfigurationReader(path: path, environment: environment).read(into: &settings) } catch let error
                 as ValidationError
             {

@@ -26,7 +26,7 @@ enum ResourceName {
             key.name.utf8.count <= LockKey.byteLimit,
             "the key has \(key.name.utf8.count) bytes; at most \(LockKey.byteLimit) are allowed; use a hash of the name"
         )
-        try require(!key.isReserved, LockKey.besideFault)
+        try require(!key.isReserved, LockKey.reservedNameMessage)
     }
 
     static func validate(pattern: String) throws {

@@ -31,11 +31,11 @@ struct Settings: Sendable {
     /// Reads the REDLOCK_ variables. An empty variable counts as unset.
     mutating func read(environment: [String: String]) throws {
         func value(_ name: String) -> String? {
-            environment[Setting.variable(name)].flatMap { $0.withoutSurroundings.isEmpty ? nil : $0 }
+            environment[Setting.variable(name)].flatMap { $0.trimmedSetting.isEmpty ? nil : $0 }
         }
         let urls = Setting.urls(in: value("nodes") ?? "")
         if !urls.isEmpty { try setNodes(urls, from: "REDLOCK_NODES") }
-        let user = value("user")?.withoutSurroundings
+        let user = value("user")?.trimmedSetting
         let login = value("password").map {
             NodeEndpoint.Login.credentials(.init(user: user, password: Setting.password(in: $0)))
         }

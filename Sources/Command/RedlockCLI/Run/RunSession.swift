@@ -65,11 +65,11 @@ final class RunSession: @unchecked Sendable {
         if !letsLockExpire, let lease {
             // If the command never ran, another machine can run it at once, whatever `--at-least` says.
             if child == nil {
-                await lease.giveBack()
+                await lease.releaseUnused()
             } else if request.configuration.waitsForRelease {
                 await lease.release()
             } else {
-                await lease.writeRelease()
+                await lease.releaseWithoutConfirmation()
                 return
             }
         }

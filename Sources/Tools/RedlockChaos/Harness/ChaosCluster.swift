@@ -93,7 +93,7 @@ struct ChaosCluster: Sendable {
             for _, line in ipairs(KEYS) do for _, member in ipairs(redis.call('ZRANGE', line, 0, -1)) do all[#all + 1] = member end end
             return all
             """
-        let lines = (0..<plan.resources).map { ClientPlan.key($0).lineName }
+        let lines = (0..<plan.resources).map { ClientPlan.key($0).waitQueueName }
         for server in fleet.servers {
             guard let members = try? await server.command(["EVAL", script, "\(lines.count)"] + lines, seconds: 1) else { continue }
             return members.split(separator: "\n").compactMap { LockValue(Array($0.utf8)).name.flatMap(ClientPlan.client) }

@@ -26,7 +26,7 @@ struct ExplorerClient {
     /// no effect on later steps.
     var identity: [AnyHashable] {
         [
-            extends ? machine?.state : machine?.state.withoutKeyContinuity, machine?.nextNumber, shares, writes, attemptsLeft,
+            extends ? machine?.state : machine?.state.withoutKeyContinuity, machine?.nextRoundID, shares, writes, attemptsLeft,
             extensionsLeft,
             intrusion, sentAt,
         ]

@@ -35,10 +35,10 @@ extension ExplorerTables {
         let holder: UInt64? = if case .token(let token)? = lock?.value { renamed(token) } else { nil }
         // A set, because readers with the same expiry have no order.
         let readers = Set(node.readers(of: Explorer.key).map { [renamed($0.token), UInt64($0.expiresAt)] })
-        let line = node.line(for: Explorer.key).map { [renamed($0.token), UInt64($0.believedUntil), $0.listens ? 1 : 0] }
+        let line = node.line(for: Explorer.key).map { [renamed($0.token), UInt64($0.aliveUntil), $0.listens ? 1 : 0] }
         return [
             holder, lock?.expiresAt, node.keys[.fence(Explorer.key)]?.value, node.startedAt, isAdmitted(node), readers, line,
-            node.lineEnds[Explorer.key],
+            node.waitQueueExpiries[Explorer.key],
         ]
     }
 
@@ -64,7 +64,7 @@ extension ExplorerTables {
         case .expiresKeys:
             if copy.entry(.lock(Explorer.key), at: now) == nil { copy.keys[.lock(Explorer.key)] = nil }
             copy.dropReaders(Explorer.key, at: now)
-            copy.dropLine(Explorer.key, at: now)
+            copy.dropExpiredQueue(Explorer.key, at: now)
         case .losesKey: copy.keys[.lock(Explorer.key)] = nil
         case .restarts:
             let inboxes = copy.inboxes

@@ -78,7 +78,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
         (redlock, deferred, connections, holdings) = (nil, [], [], [])
     }
 
-    var isHere: Bool { true }
+    var isOnVirtualThread: Bool { true }
     /// The clock of all lease decisions.
     var now: Instant { leaseClock.reading(at: simulator.now - (simulator.mutant == .clockStopsInSuspend ? suspended : 0)) }
     private var leaseClock: SimulatedClock { simulator.mutant == .leaseClockCorrected ? correctedClock : clock }
@@ -97,12 +97,12 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
     }
 
     /// Schedules a timer. No timer fires early, and most fire a little late.
-    func planTimer(at deadline: Int64, _ body: @escaping () -> Void) {
+    func scheduleTimer(at deadline: Int64, _ body: @escaping () -> Void) {
         let time = correctedClock.time(of: Instant(nanoseconds: deadline + suspended))
         guard time != .max else { return }
         simulator.queue.push(at: max(time, simulator.now) + simulator.network.between(0, 200_000), in: self) {
             // A suspension or a correction has moved it.
-            if self.timerClock < deadline { self.planTimer(at: deadline, body) } else { body() }
+            if self.timerClock < deadline { self.scheduleTimer(at: deadline, body) } else { body() }
         }
     }
 
