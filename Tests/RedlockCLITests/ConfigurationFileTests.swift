@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import Redlock
+import RedlockCore
 import RedlockNode
 import Testing
 

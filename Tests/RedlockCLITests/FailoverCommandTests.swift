@@ -66,7 +66,7 @@ extension EndToEnd {
                     #expect(before.status == 0 && before.errors.isEmpty, "\(before)")
 
                     try await group[1].waitUntilSynced(with: group[0])
-                    try await group[1].promote()
+                    try await group[1].promoteToPrimary()
                     try FileManager.default.removeItem(atPath: address)
                     try FileManager.default.createSymbolicLink(atPath: address, withDestinationPath: group[1].unixSocketPath)
 
