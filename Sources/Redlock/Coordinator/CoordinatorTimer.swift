@@ -5,6 +5,8 @@ import RedlockCore
 struct CoordinatorTimer {
     /// The shortest delay of the timer. It never fires at once, so that the event loop reads replies in between.
     private static let shortestDelay = Nanoseconds(20_000)
+    /// The longest delay of the timer that a slewed clock cannot make more than a millisecond late.
+    private static let longestUncorrectedDelay = Nanoseconds.milliseconds(11)
 
     /// The deadline to which the timer is set. The timer may fire later, because it does not count time in which the
     /// machine is suspended.
@@ -36,7 +38,10 @@ struct CoordinatorTimer {
         guard next < deadline else { return }
         task?.cancel()
         deadline = next
-        let delay = min(max(next - now, Self.shortestDelay), longest)
+        var delay = min(max(next - now, Self.shortestDelay), longest)
+        // The event loop's clock may be slewed to run a twelfth too slow, which could use up a short lease's safety margin.
+        // So a long delay ends early, and the timer is then set again for the rest.
+        if delay > Self.longestUncorrectedDelay { delay = delay - delay / 12 }
         task = eventLoop.scheduleTask(in: .nanoseconds(delay.count), fire)
     }
 
