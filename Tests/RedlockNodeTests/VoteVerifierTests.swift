@@ -73,7 +73,8 @@ struct VoteVerifierTests {
     func extensionsDuringPause() {
         var driver = Driver(verifiesExtensions: true)
         driver.verifier.batchWasWritten(at: Self.start, unanswered: 1, restartQuarantineEnd: Self.after(60), extensionsFrom: Self.after(1))
-        driver.verifier.batchWasWritten(at: Self.after(1), unanswered: 4, restartQuarantineEnd: Self.after(60), extensionsFrom: Self.after(1))
+        driver.verifier.batchWasWritten(
+            at: Self.after(1), unanswered: 4, restartQuarantineEnd: Self.after(60), extensionsFrom: Self.after(1))
         driver.receive(.restored, to: .extend)
         driver.receive(.restored, to: .extend)
         driver.receive(.granted(), to: .acquire)

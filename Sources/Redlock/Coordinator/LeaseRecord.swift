@@ -23,7 +23,7 @@ final class LeaseRecord: Sendable {
     /// Whether this lock request is one of several that a single call makes, as for several resources or a
     /// semaphore. That call then reports its own outcome to the metrics.
     let isPartOfCall: Bool
-    /// Until when the first attempt may be postponed while the client connects or the nodes are overloaded.
+    /// The instant until which the first attempt may be postponed while the client connects or the nodes are overloaded.
     let firstAttemptBy: Instant
     let lossObservers = Mutex(LossObservers())
     /// The events for the call's tracing span; nil if the call is not traced.

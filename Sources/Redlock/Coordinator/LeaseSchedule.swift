@@ -152,7 +152,7 @@ extension LeaseRecord {
     /// When the call stops waiting for its lock.
     var waitsUntil: Instant { runtime.machine.parameters.giveUpAt ?? startedAt }
 
-    /// Until when the lease's next attempt may be postponed.
+    /// The instant until which the lease's next attempt may be postponed.
     var latestStart: Instant { runtime.machine.attempts == 0 ? firstAttemptBy : waitsUntil }
 
     fileprivate var nextDeadline: Instant {

@@ -12,7 +12,7 @@ struct RequestQueue {
 
     private var requests: [CoordinatorRequest] = []
     private var handled = 0
-    /// Since when the coordinator has handled requests without reading a reply; nil if it has just read one.
+    /// When the coordinator began to handle callers' requests without reading any reply from a node; nil if it has just read one.
     var busySince: Instant?
     /// Whether the coordinator takes no requests until the event loop has had a chance to read replies.
     var isPaused = false

@@ -50,8 +50,8 @@ extension Redlock {
         return try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// Runs a short `body` without parameters under a lock, with `reentrant` as a parameter. Use `options: .reentrant`
-    /// instead.
+    /// A deprecated form of `withUninterruptedLock` whose `body` does not take the lease. Pass `options: .reentrant` instead
+    /// of its `reentrant` argument.
     @available(*, deprecated, message: "use options: .reentrant")
     @_disfavoredOverload
     public func withUninterruptedLock<Result: ~Copyable>(

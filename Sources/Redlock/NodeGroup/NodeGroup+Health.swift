@@ -15,7 +15,7 @@ struct NodeGroupHealth {
     var confirmsSilenceAt: Instant?
     /// The nodes that are connected, responsive, writable and not quarantined.
     var voters = NodeSet.empty
-    /// Since when fewer than a quorum of nodes can vote; nil if enough can, or lock attempts are still held back
+    /// The instant since which fewer than a quorum of nodes can vote; nil if enough can, or lock attempts are still held back
     /// while the client connects.
     var outageSince: Instant?
     /// When the next node's quarantine ends, so that the voters must be counted again.

@@ -164,11 +164,12 @@ final class PermitQueue: Sendable {
     /// call has reserved it yet.
     var hasFreePermit: Bool { state.withLock { !$0.free.isEmpty } }
 
-    /// Since when reads of the permits' keys have found no free permit. Nil if this client has since acquired,
+    /// The instant since which reads of the permits' keys have found no free permit. Nil if this client has since acquired,
     /// released or found one.
     var fullSince: Instant? { state.withLock { $0.fullSince } }
 
-    /// Whether every permit has had a holder since the call began, and older calls will take any that are free again.
+    /// Whether a call may truthfully report that all permits are taken: each has been held at some moment since the call
+    /// began, and older calls will take any that are free again.
     func isVerifiedFull(for waiter: PermitWaiter) -> Bool {
         state.withLock { state in
             guard (0..<permits).allSatisfy({ state.wasTaken($0, since: waiter.joinedAt) }) else { return false }

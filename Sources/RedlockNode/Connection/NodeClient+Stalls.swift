@@ -9,7 +9,7 @@ extension NodeClient {
         set { stallMonitor.replacementTimeout = newValue }
     }
 
-    /// Since when the node has owed a reply without sending any; nil if it owes none.
+    /// The instant since which the node has owed a reply without sending any; nil if it owes none.
     package var silentSince: Instant? {
         guard let connection, !connection.pipeline.isEmpty else { return nil }
         return connection.pipeline.lastProgress

@@ -190,7 +190,7 @@ struct FileStamp: Equatable {
         modifiedNanoseconds = modified.tv_nsec
     }
 
-    /// Reads the stamp of a file; nil if there is no such file. This blocks on the file system.
+    /// Reads a file's inode, size and modification time; nil if there is no such file. This blocks on the file system.
     init?(ofFile path: String) {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }

@@ -40,12 +40,12 @@ struct NodeQuarantine {
     private(set) var restartQuarantineEnd = Instant.distantPast
     /// The end of the quarantine after the last restart that this client saw itself, by its own clock.
     private var observedRestartQuarantineEnd = Instant.distantPast
-    /// Since when this client has known the server with the same run id and replication id, and without a clock step.
+    /// The instant since which this client has known the server with the same run id and replication id, and without a clock step.
     private var watchedSince = Instant.distantPast
     /// The last instant at which a server process at this address is known to have run: when the latest answered
     /// request was sent. A process that replaces it must have started later.
     private var lastSeenAlive = Instant.distantPast
-    /// How far the server overstated its uptime in the latest handshake, as far as this client can prove.
+    /// A lower bound on how much too high the uptime in the server's latest handshake was, because its clock was stepped.
     private var uptimeOverstatement = Nanoseconds.zero
 
     /// Detects steps of the server's wall clock.
@@ -156,7 +156,7 @@ struct NodeQuarantine {
     /// When the server's votes begin to count, after both the restart quarantine and any quarantine for clock steps.
     var votesFrom: Instant { max(restartQuarantineEnd, forwardSteps.quarantineEnd) }
 
-    /// From when extensions count although the restart quarantine goes on (F5); `distantFuture` if they do not.
+    /// The instant from which extensions count although the restart quarantine goes on (F5); `distantFuture` if they do not.
     ///
     /// A plain server's former process is dead, so they count at once. Not so on a former replica, whose primary may live.
     var extensionsFrom: Instant {
@@ -164,7 +164,7 @@ struct NodeQuarantine {
         return termWindow?.extensionsFrom ?? .distantPast
     }
 
-    /// Until when a failover node's votes count unless its server is confirmed as the primary again (rule F1);
+    /// The instant until which a failover node's votes count unless its server is confirmed as the primary again (rule F1);
     /// `distantFuture` for a node without failover.
     var countsUntil: Instant { termWindow?.countsUntil ?? .distantFuture }
 

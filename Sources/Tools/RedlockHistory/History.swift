@@ -60,17 +60,17 @@ package struct HeldLease: Hashable, Sendable {
     /// When the lease was released or reported lost, or its process died.
     package internal(set) var endedAt: Instant?
 
-    /// Since when others may hold the lock too.
+    /// The instant since which others may hold the lock too.
     package internal(set) var sharedSince: Instant?
-    /// Until when nobody else gets the lock, however soon it is released.
+    /// The instant until which nobody else gets the lock, however soon it is released.
     package internal(set) var keptUntil: Instant?
 
     mutating func end(at instant: Instant) { if endedAt == nil { endedAt = instant } }
 
-    /// Until when the holder may have relied on the lease.
+    /// The instant until which the holder may have relied on the lease.
     package var reliedOnUntil: Instant { min(validUntil, endedAt ?? .distantFuture) }
 
-    /// Until when the holder may have relied on being the only one.
+    /// The instant until which the holder may have relied on being the only one.
     package var aloneUntil: Instant { min(reliedOnUntil, sharedSince ?? .distantFuture) }
 
     /// Whether the lease was granted as an exclusive one.

@@ -85,7 +85,7 @@ struct FaultRecord: Sendable {
     let breaks: Assumption?
     let from: Instant
     var until: Instant?
-    /// From when the fault was complete until its undoing began.
+    /// The instant from which the fault was complete until its undoing began.
     var inForce: ClosedRange<Instant>?
     var detail = ""
     var nodes: [Int] = []

@@ -30,7 +30,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
     var suspended: Int64 = 0
     /// When the client notices the last suspension. Its timers are late, but it checks every second what is due.
     var noticesAt: Int64 = 0
-    /// Until when keys of the process's released leases stay because of `atLeast`.
+    /// The instant until which keys of the process's released leases stay because of `atLeast`.
     var keepsUntil: Int64 = 0
     /// The events that arrived while the process was paused or dead.
     var deferred: [() -> Void] = []

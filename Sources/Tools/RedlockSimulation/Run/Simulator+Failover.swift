@@ -15,7 +15,7 @@ import VirtualTime
 /// The server of a node that is not its current primary: a replica, or a former primary that has not stepped down.
 struct Standby {
     let server: SimulatedServer
-    /// Until when the node's name may still lead to this server.
+    /// The instant until which the node's name may still lead to this server.
     var keepsNameUntil: Int64 = 0
     /// The process that the name always leads here until then. It leads the others here now and then.
     var staleProcess = 0
