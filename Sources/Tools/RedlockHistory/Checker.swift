@@ -11,7 +11,10 @@ package struct Checker: Sendable {
     fileprivate let look: @Sendable (inout Search) -> Void
 
     init(_ name: String, isLiveness: Bool = false, needs: Set<Need> = [], look: @escaping @Sendable (inout Search) -> Void) {
-        (self.name, self.isLiveness, self.needs, self.look) = (name, isLiveness, needs, look)
+        self.name = name
+        self.isLiveness = isLiveness
+        self.needs = needs
+        self.look = look
     }
 }
 
@@ -38,7 +41,9 @@ struct Search {
     var unknown: String?
 
     init(_ history: History) {
-        (self.history, operations, leases) = (history, history.operations, history.leases)
+        self.history = history
+        operations = history.operations
+        leases = history.leases
         byID = Dictionary(leases.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         truth = GroundTruth(operations)
     }

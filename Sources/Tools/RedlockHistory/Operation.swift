@@ -15,7 +15,10 @@ package struct Operation: Hashable, Sendable {
     package static let world = -1
 
     package init(at: Instant, process: Int = Operation.world, lease: Int = 0, _ what: What) {
-        (self.at, self.process, self.lease, self.what) = (at, process, lease, what)
+        self.at = at
+        self.process = process
+        self.lease = lease
+        self.what = what
     }
 
     package enum What: Hashable, Sendable {

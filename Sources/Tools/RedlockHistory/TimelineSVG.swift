@@ -47,9 +47,14 @@ package struct TimelineSVG {
         _ history: History, from: Instant = Instant(nanoseconds: 0), until: Instant? = nil, evidence: Evidence? = nil,
         origin: Instant = Instant(nanoseconds: 0), width: Double = 1280, bands: [Band] = [], marks: [Mark]? = nil
     ) {
-        (self.history, self.evidence, self.origin, self.width, self.bands) = (history, evidence, origin, width, bands)
+        self.history = history
+        self.evidence = evidence
+        self.origin = origin
+        self.width = width
+        self.bands = bands
         let until = max(until ?? history.end, from + Nanoseconds(1))
-        (self.from, self.until) = (from, until)
+        self.from = from
+        self.until = until
         self.marks = (marks ?? history.operations.compactMap { one in one.what.faultText.map { (one.at, $0) } })
             .filter { from <= $0.at && $0.at <= until }
         keys = NodeKey.all(in: history)

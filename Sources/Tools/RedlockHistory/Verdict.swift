@@ -19,6 +19,8 @@ package struct Evidence: Hashable, Sendable {
     package let leases: [Int]
 
     package init(_ sentence: String, at: Instant, leases: [Int] = []) {
-        (self.sentence, self.at, self.leases) = (sentence, at, leases)
+        self.sentence = sentence
+        self.at = at
+        self.leases = leases
     }
 }

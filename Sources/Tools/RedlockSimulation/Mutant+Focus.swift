@@ -14,7 +14,10 @@ extension Mutant {
             restartsOften(&options, &random)
             options.faults = [.powerCut, .amnesia]
             if self == .quarantineShortByASecond { options.shortestTTL = options.maxTTL }
-            (options.extendsItself, options.extendsByHand, options.overstays, options.ignoresStop) = (0, 0, 14, 14)
+            options.extendsItself = 0
+            options.extendsByHand = 0
+            options.overstays = 14
+            options.ignoresStop = 14
         case .markOutlivesRestart:
             restartsOften(&options, &random)
             options.newcomers = options.nodes
@@ -25,42 +28,58 @@ extension Mutant {
             options.faults = [.powerCut, .amnesia, .kill, .kill]
         case .clockStopsInSuspend:
             options.nodes = 3
-            (options.maxTTL, options.shortestTTL) = (4_000_000_000, 4_000_000_000)
-            (options.faults, options.faultCount) = ([.suspend], 30)
-            (options.overstays, options.ignoresStop) = (14, 14)
+            options.maxTTL = 4_000_000_000
+            options.shortestTTL = 4_000_000_000
+            options.faults = [.suspend]
+            options.faultCount = 30
+            options.overstays = 14
+            options.ignoresStop = 14
         case .leaseClockCorrected, .noSlewAllowance, .noDrift:
             // A node expires the key when the lease should be over, and the holder uses it for longer.
             options.letClocksBeCorrected(drawing: &random)
             options.faults = [.correctClock]
             options.faultCount = 16
-            (options.maxTTL, options.shortestTTL, options.hasNoLine) = (10_000_000_000, 10_000_000_000, true)
-            (options.extendsItself, options.extendsByHand, options.overstays, options.ignoresStop) = (0, 0, 14, 14)
+            options.maxTTL = 10_000_000_000
+            options.shortestTTL = 10_000_000_000
+            options.hasNoLine = true
+            options.extendsItself = 0
+            options.extendsByHand = 0
+            options.overstays = 14
+            options.ignoresStop = 14
         case .staleNowWhileExtending:
             options.faults = [.pause]
             options.faultCount = 24
             options.delayMax = options.maxTTL / 4
-            (options.extendsItself, options.overstays) = (14, 14)
+            options.extendsItself = 14
+            options.overstays = 14
         case .extendNotQuarantined:
             restartsOften(&options, &random)
             slowVotes(&options)
             options.faults = [.amnesia, .amnesia, .cut, .slow, .slow]
-            (options.extendsItself, options.overstays) = (14, 14)
+            options.extendsItself = 14
+            options.overstays = 14
         case .raiseNotQuarantined:
             restartsOften(&options, &random)
             slowVotes(&options)
             options.faults = [.amnesia, .amnesia, .cut, .slow, .slow, .kill]
-            (options.fencing, options.hintSpread) = (.always, 3_600_000_000_000)
+            options.fencing = .always
+            options.hintSpread = 3_600_000_000_000
         case .raiseWithoutKeyCheck:
             slowVotes(&options)
             options.nodes = 3
             options.faults = [.cut, .slow, .slow, .kill, .kill]
-            (options.fencing, options.hintSpread, options.nodeSpread) = (.always, 3_600_000_000_000, 60_000_000_000)
+            options.fencing = .always
+            options.hintSpread = 3_600_000_000_000
+            options.nodeSpread = 60_000_000_000
         case .counterUnclamped, .counterLogical:
             restartsOften(&options, &random)
             options.faults = [.amnesia, .powerCut]
-            (options.fencing, options.hintSpread) = (.always, 3_600_000_000_000)
+            options.fencing = .always
+            options.hintSpread = 3_600_000_000_000
         case .lastReaderNotWaitedFor, .firstReaderEndsAll, .keptLockDeleted:
-            (options.usesFamily, options.hasNoLine, options.processes) = (true, true, 4)
+            options.usesFamily = true
+            options.hasNoLine = true
+            options.processes = 4
             // Clients without scripts share no locks, and those whose locks are taken away overlap.
             options.scriptless = 0
             if options.faults == [.takeAway] { options.faults = [.cut] }
@@ -107,7 +126,8 @@ extension Mutant {
 
     private func restartsOften(_ options: inout SimulationOptions, _ random: inout PRNG) {
         options.nodes = random.pick([3, 3, 5])
-        (options.failsInTurn, options.faultyNodes) = (false, nil)
+        options.failsInTurn = false
+        options.faultyNodes = nil
         options.maxTTL = 4_000_000_000
         options.shortestTTL = options.maxTTL / 10
         options.attemptTimeout = options.maxTTL / 2

@@ -24,7 +24,8 @@ final class Client: Sendable {
         nextLease = Atomic(plan.firstLease)
         random = Mutex(PRNG(seed: plan.seed))
         var options = SimulationOptions()
-        (options.resources, options.usesFamily) = (plan.resources, plan.settings.usesFamily)
+        options.resources = plan.resources
+        options.usesFamily = plan.settings.usesFamily
         options.maxTTL = Nanoseconds(plan.ttl).count
         self.options = options
         var configuration = RedlockConfiguration(nodes: plan.nodes)

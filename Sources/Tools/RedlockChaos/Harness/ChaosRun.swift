@@ -27,7 +27,8 @@ final class ChaosRun: Sendable {
         plan.skipped = plan.faults.compactMap { kind in kind.missing.map { "\(kind.name), because \($0)" } }
         for fault in plan.skipped { screen.say("skipped \(fault)", evenIfQuiet: true) }
         plan.faults.removeAll { $0.missing != nil }
-        (self.plan, self.screen) = (plan, screen)
+        self.plan = plan
+        self.screen = screen
     }
 
     func run() async throws -> RunResult {

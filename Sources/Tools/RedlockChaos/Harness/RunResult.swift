@@ -58,7 +58,10 @@ struct RunResult: Sendable {
         _ plan: RunPlan, _ history: History, _ faults: [FaultRecord], startedAt: Instant = Instant(nanoseconds: 0),
         clients: [Violation] = [], failures: [String] = [], gaps: [String] = [], isComplete: Bool = true
     ) {
-        (self.plan, self.history, self.faults, self.startedAt) = (plan, history, faults, startedAt)
+        self.plan = plan
+        self.history = history
+        self.faults = faults
+        self.startedAt = startedAt
         findings = Judgement(on: history, checkers: Self.checkers(plan)).findings
         violations = Self.violations(findings, faults, plan.maxTTL) + clients
         let grants = history.leases.count

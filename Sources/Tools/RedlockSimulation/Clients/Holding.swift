@@ -23,7 +23,10 @@ package final class Holding: Sendable {
     init(_ lease: Lease, on resource: String, id: Int, of user: any LockUser) {
         let now = user.now
         let validUntil = user.validUntil(lease, unless: nil)
-        (self.lease, self.resource, self.id, self.user) = (lease, resource, id, user)
+        self.lease = lease
+        self.resource = resource
+        self.id = id
+        self.user = user
         state = Mutex(State(validUntil: validUntil, seenAt: now))
         user.note(.granted(validUntil: Instant(nanoseconds: validUntil), fence: lease.fencingToken), id, at: now)
         if lease.mode == .shared { user.note(.shares, id, at: now) }

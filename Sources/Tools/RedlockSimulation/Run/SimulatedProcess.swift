@@ -75,7 +75,10 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
 
     /// Drops the client and all pending work, so that nothing stays in memory.
     func end() {
-        (redlock, deferred, connections, holdings) = (nil, [], [], [])
+        redlock = nil
+        deferred = []
+        connections = []
+        holdings = []
     }
 
     var isOnVirtualThread: Bool { true }

@@ -166,7 +166,8 @@ extension SimulationOptions {
         faults.removeAll { !Fault.Kind.ofOneNode.contains($0) }
         if faults.isEmpty { faults = [.crash, .freeze, .isolateNode] }
         faultCount = max(faultCount, 6)
-        (spikeEvery, spike) = (0, 0)
+        spikeEvery = 0
+        spike = 0
         delayMax = min(delayMax, max(shortestTTL / 200, delayMin))
         // If nodes take few requests at a time, an attempt may ask no more of them than it needs. One that fails then ends it.
         inFlightLimit = 4096
@@ -177,20 +178,27 @@ extension SimulationOptions {
     mutating func failInTurn(drawing random: inout PRNG) {
         guard nodes >= 3, !hasAlias else { return }
         spareMajority()
-        (faultyNodes, failsInTurn) = (nil, true)
+        faultyNodes = nil
+        failsInTurn = true
         faults = random.pick([[.crash, .amnesia], [.freeze], [.crash, .amnesia, .freeze]])
         faultCount = nodes + 1
-        (processes, resources, extendsItself, nodeSpread) = (3, 1, 12, 0)
+        processes = 3
+        resources = 1
+        extendsItself = 12
+        nodeSpread = 0
         hostile = maxTTL + Int64(faultCount) * (maxTTL * 2 + quarantine.count * 2 + 2_500_000_000)
     }
 
     /// Lets all processes start the same job at the same moment while a minority of the nodes may be down or silent.
     mutating func askAtOnce(drawing random: inout PRNG) {
         waitInOrder()
-        (processes, asksAtOnce, cancels) = (random.pick([2, 3, 5, 10]), true, 0)
+        processes = random.pick([2, 3, 5, 10])
+        asksAtOnce = true
+        cancels = 0
         guard nodes >= 3, !hasAlias else { return }
         faultyNodes = Quorum(nodes: nodes).spare
-        (faults, faultCount) = ([.crash, .freeze, .isolateNode], random.below(8))
+        faults = [.crash, .freeze, .isolateNode]
+        faultCount = random.below(8)
     }
 
     /// Gives calls a limit of their own for outages.
@@ -220,10 +228,15 @@ extension SimulationOptions {
 
     /// Steps the clocks of any number of nodes. No client connects after that, because it could not know.
     mutating func letClocksJump(drawing random: inout PRNG) {
-        (clocksJump, faults, faultCount) = (true, [.stepClock], random.below(12) + 1)
+        clocksJump = true
+        faults = [.stepClock]
+        faultCount = random.below(12) + 1
         maxTTL = max(maxTTL, 1_000_000_000)
-        (shortestTTL, hostile) = (max(shortestTTL, 500_000_000), max(hostile, maxTTL * 8, 12_000_000_000))
-        (spikeEvery, spike, delayMax) = (0, 0, min(delayMax, 50_000_000))
+        shortestTTL = max(shortestTTL, 500_000_000)
+        hostile = max(hostile, maxTTL * 8, 12_000_000_000)
+        spikeEvery = 0
+        spike = 0
+        delayMax = min(delayMax, 50_000_000)
     }
 
     /// Lets chrony slew the clocks of nodes and clients for up to a minute. Holders are cut off meanwhile, and new clients take the place
@@ -247,18 +260,29 @@ extension SimulationOptions {
 
     /// Lets clients queue for one lock while nothing fails, so that their order can be judged.
     mutating func waitInOrder() {
-        (processes, clients, resources, usesFamily, hasNoLine) = (4, 1, 1, false, false)
-        (faults, faultCount) = ([], 0)
-        (spikeEvery, spike) = (0, 0)
+        processes = 4
+        clients = 1
+        resources = 1
+        usesFamily = false
+        hasNoLine = false
+        faults = []
+        faultCount = 0
+        spikeEvery = 0
+        spike = 0
         delayMax = min(delayMax, max(min(shortestTTL, attemptTimeout) / 200, delayMin))
     }
 
     /// Lets an operator force the release of the only client's locks.
     mutating func takeLocksAway() {
-        (processes, clients, usesFamily, scriptless) = (1, 1, false, 0)
-        (faults, faultCount) = ([.takeAway], max(faultCount, 6))
+        processes = 1
+        clients = 1
+        usesFamily = false
+        scriptless = 0
+        faults = [.takeAway]
+        faultCount = max(faultCount, 6)
         // What is on its way for longer than two ttls may arrive after the marker of the forced release has expired.
-        (spikeEvery, spike) = (0, 0)
+        spikeEvery = 0
+        spike = 0
         extendsItself = 12
     }
 }

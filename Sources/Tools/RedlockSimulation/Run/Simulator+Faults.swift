@@ -108,7 +108,9 @@ extension Simulator {
     func crash(_ server: SimulatedServer, _ fault: Fault) {
         guard server.isUp else { return }
         serverDied(server)
-        (server.isUp, server.isFrozen, server.inbox) = (false, false, [])
+        server.isUp = false
+        server.isFrozen = false
+        server.inbox = []
         if fault.kind == .crash {
             server.snapshot = server.node
         } else {
@@ -178,7 +180,8 @@ extension Simulator {
         guard process.isAlive else { return }
         record(.died, process: process.index)
         for connection in process.connections { connection.close() }
-        (process.isAlive, process.pausedSince) = (false, nil)
+        process.isAlive = false
+        process.pausedSince = nil
         steps?.look(at: process, now: now)
     }
 

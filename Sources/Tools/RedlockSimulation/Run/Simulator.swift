@@ -62,7 +62,9 @@ final class Simulator: @unchecked Sendable {
     static let epoch: Int64 = 1_763_700_000_000_000_000
 
     init(_ simulation: Simulation, traced: Bool, notingSteps: Bool) {
-        (options, faults, mutant) = (simulation.options, simulation.faults, simulation.mutant)
+        options = simulation.options
+        faults = simulation.faults
+        mutant = simulation.mutant
         trace = traced ? [] : nil
         steps = notingSteps ? StepTrace(options) : nil
         var random = PRNG(seed: simulation.seed)
@@ -206,7 +208,8 @@ final class Simulator: @unchecked Sendable {
     /// Ends the tasks of all processes, so that nothing stays in memory.
     private func bury() {
         for process in buried + processes {
-            (process.isAlive, process.pausedSince) = (true, nil)
+            process.isAlive = true
+            process.pausedSince = nil
             for client in process.clients.values { client.cancel() }
             let deferred = process.deferred
             process.deferred = []
