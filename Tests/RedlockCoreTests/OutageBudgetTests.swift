@@ -38,6 +38,18 @@ struct OutageBudgetTests {
         #expect((.ms(8_049)...Instant.ms(8_050)).contains(now))
     }
 
+    @Test("A refusal that decides a round before a quorum has answered does not end an outage")
+    func refusalDuringOutage() {
+        var bench = Bench(Self.parameters())
+        bench.availability.outageSince = .ms(0)
+        bench.start()
+        bench.votes([1, 2], .failed, at: .ms(1))
+        bench.wakeOnTime()
+        bench.vote(0, .refused, at: .ms(3))
+        bench.vote(1, .failed, at: .ms(3))
+        #expect(bench.machine.outage?.since == .ms(0))
+    }
+
     @Test("A locally queued call outlasts a reconnection at its deadline")
     func queuedDuringReconnection() {
         var bench = Bench(Self.parameters(queues: true))

@@ -112,7 +112,7 @@ struct PermitSearch {
         while true {
             if Task.isCancelled { throw error(.cancelled) }
             if queue.isClosed || redlock.isClosed { throw error(.shutDown) }
-            if !mustWaitOutOutage { limits.endOutage() }
+            if !lastRequestMetOutage, redlock.outage == nil { limits.endOutage() }
             let permit: Permit?
             if mustWaitOutOutage {
                 permit = try await outageStep()

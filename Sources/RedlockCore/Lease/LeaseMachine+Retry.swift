@@ -7,7 +7,9 @@ extension LeaseMachine {
     mutating func fail(_ attempt: Attempt, because failure: AcquireFailure, unanswered: NodeSet? = nil, _ step: inout Step) {
         rollBack(attempt, &step)
         record(failure, of: attempt)
-        if failure != .unreachable { endOutage(at: step.now) }
+        // A few refusals can decide a round before the failures of the other nodes arrive, which does not end an outage.
+        let hasQuorum = attempt.round.isAnswered || !isInOutage(step)
+        if failure != .unreachable, hasQuorum { endOutage(at: step.now) }
         switch failure {
         case .contended:
             continueAfterRefusal(of: attempt, &step)
