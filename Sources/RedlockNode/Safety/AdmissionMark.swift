@@ -8,7 +8,8 @@ package import RedlockCore
 package enum AdmissionMark: Hashable, Sendable {
     /// An operator has declared that the server process has forgotten no lock, so it votes at once.
     case admitted
-    /// A client has known the server process for this long. Older locks have expired, unless a lock can last longer.
+    /// The client that wrote the marker has seen this server process run for the given time. Clients whose quarantine is
+    /// no longer than that count its votes, whatever uptime it reports.
     case watched(Nanoseconds)
     /// A client knows that the server process is younger than its uptime says.
     case young

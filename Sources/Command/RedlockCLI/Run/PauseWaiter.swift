@@ -13,7 +13,7 @@ final class PauseWaiter: Sendable {
     /// The time until the pauses of enough nodes are over for a quorum. Zero if a quorum votes.
     private struct Pause {
         var remaining = Duration.zero
-        /// The node whose pause ends at that time, and the reason for it.
+        /// The message that names the paused node that `redlock run` waits for, and the reason for its pause.
         var explanation = ""
     }
 
