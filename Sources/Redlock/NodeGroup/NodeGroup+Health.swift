@@ -36,9 +36,7 @@ extension NodeGroup {
     func canVote(_ node: NodeClient, at now: Instant) -> Bool { serves(node) && node.quarantineEnd(at: now) == nil }
 
     /// Whether the node is connected, fit for locks, answers, and accepts writes. It may still be quarantined.
-    func serves(_ node: NodeClient) -> Bool {
-        node.isUp && node.refusal == nil && node.writeFault == nil && !health.silent.contains(node.id)
-    }
+    func serves(_ node: NodeClient) -> Bool { node.isServing && !health.silent.contains(node.id) }
 
     /// The nodes whose keys say who holds a lock. A node that refuses writes is among them, because it still has its keys.
     func readableNodes(at now: Instant) -> NodeSet {

@@ -1,4 +1,5 @@
 /// The name of a lock's key on the nodes, and the names of the keys that belong to it.
+@usableFromInline
 package struct LockKey: Sendable {
     /// The maximum length of a lock's name, in bytes. Redis would take 512 MiB, but a name that long is a mistake.
     package static let byteLimit = 64 << 10
@@ -61,12 +62,19 @@ package struct LockKey: Sendable {
 
 extension LockKey: Hashable {
     /// Compares names byte by byte, as the nodes do. Swift's `String` would treat composed and decomposed "é" as equal.
-    package static func == (a: LockKey, b: LockKey) -> Bool {
+    @usableFromInline package static func == (a: LockKey, b: LockKey) -> Bool {
         guard a.hash == b.hash else { return false }
         var first = a.name
         var second = b.name
-        return first.withUTF8 { firstBytes in second.withUTF8 { firstBytes.elementsEqual($0) } }
+        return first.withUTF8 { firstBytes in second.withUTF8 { firstBytes.hasSameBytes(as: $0) } }
     }
 
-    package func hash(into hasher: inout Hasher) { hasher.combine(hash) }
+    @usableFromInline package func hash(into hasher: inout Hasher) { hasher.combine(hash) }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+    /// Compares two buffers. `elementsEqual` would need four times the instructions.
+    package func hasSameBytes(as other: Self) -> Bool {
+        count == other.count && indices.allSatisfy { self[$0] == other[$0] }
+    }
 }

@@ -58,7 +58,7 @@ package final class NodeClient: @unchecked Sendable {
     var markPublishedAt = Instant.distantPast
     var failover = FailoverState()
     /// Whether the server has lately evicted keys, which explains a lost lock.
-    package internal(set) var evictions = EvictionCounter()
+    @exclusivity(unchecked) package internal(set) var evictions = EvictionCounter()
 
     /// Makes a client that connects after `start()`.
     ///
@@ -120,6 +120,9 @@ package final class NodeClient: @unchecked Sendable {
 
     /// Whether the node has a connection whose handshake is done.
     package var isUp: Bool { state.isUp }
+
+    /// Whether the node is connected, fit for locks, and accepts writes. It may still be silent or quarantined.
+    package var isServing: Bool { isUp && refusal == nil && writeFault == nil }
 
     /// The connection that takes requests, or will after its handshake.
     var connection: NodeConnection? { state.current }

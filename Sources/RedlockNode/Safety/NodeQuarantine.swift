@@ -35,6 +35,8 @@ struct NodeQuarantine {
 
     /// The server process that answered the latest handshake; nil before the first.
     private(set) var server: ServerIdentity?
+    /// When the latest handshake was answered; `distantFuture` before the first. Reading it from `server` would copy that.
+    private var handshakeAt = Instant.distantFuture
     /// When the server can no longer have forgotten a lock that is still held. `distantFuture` for a former replica,
     /// which only a restart or an operator can clear.
     private(set) var restartQuarantineEnd = Instant.distantPast
@@ -85,6 +87,7 @@ struct NodeQuarantine {
         }
         if !isSameProcess || previous?.replicationID != server.replicationID { watchedSince = server.readAt }
         self.server = server
+        handshakeAt = server.readAt
         stepsSinceHandshake = .zero
         lastSeenAlive = server.readAt
         updateRestartQuarantineEnd()
@@ -173,7 +176,7 @@ struct NodeQuarantine {
 
     /// Whether the server has been in quarantine at any time since the latest handshake. If not, its votes count, and
     /// the caller need not read a clock to know that.
-    var wasQuarantinedSinceHandshake: Bool { server.map { votesFrom > $0.readAt } ?? false }
+    var wasQuarantinedSinceHandshake: Bool { votesFrom > handshakeAt }
 
     /// Whether this client has seen another server process at this address, so the server cannot be a new node.
     var hasRestarted: Bool { observedRestartQuarantineEnd > .distantPast }
