@@ -10,12 +10,12 @@
 ///
 /// A key that is lost while its client is still acquiring the lock cannot be detected.
 package struct KeyContinuity: Hashable, Sendable {
+    /// When the lease's key may expire on a node that has missed the extensions. After that, a missing key is no
+    /// longer taken as a sign that another client may have held the lock.
+    private var earliestExpiry: Instant
     /// The nodes that have stored the lease's key without interruption since it was last proved that no other
     /// client has held the lock.
     private var continuous: NodeSet
-    /// Whether a node that had stored the lease's key without interruption has lost it, so that another client may
-    /// have held the lock.
-    private(set) var isInDoubt = false
     /// The nodes that store our key, as far as we know.
     private var storing: NodeSet
     /// The nodes that reported having the lease's key in their answer to its latest extension or, before the first
@@ -28,10 +28,10 @@ package struct KeyContinuity: Hashable, Sendable {
     let grantRound: RoundID
     /// The latest extension round, or `grantRound` before the first extension.
     private var latestRound: RoundID
+    /// Whether a node that had stored the lease's key without interruption has lost it, so that another client may
+    /// have held the lock.
+    private(set) var isInDoubt = false
     private let quorum: Quorum
-    /// When the lease's key may expire on a node that has missed the extensions. After that, a missing key is no
-    /// longer taken as a sign that another client may have held the lock.
-    private var earliestExpiry: Instant
 
     init(_ grant: VotingRound, validUntil: Instant) {
         continuous = grant.granted

@@ -84,9 +84,9 @@ extension LeaseMachine {
             since: step.now,
             validUntil: attempt.validUntil,
             stopAt: attempt.validUntil - parameters.safetyMargin,
-            mayHold: attempt.round.mayHold,
             longestTTL: parameters.ttl,
-            continuity: KeyContinuity(attempt.round, validUntil: attempt.validUntil))
+            continuity: KeyContinuity(attempt.round, validUntil: attempt.validUntil),
+            mayHold: attempt.round.mayHold)
         // Validity is counted from the start of the attempt, so the extension interval is, too.
         planExtension(of: &holding, ttl: parameters.ttl, from: start(of: attempt))
         // A waiting client could take the nodes that were not asked as soon as they vote again, so the key goes there first.

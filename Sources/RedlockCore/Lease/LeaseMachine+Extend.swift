@@ -16,7 +16,7 @@ extension LeaseMachine {
         guard var holding = holdingToChange(&step) else { return }
         let round = openRound(asking: holding.mayHold.intersection(step.availability.reachable))
         let deadline = min(step.now + parameters.attemptTimeout, holding.validUntil)
-        let pending = Extension(startedAt: step.now, ttl: .zero, fence: fence, deadline: deadline, requested: true, round: round)
+        let pending = Extension(startedAt: step.now, ttl: .zero, fence: fence, deadline: deadline, round: round, requested: true)
         guard round.outcome == .pending else { return fail(pending, of: holding, &step) }
         holding.pending = pending
         state = .held(holding)
@@ -46,7 +46,7 @@ extension LeaseMachine {
         let round = openRound(asking: parameters.quorum.everyone.intersection(step.availability.reachable))
         // An answer after the old validity could not be accepted, so there is no need to wait longer.
         let deadline = min(step.now + parameters.attemptTimeout, holding.validUntil)
-        let pending = Extension(startedAt: step.now, ttl: ttl, deadline: deadline, requested: requested, round: round)
+        let pending = Extension(startedAt: step.now, ttl: ttl, deadline: deadline, round: round, requested: requested)
         holding.restoreAt = .distantFuture
         guard round.outcome == .pending else { return fail(pending, of: holding, &step) }
         // Even a node that refuses needs the release later, because it puts the holder at the head of its wait queue (L7).

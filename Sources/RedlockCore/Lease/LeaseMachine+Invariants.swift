@@ -58,26 +58,25 @@ extension LeaseMachine {
         let released = newEffects.contains { if case .release(token, _, _) = $0 { true } else { false } }
         precondition(released, "keys were left behind without a release")
     }
-}
 
-extension LeaseMachine.State {
-    var summary: LeaseMachine.Summary {
-        func summarize(_ kind: LeaseMachine.Summary.Kind, _ attempt: LeaseMachine.Attempt) -> LeaseMachine.Summary {
-            LeaseMachine.Summary(kind: kind, token: attempt.token, validUntil: attempt.validUntil, mayHold: attempt.round.mayHold)
+    /// Inlined, like `status`, because a call would copy the whole machine for each event.
+    @inline(__always) var summary: Summary {
+        func summarize(_ kind: Summary.Kind, _ attempt: Attempt) -> Summary {
+            Summary(kind: kind, token: attempt.token, validUntil: attempt.validUntil, mayHold: attempt.round.mayHold)
         }
-        return switch self {
-        case .idle: LeaseMachine.Summary(kind: .idle)
+        return switch state {
+        case .idle: Summary(kind: .idle)
         case .voting(let attempt): summarize(.voting, attempt)
         case .raising(let attempt, _): summarize(.raising, attempt)
-        case .probingHolders: LeaseMachine.Summary(kind: .probingHolders)
-        case .backingOff: LeaseMachine.Summary(kind: .backingOff)
-        case .queuedLocally: LeaseMachine.Summary(kind: .queuedLocally)
+        case .probingHolders: Summary(kind: .probingHolders)
+        case .backingOff: Summary(kind: .backingOff)
+        case .queuedLocally: Summary(kind: .queuedLocally)
         case .queuedAtNodes(let entry): summarize(.queuedAtNodes, entry.attempt)
         case .held(let holding):
-            LeaseMachine.Summary(
+            Summary(
                 kind: .held, token: holding.token, fence: holding.fence, validUntil: holding.validUntil, mayHold: holding.mayHold,
                 isToldToStop: holding.isToldToStop)
-        case .ended(let end): LeaseMachine.Summary(kind: .ended, end: end)
+        case .ended(let end): Summary(kind: .ended, end: end)
         }
     }
 }

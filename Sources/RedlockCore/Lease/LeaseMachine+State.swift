@@ -66,6 +66,8 @@ extension LeaseMachine {
     }
 
     /// The state of a lease that holds its lock.
+    ///
+    /// This is the largest state, and so decides the memory of every lease. Its properties are ordered to avoid padding.
     package struct Holding: Hashable, Sendable {
         package let token: LockToken
         /// The fencing token, or 0 without fencing.
@@ -75,17 +77,17 @@ extension LeaseMachine {
         package internal(set) var validUntil: Instant
         /// When the holder is told to stop: one safety margin before `validUntil`.
         package internal(set) var stopAt: Instant
-        /// The nodes that may store the lease's key, and so must get its release.
-        var mayHold: NodeSet
         /// How many extensions have failed since the last successful one.
         var failedExtensions = 0
         /// The longest ttl that was sent to any node, which bounds how long a key can outlive the lease.
         var longestTTL: Nanoseconds
-        /// When the next automatic extension begins; nil if none is planned.
-        var extendAt: Instant?
         /// When to restore the key on nodes that lack it, unless an extension does so earlier.
         var restoreAt = Instant.distantFuture
         var continuity: KeyContinuity
+        /// The nodes that may store the lease's key, and so must get its release.
+        var mayHold: NodeSet
+        /// When the next automatic extension begins; nil if none is planned.
+        var extendAt: Instant?
         /// Whether the holder was told to stop. The lease is never extended after that.
         package internal(set) var isToldToStop = false
         /// The request to extend the lease, or to raise its fencing token, whose votes are being counted; nil if there
@@ -111,10 +113,10 @@ extension LeaseMachine {
         /// The larger fencing token that this request stores on the nodes; 0 if the request extends the ttl instead.
         var fence: UInt64 = 0
         var deadline: Instant
+        var round: VotingRound
         /// Whether the holder asked for this extension or larger fencing token, and waits for the result. False for
         /// automatic extensions.
         let requested: Bool
-        var round: VotingRound
 
         var isRaise: Bool { fence > 0 }
 
@@ -142,7 +144,7 @@ extension LeaseMachine {
         package var isHeld = false
     }
 
-    package var status: Status {
+    @inline(__always) package var status: Status {
         switch state {
         case .idle: Status()
         case .voting(let attempt): Status(wakeAt: attempt.deadline, openRound: attempt.round.id)

@@ -24,6 +24,9 @@ package struct LeaseMachine: Hashable, Sendable {
     var isHeadOfLocalQueue = false
     /// The current outage, during which too few nodes can vote. Tracked only if the call has a `waitingForNodes` limit.
     package internal(set) var outage: Outage?
+    /// The ID of the lease's next request to the nodes. A later lease that reuses this lease's ID continues
+    /// numbering from here, so that it never takes a late reply for its own.
+    package private(set) var nextRoundID: RoundID
     /// The earliest instant from which a new outage (too few nodes can vote) may be counted for this lease.
     ///
     /// While the lease is in the nodes' wait queues, this is when a quorum last answered, or when the first request
@@ -31,9 +34,6 @@ package struct LeaseMachine: Hashable, Sendable {
     /// health.
     var lastContactAt = Instant.distantPast
     var jitter = Jitter(seed: 0)
-    /// The ID of the lease's next request to the nodes. A later lease that reuses this lease's ID continues
-    /// numbering from here, so that it never takes a late reply for its own.
-    package private(set) var nextRoundID: RoundID
 
     /// Creates the state machine of a lease that has not been requested yet.
     ///
@@ -69,7 +69,7 @@ package struct LeaseMachine: Hashable, Sendable {
     package mutating func handle(
         _ event: LeaseEvent, at now: Instant, availability: NodeAvailability = .everyone, into effects: inout [LeaseEffect]
     ) -> Status {
-        let before = state.summary
+        let before = summary
         let firstNewEffect = effects.count
         var step = Step(now: now, availability: availability, effects: [])
         // Swapped and not copied, so that the caller's buffer is reused.
@@ -92,7 +92,7 @@ package struct LeaseMachine: Hashable, Sendable {
         case .shutDown: shutDown(&step)
         }
         swap(&step.effects, &effects)
-        checkInvariants(before: before, after: state.summary, of: event, now: now, newEffects: effects[firstNewEffect...])
+        checkInvariants(before: before, after: summary, of: event, now: now, newEffects: effects[firstNewEffect...])
         return status
     }
 

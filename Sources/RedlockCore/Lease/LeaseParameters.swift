@@ -3,12 +3,15 @@ package struct LeaseParameters: Hashable, Sendable {
     /// The time to live of the lease's keys, in whole milliseconds as Redis counts it.
     package var ttl: Nanoseconds
     package var drift = DriftBound()
+    package var quorum: Quorum
     /// How long one request to the nodes may wait for their votes. The wait also ends when the validity that the
     /// request asks for would be over.
     package var attemptTimeout: Nanoseconds
     package var retry = RetrySchedule()
     /// How long before the end of validity the holder is told to stop.
     package var safetyMargin = Nanoseconds.zero
+    /// The base interval for renewing a queue entry, from which the nodes know that its client is alive.
+    package var renewal = Nanoseconds.milliseconds(500)
     /// The call's deadline, after which no attempt begins; nil for a single attempt.
     package var giveUpAt: Instant?
     /// How long the call tolerates an outage, which then does not count as waiting; nil if outages use up the waiting time.
@@ -20,9 +23,6 @@ package struct LeaseParameters: Hashable, Sendable {
     package var queues = false
     /// Whether extensions restore keys that nodes have lost, which needs server-side scripts.
     package var restores = true
-    /// The base interval for renewing a queue entry, from which the nodes know that its client is alive.
-    package var renewal = Nanoseconds.milliseconds(500)
-    package var quorum: Quorum
     /// How the lease extends itself; nil if only the holder extends it.
     package var autoExtension: AutoExtension?
     /// Whether the lease gets a fencing token (Protocol.md#fencing-tokens).
