@@ -11,11 +11,12 @@ extension CoordinatorState {
         guard !requests.isPaused else { return }
         tick { state in
             let hadLeftovers = state.requests.refill(from: state.mailbox)
-            var now = state.environment.now()
-            while let requests = state.requests.next(at: now) {
-                if requests.isEmpty { return state.resumeDrainingAfterReads() }
-                for request in requests { state.accept(request, at: now) }
-                now = state.environment.now()
+            while !state.requests.isEmpty {
+                let now = state.environment.now()
+                guard let count = state.requests.nextChunkSize(at: now) else { return state.resumeDrainingAfterReads() }
+                for _ in 0..<count {
+                    if let request = state.requests.popFirst() { state.accept(request, at: now) }
+                }
             }
             if hadLeftovers { state.coordinator.onLoop { $0.drainMailbox() } }
         }
@@ -30,8 +31,8 @@ extension CoordinatorState {
         }
     }
 
-    private mutating func accept(_ request: CoordinatorRequest, at now: Instant) {
-        switch request {
+    private mutating func accept(_ request: consuming CoordinatorRequest, at now: Instant) {
+        switch consume request {
         case .acquire(let record, let call):
             acquire(record, call, at: now)
         case .cancel(let record):
@@ -99,7 +100,7 @@ extension CoordinatorState {
             call?.resume()
             return
         }
-        record.runtime.releaseCall = call
+        record.runtime.awaitRelease(by: call)
         record.markReleased(at: now)
         record.notifyObservers(of: nil)
         step(record, .releaseRequested, at: now)

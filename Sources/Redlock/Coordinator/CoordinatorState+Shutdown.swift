@@ -1,3 +1,4 @@
+import DequeModule
 import RedlockCore
 import RedlockNode
 import Synchronization

@@ -9,7 +9,7 @@ struct FirstAttempts {
     private struct Group {
         var attemptsInFlight = 1
         var isShared: Bool
-        var followers = LeaseQueue(\.isBehindFirstAttempt)
+        var followers = LeaseQueue(.behindFirstAttempt)
     }
 
     private var groups: [LockKey: Group] = [:]

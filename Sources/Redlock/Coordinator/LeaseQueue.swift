@@ -5,17 +5,20 @@ import RedlockCore
 ///
 /// Membership is a flag in each lease's runtime. Removing a lease only clears its flag, and its slot is skipped later.
 struct LeaseQueue {
-    private let flag: WritableKeyPath<LeaseRuntime, Bool>
+    /// The kinds of queues. A lease can be in one queue of each kind at a time.
+    enum Kind { case postponed, waitQueue, behindFirstAttempt }
+
+    private let kind: Kind
     private var records = Deque<LeaseRecord>()
     /// How many leases are in the queue. `records` may also contain leases that were removed.
     private(set) var count = 0
 
-    init(_ flag: WritableKeyPath<LeaseRuntime, Bool>) { self.flag = flag }
+    init(_ kind: Kind) { self.kind = kind }
 
     var isEmpty: Bool { count == 0 }
 
     mutating func append(_ record: LeaseRecord) {
-        record.runtime[keyPath: flag] = true
+        record[isIn: kind] = true
         records.append(record)
         count += 1
     }
@@ -23,11 +26,11 @@ struct LeaseQueue {
     /// Removes and returns the oldest lease, provided that it meets `condition`.
     mutating func popFirst(if condition: (LeaseRecord) -> Bool = { _ in true }) -> LeaseRecord? {
         while let record = records.first {
-            let isWaiting = record.runtime[keyPath: flag]
+            let isWaiting = record[isIn: kind]
             if isWaiting, !condition(record) { return nil }
             records.removeFirst()
             guard isWaiting else { continue }
-            record.runtime[keyPath: flag] = false
+            record[isIn: kind] = false
             count -= 1
             return record
         }
@@ -36,9 +39,29 @@ struct LeaseQueue {
 
     /// Removes a lease if it is in the queue. The storage is compacted only when most of its slots are stale.
     mutating func remove(_ record: LeaseRecord) {
-        guard record.runtime[keyPath: flag] else { return }
-        record.runtime[keyPath: flag] = false
+        guard record[isIn: kind] else { return }
+        record[isIn: kind] = false
         count -= 1
-        if count == 0 || records.count > 2 * count + 64 { records.removeAll { [flag] in !$0.runtime[keyPath: flag] } }
+        if count == 0 || records.count > 2 * count + 64 { records.removeAll { [kind] in !$0[isIn: kind] } }
+    }
+}
+
+extension LeaseRecord {
+    /// The flag for the lease's membership in a queue of this kind. Reading it by key path would copy the whole runtime.
+    fileprivate subscript(isIn kind: LeaseQueue.Kind) -> Bool {
+        get {
+            switch kind {
+            case .postponed: runtime.isPostponed
+            case .waitQueue: runtime.isInWaitQueue
+            case .behindFirstAttempt: runtime.isBehindFirstAttempt
+            }
+        }
+        set {
+            switch kind {
+            case .postponed: runtime.isPostponed = newValue
+            case .waitQueue: runtime.isInWaitQueue = newValue
+            case .behindFirstAttempt: runtime.isBehindFirstAttempt = newValue
+            }
+        }
     }
 }

@@ -24,6 +24,8 @@ struct LeaseRuntime {
     var isFirstAttempt = false
     /// Whether the lease waits in `FirstAttempts` for the result of an earlier call's attempt.
     var isBehindFirstAttempt = false
+    /// Whether there is a `releaseCall`. Comparing that with nil would copy it for every reply.
+    private(set) var isReleaseAwaited = false
     /// When the call began, in milliseconds by the nodes' clocks, which orders the nodes' wait queues; nil until the lease enqueues there.
     var waitsSince: Int64?
     /// The nodes that refused the latest request because the key belongs to another program: it never expires, or is no string.
@@ -39,14 +41,17 @@ struct LeaseRuntime {
     var lastExtensionFailure: ExtensionFailure?
     /// When the lock was granted, in milliseconds since 1970 by the nodes' clocks. Set only for a lease with `atLeast`.
     var grantedAtMs: Int64 = 0
-    /// The caller that waits for the lock.
-    var acquireCall: SuspendedCall<Result<Void, RedlockError>>?
-    /// The caller that waits for the nodes to confirm the release.
-    var releaseCall: SuspendedCall<Void>?
     /// The holder's requests for an extension or a larger fencing token. They run one at a time, oldest first.
     var changeRequests: [(event: LeaseEvent, call: SuspendedCall<Result<Void, RedlockError>>)] = []
     /// The rollbacks of failed attempts and the lease's final release, for as long as nodes have not confirmed them.
     var releases: [PendingRelease] = []
+
+    // The calls come last, because their size, and so the offset of any later property, is known only at run time.
+
+    /// The caller that waits for the lock.
+    var acquireCall: SuspendedCall<Result<Void, RedlockError>>?
+    /// The caller that waits for the nodes to confirm the release.
+    private var releaseCall: SuspendedCall<Void>?
 
     init(machine: LeaseMachine) {
         self.machine = machine
@@ -74,7 +79,7 @@ struct LeaseRuntime {
         }
         let isSettled = releases[index].isSettled
         // The caller waits only for the last release, because the earlier ones are rollbacks of failed attempts.
-        if releaseCall != nil, index == releases.count - 1, isSettled || releases[index].isConfirmed { resumeReleaseCall() }
+        if isReleaseAwaited, index == releases.count - 1, isSettled || releases[index].isConfirmed { resumeReleaseCall() }
         if isSettled { releases.remove(at: index) }
         return isSettled
     }
@@ -86,7 +91,14 @@ struct LeaseRuntime {
         releases.removeAll { now >= $0.until }
     }
 
+    /// Stores the call that waits for the nodes to confirm the lease's release; nil if nobody waits.
+    mutating func awaitRelease(by call: SuspendedCall<Void>?) {
+        isReleaseAwaited = call != nil
+        releaseCall = call
+    }
+
     mutating func resumeReleaseCall() {
+        isReleaseAwaited = false
         releaseCall.take()?.resume()
     }
 

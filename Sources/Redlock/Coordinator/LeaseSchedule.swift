@@ -17,7 +17,7 @@ struct LeaseSchedule {
     /// storage is reused.
     private var due: [UInt32] = []
     /// The leases whose next attempt waits for connections, or for overloaded nodes to catch up.
-    var postponed = LeaseQueue(\.isPostponed)
+    var postponed = LeaseQueue(.postponed)
     private(set) var waitQueues: [LockKey: LocalWaitQueue] = [:]
     var firstAttempts = FirstAttempts()
     /// Leases whose first attempt is over, and for whose result other calls wait.
@@ -159,7 +159,7 @@ extension LeaseRecord {
         if runtime.isBehindFirstAttempt { return waitsUntil }
         let next = runtime.isPostponed ? latestStart : wakeAt ?? .distantFuture
         guard !runtime.releases.isEmpty else { return next }
-        return min(next, runtime.releases.nextDeadline(isAwaited: runtime.releaseCall != nil))
+        return min(next, runtime.releases.nextDeadline(isAwaited: runtime.isReleaseAwaited))
     }
 }
 

@@ -12,7 +12,7 @@ struct LocalWaitQueue {
 
     /// The lease that is enqueued at the nodes for this queue. Of several shared requests that were promoted together, the last.
     private(set) var head: LeaseRecord
-    private var others = LeaseQueue(\.isInWaitQueue)
+    private var others = LeaseQueue(.waitQueue)
 
     init(head: LeaseRecord) {
         self.head = head

@@ -1,3 +1,4 @@
+import DequeModule
 import Synchronization
 
 /// The thread-safe queue through which callers send requests to a coordinator, which takes them in the same order.
@@ -13,7 +14,7 @@ final class Mailbox: Sendable {
     }
 
     private struct State {
-        var requests: [CoordinatorRequest] = []
+        var requests = Deque<CoordinatorRequest>()
         var isClosed = false
     }
 
@@ -27,13 +28,13 @@ final class Mailbox: Sendable {
         }
     }
 
-    /// Moves all posted requests into the empty array `requests`, whose storage the mailbox then reuses.
-    func moveRequests(into requests: inout [CoordinatorRequest]) { state.withLock { swap(&$0.requests, &requests) } }
+    /// Moves all posted requests into the empty queue `requests`, whose storage the mailbox then reuses.
+    func moveRequests(into requests: inout Deque<CoordinatorRequest>) { state.withLock { swap(&$0.requests, &requests) } }
 
     var isClosed: Bool { state.withLock { $0.isClosed } }
 
     /// Closes the coordinator's request queue for good, and returns the requests that are still in it.
-    func close() -> [CoordinatorRequest] {
+    func close() -> Deque<CoordinatorRequest> {
         state.withLock { state in
             defer { state = State(isClosed: true) }
             return state.requests

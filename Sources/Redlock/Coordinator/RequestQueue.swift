@@ -1,3 +1,4 @@
+import DequeModule
 import RedlockCore
 
 /// The requests that a coordinator has taken from its mailbox, handed out in chunks.
@@ -10,8 +11,7 @@ struct RequestQueue {
     /// How many requests are handled between two readings of the clock.
     private static let chunkSize = 64
 
-    private var requests: [CoordinatorRequest] = []
-    private var handled = 0
+    private var requests = Deque<CoordinatorRequest>()
     /// When the coordinator began to handle callers' requests without reading any reply from a node; nil if it has just read one.
     var busySince: Instant?
     /// Whether the coordinator takes no requests until the event loop has had a chance to read replies.
@@ -28,30 +28,25 @@ struct RequestQueue {
         return false
     }
 
-    /// The next chunk of requests: nil if all are handled, and empty if the coordinator must pause to read replies.
-    mutating func next(at now: Instant) -> ArraySlice<CoordinatorRequest>? {
-        guard handled < requests.count else {
-            requests.removeAll(keepingCapacity: true)
-            handled = 0
-            return nil
-        }
+    var isEmpty: Bool { requests.isEmpty }
+
+    /// How many requests to handle before the clock is read again; nil if the coordinator must pause to read replies.
+    mutating func nextChunkSize(at now: Instant) -> Int? {
         let since = busySince ?? now
         guard now - since < Self.longestTick else {
             isPaused = true
             busySince = nil
-            return []
+            return nil
         }
         busySince = since
-        let first = handled
-        handled = min(first + Self.chunkSize, requests.count)
-        return requests[first..<handled]
+        return min(Self.chunkSize, requests.count)
     }
 
+    mutating func popFirst() -> CoordinatorRequest? { requests.popFirst() }
+
     /// Removes and returns the callers' requests that the coordinator has fetched but not handled yet.
-    mutating func takeRest() -> ArraySlice<CoordinatorRequest> {
-        let rest = requests[handled...]
-        requests = []
-        handled = 0
-        return rest
+    mutating func takeRest() -> Deque<CoordinatorRequest> {
+        defer { requests = [] }
+        return requests
     }
 }
