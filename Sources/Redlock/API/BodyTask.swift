@@ -33,11 +33,15 @@ final class BodyTask: Sendable {
     func run<Value>(
         _ body: @escaping @Sendable (Lease) async throws -> Value, in scope: HeldScope, on executor: (any TaskExecutor)?
     ) async throws -> Value {
-        try await withTaskCancellationHandler {
-            let task = await Self.start(on: executor) {
-                self.register()
-                defer { self.registration.withLock { $0 = Registration(task: nil) } }
-                return Output(value: try await scope.run { try await body(scope.lease) })
+        let callerActor: (any Actor)? = #isolation
+        return try await withTaskCancellationHandler {
+            let task = scope.start {
+                Self.start(on: executor, isCalledByActor: callerActor != nil) {
+                    scope.bodyWillBegin()
+                    self.register()
+                    defer { self.registration.withLock { $0 = Registration(task: nil) } }
+                    return Output(value: try await body(scope.lease))
+                }
             }
             return try await task.value.value
         } onCancel: {
@@ -57,13 +61,12 @@ final class BodyTask: Sendable {
     ///
     /// On an actor or an event loop, an immediate start would let a body that belongs elsewhere block that thread.
     private static func start<Value: Sendable>(
-        on executor: (any TaskExecutor)?, _ operation: @escaping @Sendable @concurrent () async throws -> Value
-    ) async -> Task<Value, any Error> {
+        on executor: (any TaskExecutor)?, isCalledByActor: Bool, _ operation: @escaping @Sendable @concurrent () async throws -> Value
+    ) -> Task<Value, any Error> {
         #if compiler(>=6.3)
-        if #available(macOS 26, *), executor == nil {
-            let callerActor: (any Actor)? = #isolation
+        if #available(macOS 26, *), executor == nil, !isCalledByActor {
             let hasExecutorPreference = withUnsafeCurrentTask { $0?.unownedTaskExecutor != nil }
-            if callerActor == nil, !hasExecutorPreference { return Task.immediate(operation: operation) }
+            if !hasExecutorPreference { return Task.immediate(operation: operation) }
         }
         #endif
         return Task(executorPreference: executor, operation: operation)

@@ -23,8 +23,8 @@ final class HeldScope: Sendable {
     let waitsForRelease: Bool
     private let outerStorage: Mutex<HeldScope?>
     private let isOpenStorage = Atomic(true)
-    /// The task that called `withLock`.
-    private let callerTaskID = HeldScope.currentTaskID
+    /// The task that called `withLock`; 0 if no other body encloses that call, because nothing is compared with it then.
+    private let callerTaskID: Int
     /// The task in which the body runs; 0 until the body begins.
     private let bodyTaskID = Atomic(0)
 
@@ -34,6 +34,7 @@ final class HeldScope: Sendable {
         self.waitsForRelease = waitsForRelease
         let enclosing = Self.open
         outerStorage = Mutex(enclosing)
+        callerTaskID = enclosing == nil ? 0 : Self.currentTaskID
         // Reading `outer` unlinks closed scopes. So a chain of tasks in which each starts the next one retains at most
         // two scopes at a time.
         _ = enclosing?.outer
@@ -50,9 +51,9 @@ final class HeldScope: Sendable {
 
     /// The innermost running `withLock` body around the current task whose lease includes the lock `key`. Each
     /// coordinator belongs to one client, so `coordinator` tells apart equal keys of two clients.
-    static func holding(_ key: LockKey, in coordinator: QuorumCoordinator) -> HeldScope? {
+    static func holding(_ key: LockKey, in coordinator: @autoclosure () -> QuorumCoordinator) -> HeldScope? {
         var scope = open
-        while let candidate = scope, !candidate.lease.covers(key, in: coordinator) { scope = candidate.outer }
+        while let candidate = scope, !candidate.lease.covers(key, in: coordinator()) { scope = candidate.outer }
         return scope
     }
 
@@ -99,12 +100,14 @@ final class HeldScope: Sendable {
         return isStillHeld ? HeldScope(lease, isOutermost: false, waitsForRelease: waitsForRelease) : nil
     }
 
-    /// Runs the `body` of a `withLock` with this object in a task-local value, so that nested calls can find its
-    /// lease. The body of the call that acquired the lock also runs inside the lease's tracing span.
+    /// Records that the body runs in the current task.
+    func bodyWillBegin() { bodyTaskID.store(Self.currentTaskID, ordering: .releasing) }
+
+    /// Runs `body` in the current task with this scope in a task-local value, so that nested calls can find its lease.
     func run<Result>(_ body: () async throws -> Result) async rethrows -> Result {
-        bodyTaskID.store(Self.currentTaskID, ordering: .releasing)
+        bodyWillBegin()
         #if Services || Tracing
-        if isOutermost, let context = lease.record.journal?.holdSpan.withLock({ $0?.context }) {
+        if let context = spanContext {
             return try await ServiceContext.$current.withValue(context) {
                 try await Self.$current.withValue(self) { try await body() }
             }
@@ -112,6 +115,22 @@ final class HeldScope: Sendable {
         #endif
         return try await Self.$current.withValue(self) { try await body() }
     }
+
+    /// Calls `makeTask` with the task-local values of `run`, which the new task inherits. That costs less than binding
+    /// them in the task. The task must call `bodyWillBegin`.
+    func start<Value>(_ makeTask: () -> Task<Value, any Error>) -> Task<Value, any Error> {
+        #if Services || Tracing
+        if let context = spanContext {
+            return ServiceContext.$current.withValue(context) { Self.$current.withValue(self, operation: makeTask) }
+        }
+        #endif
+        return Self.$current.withValue(self, operation: makeTask)
+    }
+
+    #if Services || Tracing
+    /// The context of the lease's tracing span, in which the outermost body runs; nil for others, and without tracing.
+    private var spanContext: ServiceContext? { isOutermost ? lease.record.journal?.holdSpan.withLock { $0?.context } : nil }
+    #endif
 
     /// Records that this `withLock` body has ended. Returns true if no other body still runs under the lease, in
     /// which case the caller must release the lock.

@@ -141,6 +141,26 @@ extension Redlock {
     private func requestLease(
         _ request: LockRequest, startedAt: Instant, giveUpAt: Instant?
     ) async throws(RedlockError) -> Lease {
+        let (record, watchesShutdown) = try makeRecord(for: request, startedAt: startedAt, giveUpAt: giveUpAt)
+        #if Services || Tracing
+        if let tracer {
+            let result = await tracer.trace(record) {
+                watchesShutdown ? await submitAndWaitUnlessServiceEnds(record) : await submitAndWait(record)
+            }
+            return try result.get()
+        }
+        #endif
+        let result = watchesShutdown ? await submitAndWaitUnlessServiceEnds(record) : await submitAndWait(record)
+        return try result.get()
+    }
+
+    /// Validates a request, and creates its `LeaseRecord`. Also returns whether a graceful shutdown must end the wait.
+    ///
+    /// Never inlined, because the caller's task would keep this function's 3 KB of temporaries while it is suspended.
+    @inline(never)
+    private func makeRecord(
+        for request: LockRequest, startedAt: Instant, giveUpAt: Instant?
+    ) throws(RedlockError) -> (record: LeaseRecord, watchesShutdown: Bool) {
         let stopsWaitingAtShutdown = request.onGracefulShutdown != .keepsWaiting
         let mustNotWait = stopsWaitingAtShutdown && GracefulShutdown.hasBegun
         let giveUpAt = giveUpAt.map { mustNotWait ? startedAt : $0 }
@@ -158,16 +178,7 @@ extension Redlock {
         let record = LeaseRecord(
             request, coordinator: coordinator(of: request.key), terms: parameters, startedAt: startedAt,
             firstAttemptBy: firstAttemptBy, journal: makeJournalIfTraced())
-        #if Services || Tracing
-        if let tracer {
-            let result = await tracer.trace(record) {
-                watchesShutdown ? await submitAndWaitUnlessServiceEnds(record) : await submitAndWait(record)
-            }
-            return try result.get()
-        }
-        #endif
-        let result = watchesShutdown ? await submitAndWaitUnlessServiceEnds(record) : await submitAndWait(record)
-        return try result.get()
+        return (record, watchesShutdown)
     }
 
     private func makeJournalIfTraced() -> LeaseJournal? {

@@ -63,22 +63,18 @@ extension Redlock {
         let observersOfOtherParts = lease.parts.dropFirst().map { part in
             (record: part.record, id: part.record.add(.body(bodyTask)))
         }
-        let outcome: Swift.Result<Result, any Error>
+        let result: Result
         do {
-            outcome = .success(try await bodyTask.run(body, in: scope, on: taskExecutor))
+            defer {
+                lease.record.forget(observerID)
+                for observer in observersOfOtherParts { observer.record.forget(observer.id) }
+            }
+            result = try await bodyTask.run(body, in: scope, on: taskExecutor)
         } catch {
-            outcome = .failure(error)
-        }
-        lease.record.forget(observerID)
-        for observer in observersOfOtherParts { observer.record.forget(observer.id) }
-
-        switch outcome {
-        case .success(let result):
-            if let error = await closeScope(scope) { throw error }
-            return result
-        case .failure(let error):
             throw await closeScope(scope, after: error) ?? error
         }
+        if let error = await closeScope(scope) { throw error }
+        return result
     }
 
     // MARK: Closing the scope

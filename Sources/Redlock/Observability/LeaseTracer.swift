@@ -8,7 +8,7 @@ import Tracing
 /// held.
 ///
 /// The tracer is user code that may block, so it is only ever called from the caller's tasks.
-struct LeaseTracer: Sendable {
+final class LeaseTracer: Sendable {
     private let tracer: any Tracer
     private let nodeURLs: [String]
 
