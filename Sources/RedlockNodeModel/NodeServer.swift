@@ -47,7 +47,8 @@ package struct NodeServer {
         case "CLUSTER": return Self.error("ERR This instance has cluster support disabled")
         case "SUBSCRIBE":
             return Self.array([Self.bulk(Array("subscribe".utf8)), Self.bulk(arguments.last ?? []), Array(":1\r\n".utf8)])
-        case "INFO" where arguments.count == 2: return complaint.map(Self.error) ?? Self.bulk(Array(replicationInfo.utf8))
+        case "INFO" where arguments.count == 2 && arguments[1] != Array("server".utf8):
+            return complaint.map(Self.error) ?? Self.bulk(Array(replicationInfo.utf8))
         case "INFO": return complaint.map(Self.error) ?? Self.bulk(Array(info(at: now).utf8))
         case "TIME":
             let microseconds = now.nanoseconds / 1_000

@@ -64,6 +64,20 @@ struct HandshakeTests {
         #expect(try texts("redis://me:p%20w@h") == ["AUTH me p w"] + always)
     }
 
+    @Test("a subscription reads only the server's section of INFO, and a missing permission is still named")
+    func subscription() throws {
+        var handshake = Handshake(credentials: nil, database: 0, clientName: "test", handshakeKind: .listening(to: 7))
+        #expect(handshake.commands.dropFirst() == [["INFO", "server"], ["SUBSCRIBE", "redlock.inbox:0000000000000007"]])
+        let now = Instant(nanoseconds: 0)
+        _ = try handshake.receive(.status("OK"), at: now)
+        _ = try handshake.receive(.bulk("# Server\r\nrun_id:abc\r\nuptime_in_seconds:1\r\n"), at: now)
+
+        var permitted = handshake
+        #expect(try permitted.receive(.array([]), at: now)?.runID == "abc")
+        let fault = #expect(throws: NodeFault.self) { try handshake.receive(.error("NOPERM no access to the channel"), at: now) }
+        #expect(fault?.kind == .cannotSubscribe)
+    }
+
     @Test("the last reply yields the server's identity, dated to the arrival of INFO")
     func identity() throws {
         let identity = try #require(try Self.take(Self.good))

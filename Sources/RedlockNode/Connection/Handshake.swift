@@ -10,6 +10,8 @@ struct Handshake {
         case select(database: Int)
         case setName
         case info
+        /// Reads only the section of `INFO` that has the run id. The whole reply costs both sides several times as much.
+        case serverInfo
         case clusterSlots
         case loadScript(LockScript)
         /// Tests whether the server knows `SET … IFEQ`, which clients without scripts need.
@@ -27,6 +29,8 @@ struct Handshake {
     /// The index in `steps` of the command whose reply comes next.
     private var nextStep = 0
     private var identity: ServerIdentity?
+    /// Whether `identity` has all that `Preflight` needs. A subscription learns only the server's run id, version and age.
+    private let isFullyIdentified: Bool
 
     init(
         credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, handshakeKind: NodeClientOptions.HandshakeKind = .full,
@@ -34,6 +38,7 @@ struct Handshake {
     ) {
         self.clientName = clientName
         self.discovery = discovery
+        isFullyIdentified = !handshakeKind.isListening
         var steps: [Step] = []
         if let credentials { steps.append(.authenticate(credentials)) }
         if database != 0, handshakeKind != .bare { steps.append(.select(database: database)) }
@@ -49,7 +54,7 @@ struct Handshake {
         case .bare:
             break
         case .listening(let channelID):
-            steps += [.info, .subscribe(channelID: channelID)]
+            steps += [.serverInfo, .subscribe(channelID: channelID)]
         }
         self.steps = steps
     }
@@ -62,6 +67,7 @@ struct Handshake {
             case .select(let database): ["SELECT", "\(database)"]
             case .setName: ["CLIENT", "SETNAME", clientName]
             case .info: ["INFO"]
+            case .serverInfo: ["INFO", "server"]
             case .clusterSlots: ["CLUSTER", "NODES"]
             case .loadScript(let script): ["SCRIPT", "LOAD", script.source]
             // No key has this value, so the command changes nothing.
@@ -90,7 +96,7 @@ struct Handshake {
         switch step {
         case .authenticate, .select, .setName, .probeConditionalSet, .subscribe:
             break
-        case .info:
+        case .info, .serverInfo:
             identity = try ServerIdentity(ServerInfo(reply.text ?? ""), readAt: now)
             identity?.failsOver = discovery != nil
         case .clusterSlots:
@@ -114,7 +120,7 @@ struct Handshake {
         if let fault = Self.connectionFault(text) { throw fault }
         if isOptional(step) { return }
         // A server that cannot be a node, such as a Sentinel, lacks some commands. Saying what it is helps more.
-        if let identity, let refusal = Preflight.refusal(of: identity) { throw refusal }
+        if isFullyIdentified, let identity, let refusal = Preflight.refusal(of: identity) { throw refusal }
         throw fault(of: step, text)
     }
 
@@ -125,7 +131,7 @@ struct Handshake {
     private func isOptional(_ step: Step) -> Bool {
         switch step {
         case .setName, .clusterSlots, .readAdmissionMark: true
-        case .authenticate, .select, .info, .loadScript, .probeConditionalSet, .subscribe: false
+        case .authenticate, .select, .info, .serverInfo, .loadScript, .probeConditionalSet, .subscribe: false
         }
     }
 
@@ -150,7 +156,8 @@ struct Handshake {
         case .select(let database) where lacksPermission:
             NodeFault(.denied, "does not let this user select database \(database) (\(shown)); grant the user +select")
         case .select(let database): NodeFault(.denied, "has no database \(database) (\(shown))")
-        case .info where lacksPermission: NodeFault(.denied, "does not answer INFO (\(shown)); grant the user +info")
+        case .info where lacksPermission, .serverInfo where lacksPermission:
+            NodeFault(.denied, "does not answer INFO (\(shown)); grant the user +info")
         case .loadScript where lacksPermission:
             NodeFault(.denied, "does not let this user run scripts (\(shown)); grant the user +@scripting\(alternative)")
         case .loadScript where text.hasPrefix("ERR unknown command"):
@@ -163,7 +170,7 @@ struct Handshake {
         case .subscribe where lacksPermission:
             NodeFault(
                 .cannotSubscribe, "does not let this user subscribe (\(shown)); grant +subscribe and &\(LockKey.handoverChannelPrefix)*")
-        case .info, .loadScript, .subscribe, .setName, .clusterSlots, .probeConditionalSet, .readAdmissionMark:
+        case .info, .serverInfo, .loadScript, .subscribe, .setName, .clusterSlots, .probeConditionalSet, .readAdmissionMark:
             NodeFault(errorReply: text)
         }
     }

@@ -39,6 +39,8 @@ package struct SocketTransport: NodeTransport {
     private func resolveAndConnect(
         _ host: String, _ port: Int, with bootstrap: ClientBootstrap, for connection: NodeConnection, on eventLoop: any EventLoop
     ) -> EventLoopFuture<any Channel> {
+        // An IP address needs no lookup, and so no thread.
+        if let address = try? SocketAddress(ipAddress: host, port: port) { return bootstrap.connect(to: address) }
         let lookup = HostLookup(on: eventLoop)
         connection.cancelConnecting = { eventLoop.execute { lookup.cancelQueries() } }
         return bootstrap.resolver(lookup).connect(host: host, port: port)
