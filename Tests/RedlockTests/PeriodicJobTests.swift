@@ -89,6 +89,14 @@ import MetricsTestKit
             await fleet.pause(process.redlock)
         }
 
+        /// Freezes a process while `body` runs.
+        func freeze(_ machine: Int, during body: () async throws -> Void) async throws {
+            let redlock = try #require(processes.withLock { $0[machine]?.redlock })
+            await fleet.pause(redlock)
+            try await body()
+            await fleet.resume(redlock)
+        }
+
         func stop(_ machine: Int) async throws {
             guard let process = processes.withLock({ $0.removeValue(forKey: machine) }) else { return }
             process.task.cancel()
@@ -193,6 +201,26 @@ import MetricsTestKit
             await fleet.advance(by: .seconds(100))
             for node in 1...2 { await fleet.resume(node: node) }
             await fleet.advance(by: .seconds(100))
+            try await deployment.stopAll()
+            #expect(deployment.runs.count == 1)
+        }
+    }
+
+    /// A new process reads the record after a second, and each round trip to its first run takes 100 ms. It is frozen in
+    /// each of them, and afterwards reads the outdated replies.
+    @Test(arguments: Array(stride(from: 1_050, to: 1_600, by: 100)))
+    func `a process that was frozen beyond its lease does not overwrite another's completion`(frozenAtMs: Int) async throws {
+        try await inEachOrder(seeds: 0..<2) { fleet in
+            for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(100)) }
+            let deployment = Deployment(fleet, period: .seconds(600))
+            try deployment.start(0)
+            await fleet.advance(by: .milliseconds(frozenAtMs))
+            try await deployment.freeze(0) {
+                try deployment.start(1)
+                await fleet.advance(by: .seconds(60))
+                try await deployment.stop(1)
+            }
+            await fleet.advance(by: .seconds(60))
             try await deployment.stopAll()
             #expect(deployment.runs.count == 1)
         }
