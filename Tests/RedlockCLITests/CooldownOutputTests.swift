@@ -107,6 +107,8 @@ extension EndToEnd {
                     #expect(doctor.output.contains(/ok +leftovers/), "\(doctor)")
                 }
 
+                let inspected = try await program("inspect", "redlock.job:report")
+                #expect(inspected.output.contains("periodic job") && !inspected.output.contains("another program"), "\(inspected)")
                 let record = try await program("release", "redlock.job:report", "--force", "--yes")
                 #expect(record.status == 75 && record.output.contains("job record"), "\(record)")
                 let byToken = try await program("release", "nightly", "--token", token)

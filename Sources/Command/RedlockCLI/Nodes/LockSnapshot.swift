@@ -29,7 +29,8 @@ struct LockSnapshot: Sendable, Hashable {
         /// The node does not answer, or cannot vote.
         case unavailable(NodeFault)
 
-        static let jobRecord = State.wrongType("job record")
+        static let jobRecord = State.wrongType(jobRecordType)
+        static let jobRecordType = "job record"
 
         /// The stored value, if it is that of a lock in its cooldown.
         var cooldown: Cooldown? { if case .held(let value, _) = self { Cooldown(value: value) } else { nil } }

@@ -99,6 +99,7 @@ struct NodeRow: Encodable, Sendable {
         case "unfit": "no vote: \(reason ?? "")"
         case "quarantined" where reason != nil: "quarantined: \(reason ?? "")"
         case "unreachable": "unreachable: \(reason ?? "")"
+        case "wrong_type" where type == LockSnapshot.State.jobRecordType: "the record of a periodic job, and not a lock"
         case "wrong_type": "wrong type (\(type ?? "")): another program wrote this key"
         default: nil
         }
