@@ -45,6 +45,24 @@ import Testing
         }
     }
 
+    /// Swift treats task-local values specially if they are bound directly in a task group's body.
+    @Test func `a body's child tasks find its lease, and its caller's do not, also inside a task group`() async throws {
+        try await withClient { _, redlock in
+            try await withThrowingTaskGroup(of: Bool.self) { callerGroup in
+                let isSameLease = try await redlock.withLock("job") { lease in
+                    try await withThrowingTaskGroup(of: Bool.self) { group in
+                        group.addTask { try await redlock.withLock("job", options: .reentrant) { $0 === lease } }
+                        return try await group.next()
+                    }
+                }
+                #expect(isSameLease == true)
+                callerGroup.addTask { try await redlock.withLock("job", options: .reentrant) { $0.isValid } }
+                let isLockedAnew = try await callerGroup.next()
+                #expect(isLockedAnew == true)
+            }
+        }
+    }
+
     @Test func `the body of a caller on the client's executor does not run on the event loop`() async throws {
         try await withClient { _, redlock in
             let isOnLoop = try await withTaskExecutorPreference(redlock.executor) {
