@@ -73,7 +73,7 @@ extension LockKey: Hashable {
 }
 
 extension UnsafeBufferPointer<UInt8> {
-    /// Compares two buffers. `elementsEqual` would need four times the instructions.
+    /// Compares two buffers. `elementsEqual` would need more than twice the instructions.
     package func hasSameBytes(as other: Self) -> Bool {
         count == other.count && indices.allSatisfy { self[$0] == other[$0] }
     }

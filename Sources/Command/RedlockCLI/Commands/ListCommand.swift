@@ -11,7 +11,7 @@ struct ListCommand: AsyncParsableCommand {
         usage: "redlock list [PATTERN] [OPTIONS]",
         discussion: """
             Finds the names first, and then reads the locks in their order, a thousand at a time. \
-            So a million locks keep no server busy, and need about 100 MB of memory here. A lock is \
+            So a million locks keep no server busy, and need about 120 MB of memory here. A lock is \
             a string under the prefix, and its verdict is that of inspect. Locks that appear or end \
             during the scan may be missing. Holders are shown by name if they have one. A lock in its \
             cooldown shows when it ran, and how long it stays blocked.
