@@ -1,12 +1,12 @@
 import FaultyLinks
 import Foundation
 import RedisServers
-import RedlockNode
 import RedlockSimulation
 import TestSupport
 import Testing
 
 @testable import RedlockChaos
+@testable import RedlockNode
 
 /// Each fault must do what it says to real nodes, and be undone. ``FaultProxyTests`` covers links, and ``RunTests`` clients.
 @Suite(.serialized, .timeLimit(.minutes(1)))
@@ -37,6 +37,23 @@ struct FaultKindTests {
             Issue.record(error)
         }
         await cluster.stop()
+    }
+
+    /// The checkers assume that all nodes vote from the start, and would call a refusal in a quarantine untrue.
+    @Test func `nodes with replicas begin admitted, like the others`() async throws {
+        let folder = FileManager.default.temporaryDirectory.appending(path: "redlock-chaos-test-\(UUID())")
+        defer { try? FileManager.default.removeItem(at: folder) }
+        var plan = RunPlan(nodes: 3, clients: 1, folder: folder.path)
+        plan.faults = [.promote]
+        let cluster = try await ChaosCluster.start(plan, log: RunLog())
+        try await ending(with: { await cluster.stop() }) {
+            for (replica, primary) in zip(cluster.replicas, cluster.fleet.servers) { try await replica.copy(primary) }
+            for server in cluster.fleet.servers {
+                let identity = try ServerIdentity(ServerInfo(try await server.cli("INFO")), readAt: BootClock.now())
+                let marker = try await server.command(AdmissionMark.query)
+                #expect(AdmissionMark(marker, of: identity) == .admitted)
+            }
+        }
     }
 
     /// The key that a client stores when it takes a permit.

@@ -29,9 +29,11 @@ struct ChaosCluster: Sendable {
         let firstDurable = needs.contains(.durability) ? plan.nodes - max(plan.nodes / 2, 1) : plan.nodes
         let fleet = try await RedisFleet.start(
             (0..<plan.nodes).map { .init(tls: certificate, appendonly: $0 >= firstDurable, variables: clocks?.variables($0) ?? [:]) })
-        for server in fleet.servers { try await server.admit() }
         let copied = needs.contains(.replicas) ? fleet.servers.prefix(plan.nodes / 2 + 1) : []
         let replicas = try await RedisFleet.start(copied.map { .init(extra: ["replicaof 127.0.0.1 \($0.port)"]) }).servers
+        // A server gets a new replication id with its first replica, which would void an earlier admission.
+        for (replica, primary) in zip(replicas, copied) { try await replica.copy(primary) }
+        for server in fleet.servers { try await server.admit() }
         let vault = try await RedisServer.start()
         let proxy = try await FaultProxy(clients: plan.clients, nodePorts: fleet.servers.map(\.port))
         var random = PRNG(seed: plan.seed)
