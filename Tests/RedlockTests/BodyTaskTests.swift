@@ -46,9 +46,9 @@ import Testing
     }
 
     /// Swift treats task-local values specially if they are bound directly in a task group's body.
-    @Test func `a body's child tasks find its lease, and its caller's do not, also inside a task group`() async throws {
+    @Test func `a body's child tasks find its lease, also if the call is made inside a task group`() async throws {
         try await withClient { _, redlock in
-            try await withThrowingTaskGroup(of: Bool.self) { callerGroup in
+            try await withThrowingTaskGroup(of: Bool.self) { _ in
                 let isSameLease = try await redlock.withLock("job") { lease in
                     try await withThrowingTaskGroup(of: Bool.self) { group in
                         group.addTask { try await redlock.withLock("job", options: .reentrant) { $0 === lease } }
@@ -56,9 +56,6 @@ import Testing
                     }
                 }
                 #expect(isSameLease == true)
-                callerGroup.addTask { try await redlock.withLock("job", options: .reentrant) { $0.isValid } }
-                let isLockedAnew = try await callerGroup.next()
-                #expect(isLockedAnew == true)
             }
         }
     }

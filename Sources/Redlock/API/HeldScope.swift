@@ -50,7 +50,8 @@ final class HeldScope: Sendable {
     static var open: HeldScope? { current.flatMap { $0.isOpen ? $0 : $0.outer } }
 
     /// The innermost running `withLock` body around the current task whose lease includes the lock `key`. Each
-    /// coordinator belongs to one client, so `coordinator` tells apart equal keys of two clients.
+    /// coordinator belongs to one client, so `coordinator` tells apart equal keys of two clients. It is evaluated only
+    /// inside a body, which spares most calls a reference count that all threads share.
     static func holding(_ key: LockKey, in coordinator: @autoclosure () -> QuorumCoordinator) -> HeldScope? {
         var scope = open
         while let candidate = scope, !candidate.lease.covers(key, in: coordinator()) { scope = candidate.outer }

@@ -1,4 +1,6 @@
 /// The name of a lock's key on the nodes, and the names of the keys that belong to it.
+///
+/// Usable from inline code, so that other modules can specialize their dictionaries for this key type.
 @usableFromInline
 package struct LockKey: Sendable {
     /// The maximum length of a lock's name, in bytes. Redis would take 512 MiB, but a name that long is a mistake.

@@ -1,5 +1,5 @@
-// The arithmetic of `Instant` and `Nanoseconds` is inlinable, because the compiler inlines no other `package` function
-// across modules. Around a call that it cannot see into, it also copies every large value that the caller is reading.
+// The arithmetic of `Instant` and `Nanoseconds` is inlinable, because other modules could not inline it otherwise. Around
+// a call that it cannot see into, the compiler also copies every large value that the caller is reading.
 
 /// A point on a monotonic clock that counts suspended time, in nanoseconds since an arbitrary origin.
 ///
