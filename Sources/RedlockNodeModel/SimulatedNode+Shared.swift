@@ -26,7 +26,7 @@ extension SimulatedNode {
         dropExpiredQueue(key, at: now)
         let holder = entry(.lock(key), at: now)?.value
         guard holder == nil || holder == .shared else { return .integer(0) }
-        guard line(for: key).isEmpty, !isReader(key, token, at: now) else { return .integer(0) }
+        guard waitQueue(of: key).isEmpty, !isReader(key, token, at: now) else { return .integer(0) }
         addReader(key, token, ttl: ttl, at: now)
         return .integer(1)
     }

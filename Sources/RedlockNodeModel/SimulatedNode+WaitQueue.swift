@@ -57,12 +57,12 @@ extension SimulatedNode {
     private static let pollingLifetime: Int64 = 600
 
     /// The wait queue of a lock, from its head to its tail. It may have expired.
-    package func line(for key: LockKey) -> [QueuedRequest] { waitQueues[key] ?? [] }
+    package func waitQueue(of key: LockKey) -> [QueuedRequest] { waitQueues[key] ?? [] }
 
     /// The locks that have waiters at `now`.
     package func waitedFor(at now: Instant) -> [LockKey] {
         waitQueues.keys.filter { key in
-            guard !line(for: key).isEmpty, let expiry = waitQueueExpiries[key] else { return false }
+            guard !waitQueue(of: key).isEmpty, let expiry = waitQueueExpiries[key] else { return false }
             return Self.milliseconds(now) <= expiry
         }
     }
@@ -91,7 +91,7 @@ extension SimulatedNode {
         _ key: LockKey, _ token: LockToken, _ member: LockToken?, keepingFor delay: Int64?, as cooldown: String, at now: Instant
     ) -> NodeReply {
         dropExpiredQueue(key, at: now)
-        let hadWaiters = !line(for: key).isEmpty
+        let hadWaiters = !waitQueue(of: key).isEmpty
         leaveQueue(key, token, member)
         let holder = entry(.lock(key), at: now)?.value
         if holder == .shared, hadWaiters {
@@ -121,13 +121,13 @@ extension SimulatedNode {
         request.aliveUntil = Self.milliseconds(now) + lifetime
         removeEntry(key, request.member)
         waitQueueExpiries[key] = Self.milliseconds(now) + Self.queueTTL
-        let index = line(for: key).firstIndex { request.isAhead(of: $0) } ?? line(for: key).count
+        let index = waitQueue(of: key).firstIndex { request.isAhead(of: $0) } ?? waitQueue(of: key).count
         waitQueues[key, default: []].insert(request, at: index)
     }
 
     /// Removes the entry that has this token, whether it is queued under `member` or, for a holder, under the token.
     mutating func leaveQueue(_ key: LockKey, _ token: LockToken, _ member: LockToken?) {
-        for request in line(for: key) where request.token == token {
+        for request in waitQueue(of: key) where request.token == token {
             if request.member == token || request.member == member { removeEntry(key, request.member) }
         }
     }
@@ -153,7 +153,7 @@ extension SimulatedNode {
     mutating func handOver(_ key: LockKey, caller: LockToken? = nil, hasReaders: Bool, at now: Instant) -> Int64? {
         var hasReaders = hasReaders
         var callerReply: Int64?
-        while let head = line(for: key).first {
+        while let head = waitQueue(of: key).first {
             let isAlive = now.nanoseconds < head.aliveUntil * 1_000_000
             // R3: a reader is not served twice.
             let isAlreadyReader = hasReaders && isReader(key, head.token, at: now)

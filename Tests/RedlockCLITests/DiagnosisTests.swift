@@ -300,8 +300,8 @@ struct DiagnosisTests {
             let endpoints = try (0..<nodes).map { try NodeEndpoint("redis://\(name)\($0)") }
             return Deployment(endpoints: endpoints, configuration: configuration, passwordVariables: [])
         }
-        func terms(_ nodes: Int = 5, _ name: String = "n", maxTTL: Int64 = 60, prefix: String = "") throws -> SharedSettings {
-            try deployment(nodes, name, maxTTL: maxTTL, prefix: prefix).terms
+        func settings(_ nodes: Int = 5, _ name: String = "n", maxTTL: Int64 = 60, prefix: String = "") throws -> SharedSettings {
+            try deployment(nodes, name, maxTTL: maxTTL, prefix: prefix).sharedSettings
         }
         func list(_ clients: [(String, SharedSettings)]) -> Set<ConnectedClient> {
             let lines = clients.enumerated().map { "addr=10.0.0.\($0.offset):5 name=\($0.element.1.name(behind: $0.element.0))" }
@@ -318,21 +318,23 @@ struct DiagnosisTests {
                 }, settings: { $0.deployment = own ?? same })
         }
         #expect(
-            try only(found([("a", terms())], own: deployment(prefix: "b:")), .clients, .warning, [])?.detail.contains("its prefix \"b:\"")
+            try only(found([("a", settings())], own: deployment(prefix: "b:")), .clients, .warning, [])?.detail.contains(
+                "its prefix \"b:\"")
                 == true)
-        let usual = [("a", try terms()), ("b", try terms()), ("c", try terms())]
+        let usual = [("a", try settings()), ("b", try settings()), ("c", try settings())]
         #expect(try found(usual, own: deployment(5, "other")).isEmpty)
         let elsewhere = try only(found(usual, own: deployment(5, "other"), unused: 2), .clients, .warning, [])
         #expect(elsewhere?.detail.hasSuffix("none of them uses redis://10.0.0.3:6379") == true, "\(elsewhere as Any)")
-        let odd = only(found(usual + [("d", try terms(maxTTL: 30)), ("d", try terms(maxTTL: 30))]), .clients, .error, [])
+        let odd = only(found(usual + [("d", try settings(maxTTL: 30)), ("d", try settings(maxTTL: 30))]), .clients, .error, [])
         #expect(odd?.detail == "d@10.0.0.3, d@10.0.0.4: maxTTL is 30 s, not 60 s")
-        _ = only(found(usual + [("d", try terms(3))]), .clients, .error, [])
-        _ = only(found(usual + [("d", try terms(5, "m"))]), .clients, .warning, [])
+        _ = only(found(usual + [("d", try settings(3))]), .clients, .error, [])
+        _ = only(found(usual + [("d", try settings(5, "m"))]), .clients, .warning, [])
         // Another service may have a prefix of its own, and with it settings of its own.
-        #expect(try found(usual + [("d", terms(maxTTL: 30, prefix: "d:"))]).isEmpty)
-        #expect(try only(found(usual + [("c", terms(prefix: "d:"))]), .clients, .warning, [])?.detail.contains("clients named c") == true)
+        #expect(try found(usual + [("d", settings(maxTTL: 30, prefix: "d:"))]).isEmpty)
+        #expect(
+            try only(found(usual + [("c", settings(prefix: "d:"))]), .clients, .warning, [])?.detail.contains("clients named c") == true)
         // Every `redlock run` has this name.
-        #expect(try found([("redlock-run", terms()), ("redlock-run", terms(prefix: "d:"))]).isEmpty)
+        #expect(try found([("redlock-run", settings()), ("redlock-run", settings(prefix: "d:"))]).isEmpty)
         #expect(
             try only(found(usual, own: deployment(maxTTL: 30)), .clients, .warning, [])?.detail.contains("maxTTL is 30 s, not 60 s") == true
         )

@@ -90,7 +90,7 @@ struct AutoExtensionTests {
     }
 
     /// A lease that extends itself, what its last try needs to succeed, and its shortest wait.
-    private static let retried: [(terms: LeaseParameters, chance: Nanoseconds, floor: Nanoseconds)] = [
+    private static let retried: [(parameters: LeaseParameters, chance: Nanoseconds, floor: Nanoseconds)] = [
         (.usual(ttl: .seconds(30), margin: .seconds(3), auto: AutoExtension()), .seconds(1), .seconds(30) / 64),
         (.usual(timeout: .seconds(5), auto: AutoExtension()), .milliseconds(1250), .seconds(10) / 64),
         (.usual(timeout: .milliseconds(50), margin: .seconds(1), auto: AutoExtension()), .milliseconds(50), .seconds(10) / 64),
@@ -99,9 +99,9 @@ struct AutoExtensionTests {
 
     @Test("No wait sleeps through the last moment at which an extension still has time to succeed", arguments: retried.indices)
     func lastChance(index: Int) throws {
-        let (terms, chance, floor) = Self.retried[index]
+        let (parameters, chance, floor) = Self.retried[index]
         for seed in 0..<500 as Range<UInt64> {
-            var bench = Bench(terms)
+            var bench = Bench(parameters)
             bench.start(seed: seed)
             bench.votes([0, 1], at: .ms(1))
             let stopAt = try #require(bench.machine.holding?.stopAt)
@@ -122,9 +122,9 @@ struct AutoExtensionTests {
 
     @Test("Nodes that come back before that moment save the lease, however slowly they answer", arguments: retried.indices)
     func savedByLastTry(index: Int) throws {
-        let (terms, chance, floor) = Self.retried[index]
+        let (parameters, chance, floor) = Self.retried[index]
         for seed in 0..<500 as Range<UInt64> {
-            var bench = Bench(terms)
+            var bench = Bench(parameters)
             bench.start(seed: seed)
             bench.votes([0, 1], at: .ms(1))
             let stopAt = try #require(bench.machine.holding?.stopAt)

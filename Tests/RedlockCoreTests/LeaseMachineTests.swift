@@ -159,9 +159,9 @@ struct LeaseMachineTests {
 
     @Test("A single try is repeated if connections broke, also when only the fencing token was left to store")
     func brokenWhileRaising() {
-        var terms = LeaseParameters.usual(giveUpAt: .ms(0), fencing: true)
-        terms.waits = false
-        var bench = Bench(terms)
+        var parameters = LeaseParameters.usual(giveUpAt: .ms(0), fencing: true)
+        parameters.waits = false
+        var bench = Bench(parameters)
         bench.start()
         bench.vote(0, .granted(fence: 5), at: .ms(1))
         #expect(bench.vote(1, .granted(fence: 9), at: .ms(2)).requests == [.raise(token: .a, fence: 9)])

@@ -50,19 +50,19 @@ private struct Walk {
         func pick<T>(_ choices: [T]) -> T { choices[Int(random.next() % UInt64(choices.count))] }
         let ttl = pick([Nanoseconds.milliseconds(30), .milliseconds(500), .seconds(10)])
         let giveUpAt = pick([nil, .ms(1_000_000) + ttl, .ms(1_000_000) + ttl * 5])
-        let terms = LeaseParameters.usual(
+        let parameters = LeaseParameters.usual(
             nodes: pick([1, 2, 3, 3, 4, 5, 5, 7]), ttl: ttl, timeout: pick([ttl / 20, ttl / 4, ttl / 2, ttl * 2]),
             giveUpAt: giveUpAt, queues: giveUpAt != nil && pick([false, true]),
             retry: RetrySchedule(base: pick([.zero, ttl / 100, ttl / 10]), cap: ttl / 2),
             margin: pick([.zero, ttl / 10, ttl / 3, ttl * 2]),
             auto: pick([nil, AutoExtension(), AutoExtension(maximumHold: ttl * 3)]), fencing: pick([false, true]), slewed: true)
         friendliness = pick([10, 50, 80, 95, 99])
-        bench = Bench(terms)
-        ledger = Ledger(terms: terms)
+        bench = Bench(parameters)
+        ledger = Ledger(parameters: parameters)
         self.random = random
         switch random.next() % 20 {
         case 0: break
-        case 1 where terms.queues, 2 where terms.queues: handle(.queuedLocally(seed: seed))
+        case 1 where parameters.queues, 2 where parameters.queues: handle(.queuedLocally(seed: seed))
         default: handle(.started(token: fresh(), seed: seed))
         }
     }
@@ -82,7 +82,7 @@ private struct Walk {
     }
 
     mutating func step() {
-        let ttl = ledger.terms.ttl
+        let ttl = ledger.parameters.ttl
         switch below(100) {
         case 0..<54: now = now + ttl / 400 * Int64(below(10))
         case 54..<60: if let wakeAt = bench.machine.wakeAt { now = max(now, wakeAt) }
@@ -108,7 +108,7 @@ private struct Walk {
         case 150..<154: .promotedToHead(fresh: fresh())
         case 154..<164: .handedOver(node(), token: queuedToken() ?? fresh(), grant([7, 7, 7, 9, 0]))
         case 164..<182: .woke(fresh: fresh())
-        case 182..<192: .extensionRequested(ttl: ledger.terms.ttl / 4 * Int64(below(9)))
+        case 182..<192: .extensionRequested(ttl: ledger.parameters.ttl / 4 * Int64(below(9)))
         case 192..<193: .releaseRequested
         case 193..<194: .cancelled
         case 194: .shutDown
@@ -126,7 +126,7 @@ private struct Walk {
 
     /// Usually one of the nodes; sometimes one that does not exist.
     private mutating func node() -> NodeID {
-        below(30) == 0 ? NodeID(below(40)) : NodeID(below(ledger.terms.quorum.nodes))
+        below(30) == 0 ? NodeID(below(40)) : NodeID(below(ledger.parameters.quorum.nodes))
     }
 
     private mutating func vote() -> Vote {

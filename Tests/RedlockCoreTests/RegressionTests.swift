@@ -50,7 +50,7 @@ struct RegressionTests {
         bench.votes([0, 1], at: .ms(2001))
         let effects = bench.handle(.releaseRequested, at: .ms(3000))
         guard case .release(_, _, let until)? = effects.last else { return #expect(Bool(false), "\(effects)") }
-        // The bug: releaseDeadline used terms.ttl instead of the ttl of the extension.
+        // The bug: releaseDeadline used parameters.ttl instead of the ttl of the extension.
         #expect(until >= .ms(2001 + 60_000), "a node that cannot be reached until then keeps the key until \(Instant.ms(62_001).text)")
     }
 

@@ -3,15 +3,15 @@ import Testing
 
 /// Several clients that ask at the same moment, and do not wait, or not for long.
 struct TieTests {
-    private static let terms: LeaseParameters = {
-        var terms = LeaseParameters.usual(nodes: 5, giveUpAt: .ms(1_000))
-        terms.waits = false
-        return terms
+    private static let parameters: LeaseParameters = {
+        var parameters = LeaseParameters.usual(nodes: 5, giveUpAt: .ms(1_000))
+        parameters.waits = false
+        return parameters
     }()
 
     /// Nodes 0 and 1 granted the lock, and the others have keys of somebody else.
     private func refused() -> Bench {
-        var bench = Bench(Self.terms)
+        var bench = Bench(Self.parameters)
         bench.start()
         bench.votes([0, 1], at: .ms(1))
         bench.votes([2, 3], .refused, at: .ms(1))
@@ -81,7 +81,7 @@ struct TieTests {
 
     @Test("A tie that lasts for the time of an attempt ends the call")
     func endless() {
-        var bench = Bench(Self.terms)
+        var bench = Bench(Self.parameters)
         bench.start()
         var now = Instant.ms(0)
         while !bench.machine.isEnded, now < .ms(2_000) {
@@ -138,7 +138,7 @@ struct TieTests {
 
     @Test("A node whose votes do not count is not asked for a lock")
     func voters() {
-        var bench = Bench(Self.terms)
+        var bench = Bench(Self.parameters)
         bench.availability.voters = nodes(0, 1, 2)
         let effects = bench.start()
         #expect(effects == [.send(.acquire(token: .a, ttl: .seconds(10), fencing: false), to: nodes(0, 1, 2), round: bench.round)])
@@ -151,7 +151,7 @@ struct TieTests {
 
     @Test("Too few votes are an outage, and not another client's lock")
     func quarantined() {
-        var bench = Bench(Self.terms)
+        var bench = Bench(Self.parameters)
         bench.availability.voters = nodes(0, 1)
         #expect(bench.start() == [.failed(.unreachable)])
     }

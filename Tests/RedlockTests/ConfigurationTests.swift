@@ -46,13 +46,13 @@ import Testing
         let validated = try ValidatedConfiguration(configuration)
         #expect(validated.client.handshakeKind == .withoutScripts(prefix: "locks:"))
 
-        func terms(_ mode: LockMode = .exclusive, _ options: LeaseOptions = .extending) throws(RedlockError) -> LeaseParameters {
+        func parameters(_ mode: LockMode = .exclusive, _ options: LeaseOptions = .extending) throws(RedlockError) -> LeaseParameters {
             let request = LockRequest(resource: "a", key: LockKey("locks:a"), mode: mode, ttl: .seconds(10), options: options)
             return try validated.leaseParameters(request, startedAt: Instant(nanoseconds: 0), giveUpAt: Instant(nanoseconds: 1_000_000_000))
         }
-        #expect(try terms().waits && !terms().queues && !terms().fencing)
-        #expect(throws: RedlockError.self) { try terms(.shared) }
-        #expect(throws: RedlockError.self) { try terms(.exclusive, LeaseOptions(extendsItself: true, fencing: true)) }
+        #expect(try parameters().waits && !parameters().queues && !parameters().fencing)
+        #expect(throws: RedlockError.self) { try parameters(.shared) }
+        #expect(throws: RedlockError.self) { try parameters(.exclusive, LeaseOptions(extendsItself: true, fencing: true)) }
 
         // The ttl on the nodes is always the same.
         #expect(try validated.ttl(.seconds(10), extending: .seconds(10)) == .seconds(10))
@@ -142,29 +142,29 @@ import Testing
         #expect(try configuration.ttl(.microseconds(10_999)) == .milliseconds(10))
     }
 
-    private func terms(_ ttl: Duration, _ options: LeaseOptions, _ mode: LockMode = .exclusive) throws -> LeaseParameters {
+    private func parameters(_ ttl: Duration, _ options: LeaseOptions, _ mode: LockMode = .exclusive) throws -> LeaseParameters {
         try ValidatedConfiguration(RedlockConfiguration(nodes: Self.nodes)).leaseParameters(
             LockRequest(resource: "r", key: LockKey("r"), mode: mode, ttl: ttl, options: options), startedAt: Instant(nanoseconds: 0),
             giveUpAt: nil)
     }
 
     @Test func `a safety margin must leave some of the validity`() throws {
-        #expect(throws: RedlockError.self) { try terms(.seconds(1), LeaseOptions(extendsItself: true, safetyMargin: .seconds(1))) }
-        let usual = try terms(.seconds(10), .extending)
+        #expect(throws: RedlockError.self) { try parameters(.seconds(1), LeaseOptions(extendsItself: true, safetyMargin: .seconds(1))) }
+        let usual = try parameters(.seconds(10), .extending)
         #expect(usual.safetyMargin == .seconds(1) && usual.autoExtension != nil && usual.fencing)
     }
 
     @Test func `a shared lock has no fencing token`() throws {
-        #expect(try !terms(.seconds(1), LeaseOptions(extendsItself: true, fencing: true), .shared).fencing)
+        #expect(try !parameters(.seconds(1), LeaseOptions(extendsItself: true, fencing: true), .shared).fencing)
     }
 
     @Test func `the nodes keep a lock for as long as it has to stay taken`() throws {
-        #expect(try terms(.seconds(1), LeaseOptions(extendsItself: false, atLeast: .seconds(20))).ttl == .milliseconds(20_203))
-        #expect(try terms(.seconds(30), LeaseOptions(extendsItself: false, atLeast: .seconds(20))).ttl == .seconds(30))
-        #expect(try terms(.seconds(1), LeaseOptions(extendsItself: false, atLeast: .seconds(60))).ttl == .seconds(60))
-        #expect(try terms(.seconds(1), LeaseOptions(extendsItself: false, atLeast: .seconds(86_400))).ttl == .seconds(60))
+        #expect(try parameters(.seconds(1), LeaseOptions(extendsItself: false, atLeast: .seconds(20))).ttl == .milliseconds(20_203))
+        #expect(try parameters(.seconds(30), LeaseOptions(extendsItself: false, atLeast: .seconds(20))).ttl == .seconds(30))
+        #expect(try parameters(.seconds(1), LeaseOptions(extendsItself: false, atLeast: .seconds(60))).ttl == .seconds(60))
+        #expect(try parameters(.seconds(1), LeaseOptions(extendsItself: false, atLeast: .seconds(86_400))).ttl == .seconds(60))
         for atLeast: Duration in [.seconds(-1), .seconds(3_661 * 86_400), .seconds(Int64.max)] {
-            #expect(throws: RedlockError.self) { try terms(.seconds(1), LeaseOptions(extendsItself: false, atLeast: atLeast)) }
+            #expect(throws: RedlockError.self) { try parameters(.seconds(1), LeaseOptions(extendsItself: false, atLeast: atLeast)) }
         }
     }
 

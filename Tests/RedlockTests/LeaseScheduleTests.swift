@@ -24,8 +24,9 @@ import Testing
     private mutating func insert(_ name: String = "r", _ mode: LockMode = .exclusive) throws -> LeaseRecord {
         let request = LockRequest(
             resource: name, key: LockKey(name), mode: mode, ttl: .seconds(10), waiting: .seconds(10), options: .manual)
-        let terms = try coordinator.configuration.leaseParameters(request, startedAt: now, giveUpAt: now + .seconds(10))
-        let record = LeaseRecord(request, coordinator: coordinator, terms: terms, startedAt: now, firstAttemptBy: now + .seconds(10))
+        let parameters = try coordinator.configuration.leaseParameters(request, startedAt: now, giveUpAt: now + .seconds(10))
+        let record = LeaseRecord(
+            request, coordinator: coordinator, parameters: parameters, startedAt: now, firstAttemptBy: now + .seconds(10))
         leases.insert(record)
         return record
     }
@@ -51,7 +52,7 @@ import Testing
         let record = LeaseRecord(
             LockRequest(resource: "r", key: LockKey("r"), ttl: .seconds(10), waiting: .seconds(10), options: .manual),
             coordinator: coordinator,
-            terms: try insert().runtime.machine.parameters, startedAt: now, firstAttemptBy: now + .seconds(10))
+            parameters: try insert().runtime.machine.parameters, startedAt: now, firstAttemptBy: now + .seconds(10))
         coordinator.connect()
         loop.run()
         var wasWritten = false

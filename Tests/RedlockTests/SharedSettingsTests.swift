@@ -4,7 +4,7 @@ import Testing
 
 /// The settings behind a client's name.
 @Suite struct SharedSettingsTests {
-    private func terms(
+    private func settings(
         _ nodes: [String] = ["redis://a", "redis://b", "redis://c"], maxTTL: Nanoseconds = .seconds(60), drift: Int64 = 10_000,
         prefix: String = "", quarantines: Bool = true
     ) throws -> SharedSettings {
@@ -18,13 +18,13 @@ import Testing
     }
 
     @Test func `a name is still readable, and its settings are read back`() throws {
-        let terms = try terms(prefix: "locks:")
-        let name = terms.name(behind: "billing;2")
+        let settings = try settings(prefix: "locks:")
+        let name = settings.name(behind: "billing;2")
         #expect(name.hasPrefix("billing;2;ttl60000;drift10000;nodes3-") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F })
         let clients = ConnectedClient.all(
             in: list((name, "10.0.0.7:5123"), (name, "10.0.0.7:5124"), (name, "[::1]:9"), ("redis-cli", "10.0.0.1:1"), ("", "10.0.0.1:2")))
         #expect(Set(clients.map(\.description)) == ["billing;2@10.0.0.7", "billing;2@[::1]"])
-        #expect(clients.allSatisfy { $0.terms == terms })
+        #expect(clients.allSatisfy { $0.settings == settings })
     }
 
     @Test func `names that only look like ours are no clients`() {
@@ -35,20 +35,20 @@ import Testing
     }
 
     @Test func `the same nodes in another order, or with a password, are the same`() throws {
-        let same = try terms(["redis://:pw@C.:6379", "redis://b", "rediss://a"])
-        #expect(try same == terms())
-        #expect(try terms(["redis://a", "redis://b", "redis://c/1"]) != terms(), "another database has other locks")
+        let same = try settings(["redis://:pw@C.:6379", "redis://b", "rediss://a"])
+        #expect(try same == settings())
+        #expect(try settings(["redis://a", "redis://b", "redis://c/1"]) != settings(), "another database has other locks")
     }
 
     @Test func `each setting that differs is named`() throws {
-        let usual = try terms()
-        func differences(_ terms: SharedSettings) -> [String] { terms.differences(from: usual).map(\.description) }
-        #expect(try differences(terms(maxTTL: .seconds(30))) == ["maxTTL is 30 s, not 60 s"])
-        #expect(try differences(terms(drift: 20_000)) == ["driftFactor is 0.02, not 0.01"])
-        #expect(try differences(terms(["redis://a"])) == ["it knows 1 nodes, not 3"])
+        let usual = try settings()
+        func differences(_ settings: SharedSettings) -> [String] { settings.differences(from: usual).map(\.description) }
+        #expect(try differences(settings(maxTTL: .seconds(30))) == ["maxTTL is 30 s, not 60 s"])
+        #expect(try differences(settings(drift: 20_000)) == ["driftFactor is 0.02, not 0.01"])
+        #expect(try differences(settings(["redis://a"])) == ["it knows 1 nodes, not 3"])
         #expect(
-            try differences(terms(["redis://a", "redis://b", "redis://d"])) == ["it knows other nodes, or the same ones by other names"])
-        #expect(try differences(terms(quarantines: false)) == ["it counts the votes of restarted nodes"])
-        #expect(try differences(terms(prefix: "x")).isEmpty)
+            try differences(settings(["redis://a", "redis://b", "redis://d"])) == ["it knows other nodes, or the same ones by other names"])
+        #expect(try differences(settings(quarantines: false)) == ["it counts the votes of restarted nodes"])
+        #expect(try differences(settings(prefix: "x")).isEmpty)
     }
 }

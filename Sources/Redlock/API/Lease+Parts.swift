@@ -31,7 +31,7 @@ extension Lease {
     /// if all of them are released, or if the task is cancelled.
     func waitForLossOfAnyPart() async -> LeaseLoss? {
         await withTaskGroup { group in
-            for part in parts { group.addTask { await part.record.verdict() } }
+            for part in parts { group.addTask { await part.record.waitForLoss() } }
             for await loss in group where loss != nil {
                 group.cancelAll()
                 return loss

@@ -139,7 +139,7 @@ extension Lease {
     ///
     /// - Returns: The reason for the loss, or nil if the lease was released or the waiting task was cancelled.
     public func waitForLoss() async -> LeaseLoss? {
-        parts.isEmpty ? await record.verdict() : await waitForLossOfAnyPart()
+        parts.isEmpty ? await record.waitForLoss() : await waitForLossOfAnyPart()
     }
 }
 

@@ -176,7 +176,7 @@ extension Redlock {
         let firstAttemptBy = giveUpAt.map { $0 + parameters.attemptTimeout / 2 } ?? startedAt + waiting
 
         let record = LeaseRecord(
-            request, coordinator: coordinator(of: request.key), terms: parameters, startedAt: startedAt,
+            request, coordinator: coordinator(of: request.key), parameters: parameters, startedAt: startedAt,
             firstAttemptBy: firstAttemptBy, journal: makeJournalIfTraced())
         return (record, watchesShutdown)
     }

@@ -55,7 +55,7 @@ struct ValidatedConfiguration: Sendable {
         if let fault = settings.holderName.flatMap({ LockValue.fault(ofName: $0.text) }) { throw Self.invalid("holderName \(fault)") }
 
         fences = settings.fences
-        sharedSettings = settings.terms(of: endpoints)
+        sharedSettings = settings.sharedSettings(of: endpoints)
         client = try Self.nodeClientOptions(settings, sharedSettings)
         if settings.fencing { try requireScripts(for: "a fencing token", otherwise: "set fencing to false") }
     }
@@ -268,7 +268,7 @@ extension RedlockConfiguration {
     package var handshakeKind: NodeClientOptions.HandshakeKind { usesScripts ? .full : .withoutScripts(prefix: keyPrefix) }
 
     /// The settings on which all clients of the same locks must agree, for a client with these nodes.
-    package func terms(of nodes: [NodeEndpoint]) -> SharedSettings {
+    package func sharedSettings(of nodes: [NodeEndpoint]) -> SharedSettings {
         SharedSettings(
             maxTTL: Nanoseconds(maxTTL), drift: drift, nodes: nodes, prefix: keyPrefix, quarantines: quarantinesRestartedNodes)
     }

@@ -39,7 +39,7 @@ final class LeaseRecord: Sendable {
     @exclusivity(unchecked) nonisolated(unsafe) var runtime: LeaseRuntime
 
     init(
-        _ request: LockRequest, coordinator: QuorumCoordinator, terms: LeaseParameters, startedAt: Instant, firstAttemptBy: Instant,
+        _ request: LockRequest, coordinator: QuorumCoordinator, parameters: LeaseParameters, startedAt: Instant, firstAttemptBy: Instant,
         journal: LeaseJournal? = nil
     ) {
         resource = request.resource
@@ -47,13 +47,13 @@ final class LeaseRecord: Sendable {
         atLeast = request.options.atLeast.map { Nanoseconds($0) } ?? .zero
         isSharedBox = Atomic(request.mode == .shared)
         self.coordinator = coordinator
-        self.ttl = terms.ttl
+        self.ttl = parameters.ttl
         self.startedAt = request.callStartedAt ?? startedAt
         isPartOfCall = request.callStartedAt != nil
         requestedAt = startedAt
         self.firstAttemptBy = firstAttemptBy
         self.journal = journal
-        self.runtime = LeaseRuntime(machine: LeaseMachine(parameters: terms))
+        self.runtime = LeaseRuntime(machine: LeaseMachine(parameters: parameters))
     }
 
     // MARK: Read by any thread

@@ -82,7 +82,7 @@ extension LeaseRecord {
     }
 
     /// Waits until the lease is lost, and returns the loss; nil if the lease is released or the task is cancelled first.
-    func verdict() async -> LeaseLoss? {
+    func waitForLoss() async -> LeaseLoss? {
         let (outcomes, continuation) = AsyncStream.makeStream(of: LeaseLoss?.self)
         let id = whenOver { continuation.yield($0) }
         defer { forget(id) }

@@ -119,7 +119,7 @@ package struct CommandBatch {
                 out.bulk(fences.timeToLive.wholeMilliseconds)
             }
         case .enqueue(let token, let ttl, let oldToken, let fencing):
-            guard let position else { preconditionFailure("nobody stands in line without a place") }
+            guard let position else { preconditionFailure("an enqueue request needs a position") }
             appendScript(LockScripts.enqueue, form, key, arguments: 9, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds)

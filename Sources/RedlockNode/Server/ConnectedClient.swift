@@ -5,7 +5,7 @@ package struct ConnectedClient: Hashable, Sendable {
     /// The address from which the client connects, as the node sees it, without the port.
     package let host: String
     /// The settings that the client announces in its connection's name.
-    package let terms: SharedSettings
+    package let settings: SharedSettings
 
     /// The distinct clients of this library in a reply to `CLIENT LIST`. Other programs, such as redis-cli, are left
     /// out.
@@ -37,7 +37,7 @@ package struct ConnectedClient: Hashable, Sendable {
         guard let parsed = SharedSettings.parse(Substring(decoding: name, as: UTF8.self)) else { return nil }
         self.name = NodeFault.safe(parsed.own)
         self.host = NodeFault.safe(String(decoding: host, as: UTF8.self))
-        terms = parsed.settings
+        settings = parsed.settings
     }
 }
 

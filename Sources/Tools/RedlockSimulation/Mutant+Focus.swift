@@ -9,7 +9,7 @@ extension Mutant {
         switch self {
         case .extendShortens, .shorterTTLOnTheWire:
             // A key that ends too early is taken at once only by clients that try again and again.
-            options.hasNoLine = true
+            options.hasNoWaitQueue = true
         case .quarantineShortByASecond, .quarantineOfOwnTTL:
             // A power cut right after a grant, and a holder that uses the lease to its end.
             restartsOften(&options, &random)
@@ -42,7 +42,7 @@ extension Mutant {
             options.faultCount = 16
             options.maxTTL = 10_000_000_000
             options.shortestTTL = 10_000_000_000
-            options.hasNoLine = true
+            options.hasNoWaitQueue = true
             options.extendsItself = 0
             options.extendsByHand = 0
             options.overstays = 14
@@ -79,7 +79,7 @@ extension Mutant {
             options.hintSpread = 3_600_000_000_000
         case .lastReaderNotWaitedFor, .firstReaderEndsAll, .keptLockDeleted:
             options.usesFamily = true
-            options.hasNoLine = true
+            options.hasNoWaitQueue = true
             options.processes = 4
             // Clients without scripts share no locks, and those whose locks are taken away overlap.
             options.scriptless = 0

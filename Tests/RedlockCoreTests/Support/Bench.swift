@@ -8,7 +8,7 @@ struct Bench {
     /// The nodes that can be reached.
     var availability = NodeAvailability.everyone
 
-    init(_ terms: LeaseParameters) { machine = LeaseMachine(parameters: terms) }
+    init(_ parameters: LeaseParameters) { machine = LeaseMachine(parameters: parameters) }
 
     /// Handles one event and returns what it caused.
     @discardableResult
@@ -48,10 +48,10 @@ struct Bench {
     }
 
     /// A lease held since 1 ms, granted by the first quorum of nodes to an attempt begun at 0.
-    static func held(_ terms: LeaseParameters = .usual(), fence: UInt64 = 0) -> Bench {
-        var bench = Bench(terms)
+    static func held(_ parameters: LeaseParameters = .usual(), fence: UInt64 = 0) -> Bench {
+        var bench = Bench(parameters)
         bench.start()
-        bench.votes(Array(0..<terms.quorum.needed), .granted(fence: fence), at: .ms(1))
+        bench.votes(Array(0..<parameters.quorum.needed), .granted(fence: fence), at: .ms(1))
         return bench
     }
 }
@@ -64,15 +64,15 @@ extension LeaseParameters {
         queues: Bool = false, retry: RetrySchedule = RetrySchedule(), margin: Nanoseconds = .zero, auto: AutoExtension? = nil,
         fencing: Bool = false, slewed: Bool = false
     ) -> LeaseParameters {
-        var terms = LeaseParameters(quorum: Quorum(nodes: nodes), ttl: ttl, attemptTimeout: timeout)
-        terms.drift.allowsForSlew = slewed
-        terms.giveUpAt = giveUpAt
-        terms.queues = queues
-        terms.retry = retry
-        terms.safetyMargin = margin
-        terms.autoExtension = auto
-        terms.fencing = fencing
-        return terms
+        var parameters = LeaseParameters(quorum: Quorum(nodes: nodes), ttl: ttl, attemptTimeout: timeout)
+        parameters.drift.allowsForSlew = slewed
+        parameters.giveUpAt = giveUpAt
+        parameters.queues = queues
+        parameters.retry = retry
+        parameters.safetyMargin = margin
+        parameters.autoExtension = auto
+        parameters.fencing = fencing
+        return parameters
     }
 }
 

@@ -4,7 +4,7 @@ import RedlockCore
 ///
 /// The ledger knows the guarantees of Protocol.md, but not how the machine implements them.
 final class Ledger {
-    let terms: LeaseParameters
+    let parameters: LeaseParameters
     private(set) var complaints: [String] = []
     private(set) var enqueues = 0, grants = 0, raises = 0, extensions = 0, losses = 0, retries = 0, expiries = 0, failures = 0
 
@@ -32,9 +32,9 @@ final class Ledger {
     private var ended = false, isToldToStop = false, hasLostKey = false
     private var availability = NodeAvailability.everyone
 
-    init(terms: LeaseParameters) { self.terms = terms }
+    init(parameters: LeaseParameters) { self.parameters = parameters }
 
-    private var majority: Int { (0...).first { 2 * $0 > terms.quorum.nodes } ?? .max }
+    private var majority: Int { (0...).first { 2 * $0 > parameters.quorum.nodes } ?? .max }
 
     /// A thirteenth and one percent, each rounded up, and two milliseconds.
     private static func drift(_ ttl: Nanoseconds) -> Nanoseconds { Nanoseconds((ttl.count + 12) / 13 + (ttl.count + 99) / 100 + 2_000_000) }
@@ -104,7 +104,7 @@ final class Ledger {
         switch effect {
         case .send(let request, let nodes, let id):
             demand(rounds[id] == nil, "round \(id.text) opened twice")
-            demand(!nodes.isEmpty && nodes.isSubset(of: terms.quorum.everyone), "\(effect.text)")
+            demand(!nodes.isEmpty && nodes.isSubset(of: parameters.quorum.everyone), "\(effect.text)")
             rounds[id] = Round(request: request, startedAt: now, asked: nodes)
             checkSent(request, to: nodes, round: id, at: now)
         case .release(let token, let nodes, let until):
@@ -154,20 +154,21 @@ final class Ledger {
             demand(keys[token] == nil, "\(token.letter) used for two attempts")
             demand(given.contains(token), "\(token.letter) came from nowhere")
             demand(
-                nodes == terms.quorum.everyone.intersection(availability.canAttempt).intersection(availability.voters) && ttl == terms.ttl
-                    && fencing == terms.fencing,
+                nodes == parameters.quorum.everyone.intersection(availability.canAttempt).intersection(availability.voters)
+                    && ttl == parameters.ttl
+                    && fencing == parameters.fencing,
                 "\(request.text) to \(nodes.text)")
             demand(grants == 0 && validUntil == nil, "acquires again after the grant")
             if newest["acquire"] != nil { retries += 1 }
             newest["acquire"] = round
         case .enqueue(let token, let ttl, let old, let fencing):
             enqueues += 1
-            demand(terms.queues && keys[token] == nil && given.contains(token), "\(request.text)")
+            demand(parameters.queues && keys[token] == nil && given.contains(token), "\(request.text)")
             // An enqueue request may skip nodes where it would displace the holder.
             demand(
-                nodes.isSubset(of: terms.quorum.everyone.intersection(availability.reachable).intersection(availability.voters))
+                nodes.isSubset(of: parameters.quorum.everyone.intersection(availability.reachable).intersection(availability.voters))
                     && nodes.count >= majority
-                    && ttl == terms.ttl && fencing == terms.fencing, "\(request.text) to \(nodes.text)")
+                    && ttl == parameters.ttl && fencing == parameters.fencing, "\(request.text) to \(nodes.text)")
             demand(grants == 0 && validUntil == nil, "enqueues after the grant")
             if let old { noteRelease(old, at: nodes.intersection(keys[old]?.asked ?? .empty)) }
             newest["acquire"] = round
@@ -178,7 +179,7 @@ final class Ledger {
         case .raise(let token, let fence):
             raises += 1
             let acquire = acquired
-            demand(terms.fencing && acquire.fence == fence && acquire.granted.count >= majority, "\(request.text)")
+            demand(parameters.fencing && acquire.fence == fence && acquire.granted.count >= majority, "\(request.text)")
             demand(keys[token]?.released.isEmpty == true, "\(request.text) after its release")
             newest["raise"] = round
         case .extend(let token, _):
@@ -203,7 +204,7 @@ final class Ledger {
     private var acquired: (token: LockToken?, startedAt: Instant, granted: NodeSet, fence: UInt64, holders: NodeSet) {
         guard let round = newest["acquire"].flatMap({ rounds[$0] }) else { return (nil, .ms(0), .empty, 0, .empty) }
         let grants = round.votes.compactMap { node, vote -> (NodeID, UInt64)? in
-            guard case .granted(let fence) = vote, !terms.fencing || fence > 0 else { return nil }
+            guard case .granted(let fence) = vote, !parameters.fencing || fence > 0 else { return nil }
             return (node, fence)
         }
         let fence = round.fence ?? grants.map(\.1).max() ?? 0
@@ -222,13 +223,13 @@ final class Ledger {
 
     private func checkGrant(_ machine: LeaseMachine, at now: Instant) {
         let acquire = acquired
-        let end = acquire.startedAt + (terms.ttl - Self.drift(terms.ttl))
+        let end = acquire.startedAt + (parameters.ttl - Self.drift(parameters.ttl))
         demand(started == 1 && grants == 1, "granted \(grants) times to \(started)")
-        demand(acquire.granted.count >= majority, "granted by \(acquire.granted.text) of \(terms.quorum.nodes)")
+        demand(acquire.granted.count >= majority, "granted by \(acquire.granted.text) of \(parameters.quorum.nodes)")
         demand(now < end, "granted at \(now.text), valid until \(end.text)")
         demand(
             machine.holding?.validUntil == end && machine.holding?.token == acquire.token, "valid until \(machine.text), not \(end.text)")
-        if terms.fencing {
+        if parameters.fencing {
             var holders = acquire.holders
             if let id = newest["raise"], agreed != nil, let round = rounds[id] {
                 for (node, vote) in round.votes { if case .granted = vote { holders.insert(node) } }
@@ -236,7 +237,7 @@ final class Ledger {
             demand(holders.count >= majority, "fence \(acquire.fence) is on \(holders.text) only")
             demand(machine.holding?.fence == acquire.fence && acquire.fence > 0, "fence \(machine.text), not \(acquire.fence)")
         }
-        grantedFence = terms.fencing ? acquire.fence : 0
+        grantedFence = parameters.fencing ? acquire.fence : 0
         validUntil = end
     }
 
@@ -245,7 +246,7 @@ final class Ledger {
             return demand(false, "extended out of nothing")
         }
         let granted = round.votes.values.filter { if case .granted = $0 { true } else { false } }
-        demand(granted.count >= majority, "extended by \(granted.count) of \(terms.quorum.nodes)")
+        demand(granted.count >= majority, "extended by \(granted.count) of \(parameters.quorum.nodes)")
         demand(now < old, "extended at \(now.text), valid until \(old.text)")
         demand(!isToldToStop, "extended after telling the holder to stop")
         validUntil = max(old, round.startedAt + (ttl - Self.drift(ttl)))

@@ -49,7 +49,7 @@ struct Scenario {
         guard let first = remaining.popFirst(), first.text.hasPrefix("given") else {
             throw Mistake(description: "\(name): begins with 'given'")
         }
-        var bench = Bench(try terms(first.text.split(separator: " ").dropFirst(), line: first.number))
+        var bench = Bench(try parameters(first.text.split(separator: " ").dropFirst(), line: first.number))
         var now = Instant.ms(0)
         while let line = remaining.popFirst() {
             let words = line.text.split(separator: " ")
@@ -162,32 +162,32 @@ struct Scenario {
         }
     }
 
-    private func terms(_ words: ArraySlice<Substring>, line: Int) throws -> LeaseParameters {
-        var terms = LeaseParameters.usual()
+    private func parameters(_ words: ArraySlice<Substring>, line: Int) throws -> LeaseParameters {
+        var parameters = LeaseParameters.usual()
         for word in words {
             let parts = word.split(separator: "=", maxSplits: 1)
             let value = parts.count > 1 ? parts[1] : ""
             switch parts[0] {
-            case "nodes": terms.quorum = Quorum(nodes: try number(value, line: line))
-            case "ttl": terms.ttl = try span(value, line: line)
-            case "timeout": terms.attemptTimeout = try span(value, line: line)
-            case "margin": terms.safetyMargin = try span(value, line: line)
-            case "give-up-at": terms.giveUpAt = Instant.ms(0) + (try span(value, line: line))
-            case "wait-for-nodes": terms.waitingForNodes = try span(value, line: line)
-            case "once": terms.waits = false
+            case "nodes": parameters.quorum = Quorum(nodes: try number(value, line: line))
+            case "ttl": parameters.ttl = try span(value, line: line)
+            case "timeout": parameters.attemptTimeout = try span(value, line: line)
+            case "margin": parameters.safetyMargin = try span(value, line: line)
+            case "give-up-at": parameters.giveUpAt = Instant.ms(0) + (try span(value, line: line))
+            case "wait-for-nodes": parameters.waitingForNodes = try span(value, line: line)
+            case "once": parameters.waits = false
             case "retry":
                 let bounds = try value.split(separator: ".").map { try span($0, line: line) }
                 guard bounds.count == 2 else { throw mistake(line, "retry=BASE..CAP") }
-                terms.retry = RetrySchedule(base: bounds[0], cap: bounds[1])
-            case "auto": terms.autoExtension = AutoExtension()
-            case "max-hold": terms.autoExtension = AutoExtension(maximumHold: try span(value, line: line))
-            case "fenced": terms.fencing = true
-            case "slewed": terms.drift.allowsForSlew = true
-            case "queues": terms.queues = true
+                parameters.retry = RetrySchedule(base: bounds[0], cap: bounds[1])
+            case "auto": parameters.autoExtension = AutoExtension()
+            case "max-hold": parameters.autoExtension = AutoExtension(maximumHold: try span(value, line: line))
+            case "fenced": parameters.fencing = true
+            case "slewed": parameters.drift.allowsForSlew = true
+            case "queues": parameters.queues = true
             default: throw mistake(line, "no such term: \(word)")
             }
         }
-        return terms
+        return parameters
     }
 }
 

@@ -15,7 +15,7 @@ struct ClockTests {
         options.hostile = 24 * Self.second
         options.processes = 3
         options.gainMax = 0
-        options.hasNoLine = true
+        options.hasNoWaitQueue = true
         options.retryCap = 20_000_000
         options.extendsItself = 0
         options.extendsByHand = 0

@@ -127,7 +127,7 @@ extension Diagnosis {
     /// How the settings given to `redlock doctor` differ from those of the clients that are connected to the nodes.
     /// If they differ, the doctor may be examining other locks than those that the clients use.
     private func differences(from comparison: ClientSettingsComparison) -> [String] {
-        let own = deployment.terms
+        let own = deployment.sharedSettings
         guard let majority = comparison.majority[own.prefix] else {
             // Running without a prefix is taken as deliberate if there are several services with different prefixes.
             let isDeliberate = deployment.prefix.isEmpty && comparison.majority.count > 1
@@ -137,7 +137,7 @@ extension Diagnosis {
         let found = own.differences(from: majority)
         // A different node list may only use other host names. It is reported if some node has no client with our
         // prefix.
-        let unused = facts.filter { node in node.clients.map { !$0.contains { $0.terms.prefix == own.prefix } } ?? false
+        let unused = facts.filter { node in node.clients.map { !$0.contains { $0.settings.prefix == own.prefix } } ?? false
         }
         let others =
             found.allSatisfy(\.isCertain) || unused.isEmpty

@@ -34,15 +34,15 @@ struct ClientSettingsComparison: Sendable {
     /// - Parameter clients: the connected clients of all nodes together.
     init(_ clients: Set<ConnectedClient>) {
         hosts = Set(clients.map(\.host)).count
-        let groups = Dictionary(grouping: clients, by: \.terms.prefix)
+        let groups = Dictionary(grouping: clients, by: \.settings.prefix)
         majority = groups.mapValues { group in
-            let terms = Dictionary(grouping: group, by: \.terms).mapValues(\.count)
+            let counts = Dictionary(grouping: group, by: \.settings).mapValues(\.count)
             // Ties are broken by name, to keep the result deterministic.
-            let most = terms.max { ($0.value, $0.key.name(behind: "")) < ($1.value, $1.key.name(behind: "")) }
-            return most?.key ?? group[0].terms
+            let most = counts.max { ($0.value, $0.key.name(behind: "")) < ($1.value, $1.key.name(behind: "")) }
+            return most?.key ?? group[0].settings
         }
         let byDifferences = Dictionary(grouping: clients) { [majority] in
-            $0.terms.differences(from: majority[$0.terms.prefix] ?? $0.terms)
+            $0.settings.differences(from: majority[$0.settings.prefix] ?? $0.settings)
         }
         outliers = byDifferences.filter { !$0.key.isEmpty }.map { differences, clients in
             Outliers(
@@ -52,6 +52,6 @@ struct ClientSettingsComparison: Sendable {
         // Unrelated invocations of this command share a client name, so they may use different prefixes.
         let services = clients.filter { !["redlock-run", "redlock-bench"].contains($0.name) }
         let byName = Dictionary(grouping: services, by: \.name)
-        namesWithSeveralPrefixes = byName.filter { Set($0.value.map(\.terms.prefix)).count > 1 }.keys.sorted()
+        namesWithSeveralPrefixes = byName.filter { Set($0.value.map(\.settings.prefix)).count > 1 }.keys.sorted()
     }
 }

@@ -27,7 +27,7 @@ struct Deployment: Sendable {
     var fences: FencingParameters { configuration.fences }
     var clockTolerance: Nanoseconds { configuration.clockTolerance }
     var handshakeKind: NodeClientOptions.HandshakeKind { configuration.handshakeKind }
-    var terms: SharedSettings { configuration.terms(of: endpoints) }
+    var sharedSettings: SharedSettings { configuration.sharedSettings(of: endpoints) }
     /// The timeout of a diagnostic query, for connecting and then for each reply.
     ///
     /// It is longer than a library client's timeout, because a client retries and a query does not.

@@ -24,10 +24,10 @@ extension FaultKind {
         let crew = cluster.crew
         var waiter: Int?
         _ = await eventually(within: .seconds(2)) {
-            guard let client = await cluster.clientsInLine().last else { return false }
+            guard let client = await cluster.queuedClients().last else { return false }
             // The client may have got the lock in the meantime. Pause it, so that a second check stays true.
             crew.pause(client)
-            if await cluster.clientsInLine().contains(client) { waiter = client } else { crew.resume(client) }
+            if await cluster.queuedClients().contains(client) { waiter = client } else { crew.resume(client) }
             return waiter != nil
         }
         guard let waiter else { return Injection("nobody stood in line") }

@@ -89,7 +89,7 @@ struct ChaosCluster: Sendable {
     }
 
     /// The clients that wait for a lock in line, as the first node that answers has them.
-    func clientsInLine() async -> [Int] {
+    func queuedClients() async -> [Int] {
         let script = """
             local all = {}
             for _, line in ipairs(KEYS) do for _, member in ipairs(redis.call('ZRANGE', line, 0, -1)) do all[#all + 1] = member end end

@@ -98,7 +98,7 @@ extension LockUser {
 
     /// Acquires, works and releases with `withLock`. The body stops only when it is notified.
     private func scoped() async {
-        await withLock(resource, standsInLine: true) { holding in
+        await withLock(resource, isInWaitQueue: true) { holding in
             note(.keepsItself, holding.id)
             note(.entered, holding.id)
             await work(under: holding, until: end(after: span))
@@ -133,13 +133,13 @@ extension LockUser {
     ///
     /// - Parameter waiting: nil for any time.
     package func withLock(
-        _ resource: String, _ mode: LockMode = .exclusive, waiting: Duration? = nil, standsInLine: Bool = false,
+        _ resource: String, _ mode: LockMode = .exclusive, waiting: Duration? = nil, isInWaitQueue: Bool = false,
         options: LeaseOptions = .extending, _ body: @escaping @Sendable (Holding) async throws -> Void
     ) async {
         let ttl = ttl
         let waiting = waiting ?? patience
         let id = call(for: resource, waiting: waiting)
-        if standsInLine { wait(id) }
+        if isInWaitQueue { wait(id) }
         do {
             try await redlock?.withLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { lease in
                 let holding = begin(lease, id)

@@ -63,15 +63,15 @@ struct ExplorerClient {
 
 extension ExplorerClient {
     /// Applies an action to the client's `LeaseMachine`, and returns the requests, grants and violation that result.
-    mutating func take(_ action: Action, at tick: Int, _ scope: ExplorerScope, _ terms: LeaseParameters) -> Step {
+    mutating func take(_ action: Action, at tick: Int, _ scope: ExplorerScope, _ parameters: LeaseParameters) -> Step {
         var step = Step()
         switch action {
         case .asks(let hint):
             let token = fresh(scope)
-            machine = LeaseMachine(parameters: terms, firstRound: RoundID(UInt32(10 * attemptsLeft)))
+            machine = LeaseMachine(parameters: parameters, firstRound: RoundID(UInt32(10 * attemptsLeft)))
             handle(.started(token: token, seed: 0), at: tick, scope, hint: hint, &step)
         case .follows:
-            machine = LeaseMachine(parameters: terms, firstRound: RoundID(UInt32(10 * attemptsLeft)))
+            machine = LeaseMachine(parameters: parameters, firstRound: RoundID(UInt32(10 * attemptsLeft)))
             handle(.queuedLocally(seed: 0), at: tick, scope, &step)
         case .wakes:
             // Each attempt and each renewal needs a token of its own.
@@ -177,7 +177,7 @@ extension ExplorerMessage {
         case .acquire(let token, _, _):
             self.init(kind: .acquire, node: node, round: round.number, attempt: token.low, fence: hint)
         case .enqueue(let token, _, let old, _):
-            self.init(kind: .stand, node: node, round: round.number, attempt: token.low, fence: hint)
+            self.init(kind: .enqueue, node: node, round: round.number, attempt: token.low, fence: hint)
             former = old?.low
         case .raise(let token, let fence):
             self.init(kind: .raise, node: node, round: round.number, attempt: token.low, fence: fence)

@@ -3,7 +3,7 @@ import RedlockNodeModel
 
 /// A message in flight during an exploration: a request to a node, or a vote or handover from one.
 struct ExplorerMessage: Hashable {
-    enum Kind: UInt8 { case acquire, stand, raise, extend, release, granted, restored, refused, ignored, handed }
+    enum Kind: UInt8 { case acquire, enqueue, raise, extend, release, granted, restored, refused, ignored, handed }
 
     var kind: Kind
     var client = 0
@@ -51,7 +51,7 @@ struct ExplorerMessage: Hashable {
         case .acquire: return .setIfAbsent(Explorer.key, token: token, ttl: Int64(scope.ttl) * 1_000)
         case .raise: return .raise(Explorer.key, token: token, fence: fence, fenceTTL: fenceTTL)
         case .extend: return .extend(Explorer.key, token: token, ttl: Int64(scope.extensionTTL ?? scope.ttl) * 1_000)
-        case .stand:
+        case .enqueue:
             let turn = QueuedRequest(
                 member: member, since: 0, listens: true, token: token, ttl: Int64(scope.ttl) * 1_000,
                 hint: scope.fencing ? max(Int64(fence), 1) : 0, clamp: Int64(scope.hintClamp) * 1_000_000, fenceTTL: fenceTTL,

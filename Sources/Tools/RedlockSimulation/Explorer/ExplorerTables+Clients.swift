@@ -7,7 +7,7 @@ extension ExplorerTables {
         let event = ClientEvent(client: number, action: action, tick: tick)
         if let known = steps[event] { return known }
         var client = clients[number].client
-        var step = client.take(action, at: tick, scope, terms)
+        var step = client.take(action, at: tick, scope, parameters)
         step.next = self.number(of: client, from: event)
         step.numbers = (0..<scope.clients).map { index in
             step.sent.map { message in

@@ -35,9 +35,9 @@ extension ExplorerTables {
         let holder: UInt64? = if case .token(let token)? = lock?.value { renamed(token) } else { nil }
         // A set, because readers with the same expiry have no order.
         let readers = Set(node.readers(of: Explorer.key).map { [renamed($0.token), UInt64($0.expiresAt)] })
-        let line = node.line(for: Explorer.key).map { [renamed($0.token), UInt64($0.aliveUntil), $0.listens ? 1 : 0] }
+        let queue = node.waitQueue(of: Explorer.key).map { [renamed($0.token), UInt64($0.aliveUntil), $0.listens ? 1 : 0] }
         return [
-            holder, lock?.expiresAt, node.keys[.fence(Explorer.key)]?.value, node.startedAt, isAdmitted(node), readers, line,
+            holder, lock?.expiresAt, node.keys[.fence(Explorer.key)]?.value, node.startedAt, isAdmitted(node), readers, queue,
             node.waitQueueExpiries[Explorer.key],
         ]
     }
@@ -83,7 +83,7 @@ extension ExplorerTables {
             case .ok: (.granted, 0)
             case .integer(2) where message.kind == .extend && scope.mutant != .lostKeyIgnored: (.restored, 0)
             case .integer(let value) where value > 0:
-                (.granted, message.kind == .acquire || message.kind == .stand && scope.fencing ? UInt64(value) : 0)
+                (.granted, message.kind == .acquire || message.kind == .enqueue && scope.fencing ? UInt64(value) : 0)
             default: (.refused, 0)
             }
         // A restarted node may have lost the key, so its refusal proves nothing.
@@ -130,12 +130,12 @@ extension ExplorerTables {
         // A release matters only if the node has its token, or a request in flight may still store it.
         let node = nodes[state.nodes[message.node]]
         if node.keys[.lock(Explorer.key)]?.value == .token(message.token) { return true }
-        if node.line(for: Explorer.key).contains(where: { $0.token == message.token }) { return true }
+        if node.waitQueue(of: Explorer.key).contains(where: { $0.token == message.token }) { return true }
         if node.readers(of: Explorer.key).contains(where: { $0.token == message.token }) { return true }
         return state.messages.contains {
             let other = messages[Int($0)]
             return other.node == message.node && other.client == message.client && other.attempt == message.attempt
-                && (other.kind == .acquire || other.kind == .stand || other.kind == .extend)
+                && (other.kind == .acquire || other.kind == .enqueue || other.kind == .extend)
         }
     }
 }

@@ -22,7 +22,7 @@ struct ExplorerState {
 struct ExplorerTables {
     let scope: ExplorerScope
     let symmetry: ExplorerSymmetry
-    let terms: LeaseParameters
+    let parameters: LeaseParameters
 
     struct ClientEntry {
         let client: ExplorerClient
@@ -87,15 +87,15 @@ struct ExplorerTables {
         let drift = DriftBound(
             partsPerMillion: 0, constant: scope.mutant == .noDrift ? .zero : .seconds(Int64(scope.drift)), allowsForSlew: false)
         let ttl = Nanoseconds.seconds(Int64(scope.ttl))
-        var terms = LeaseParameters(quorum: Quorum(nodes: scope.nodes), ttl: ttl, attemptTimeout: ttl)
-        terms.drift = drift
-        terms.giveUpAt = scope.queues ? Explorer.instant(1_000) : nil
-        terms.queues = scope.queues
-        terms.fencing = scope.fencing
+        var parameters = LeaseParameters(quorum: Quorum(nodes: scope.nodes), ttl: ttl, attemptTimeout: ttl)
+        parameters.drift = drift
+        parameters.giveUpAt = scope.queues ? Explorer.instant(1_000) : nil
+        parameters.queues = scope.queues
+        parameters.fencing = scope.fencing
         // Allow a client to renew its queue entry at any time.
-        terms.renewal = .zero
-        terms.restores = false
-        self.terms = terms
+        parameters.renewal = .zero
+        parameters.restores = false
+        self.parameters = parameters
     }
 
     /// Returns the initial state, in which no client has made a request.

@@ -30,7 +30,7 @@ package struct SimulationOptions: Hashable, Sendable {
     /// Whether the last node is the first server under another name.
     package var hasAlias = false
     /// Whether clients lack the ACL permission for the wait queue, and so retry with backoff.
-    package var hasNoLine = false
+    package var hasNoWaitQueue = false
     /// How many processes may run no scripts: the first ones. They have no fencing tokens, and cannot share locks.
     package var scriptless = 0
 
@@ -91,7 +91,7 @@ package struct SimulationOptions: Hashable, Sendable {
 
     /// How long requests wait after the healing. Clients without a wait queue retry after random backoffs, and may fail
     /// many times.
-    var patienceAtEnd: Int64 { 5_000_000_000 + (hasNoLine || scriptless > 0 ? retryCap * 16 : 0) }
+    var patienceAtEnd: Int64 { 5_000_000_000 + (hasNoWaitQueue || scriptless > 0 ? retryCap * 16 : 0) }
 
     /// Whether a holder may rightly lose its lock to another client, after a clock step, a forced release or a flush.
     var mayLoseKeys: Bool { clocksJump || faults.contains(.takeAway) || faults.contains(.flushAll) }
@@ -118,7 +118,7 @@ package struct SimulationOptions: Hashable, Sendable {
         inFlightLimit = random.pick([4096, 4096, 4096, 2, 1])
         lanes = random.pick([1, 1, 2])
         hasAlias = nodes >= 3 && random.chance(1, in: 10)
-        hasNoLine = random.chance(1, in: 4)
+        hasNoWaitQueue = random.chance(1, in: 4)
         delayMin = random.pick([20_000, 50_000, 500_000])
         delayMax = delayMin + random.pick([100_000, 1_000_000, 1_000_000, 10_000_000, maxTTL / 20, maxTTL / 4])
         // Otherwise, most attempts take too long, and little happens.
@@ -265,7 +265,7 @@ extension SimulationOptions {
         clients = 1
         resources = 1
         usesFamily = false
-        hasNoLine = false
+        hasNoWaitQueue = false
         faults = []
         faultCount = 0
         spikeEvery = 0
@@ -298,7 +298,7 @@ extension SimulationOptions: CustomStringConvertible {
             + (spikeEvery > 0 ? ", one in \(spikeEvery) up to \(ms(spike))" : "")
             + ", clocks ±\(gainMax) ppm, nodes apart \(ms(nodeSpread)), hints off \(ms(hintSpread))"
             + (hasAlias ? ", a server with two names" : "") + (inFlightLimit < 4096 ? ", \(inFlightLimit) in flight" : "")
-            + (usesFamily ? ", all kinds of locks" : "") + (hasNoLine ? ", no line" : "")
+            + (usesFamily ? ", all kinds of locks" : "") + (hasNoWaitQueue ? ", no line" : "")
             + (scriptless > 0 ? ", \(scriptless) without scripts" : "")
             + (earlyExpiry ? ", early expiry" : "")
             + (faultyNodes.map { ", faults on \($0) nodes" } ?? "") + (failsInTurn ? ", nodes fail in turn" : "")

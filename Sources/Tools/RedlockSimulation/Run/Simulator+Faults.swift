@@ -15,9 +15,9 @@ extension Simulator {
         let server = servers[fault.node]
         switch fault.kind {
         case .cut, .isolateNode, .isolateProcess, .slow:
-            weather.append(fault)
+            networkFaults.append(fault)
             end(fault) {
-                if let index = self.weather.firstIndex(of: fault) { self.weather.remove(at: index) }
+                if let index = self.networkFaults.firstIndex(of: fault) { self.networkFaults.remove(at: index) }
                 for process in self.processes { self.releaseHeld(process) }
             }
         case .breakConnection: reset(process.connections.filter { $0.node == fault.node })
@@ -202,7 +202,7 @@ extension Simulator {
             return
         }
         kill(process)
-        buried.append(process)
+        deadProcesses.append(process)
         record(.resumed, process: process.index)
         processes[process.index] = startProcess(process.index)
     }
@@ -232,7 +232,7 @@ extension Simulator {
     func calmDown() {
         isCalm = true
         record(.note("calm"))
-        weather = []
+        networkFaults = []
         for server in allServers {
             server.server.complaint = nil
             server.clock.correct(by: 0, at: now)

@@ -12,11 +12,11 @@ extension Simulator {
         if isCalm { return network.between(20_000, 1_000_000) }
         if options.spikeEvery > 0, network.chance(1, in: options.spikeEvery) { return network.between(options.delayMin, options.spike) }
         let delay = network.between(options.delayMin, options.delayMax)
-        return weather.contains { $0.kind == .slow && $0.process == process && $0.node == node } ? delay * 8 : delay
+        return networkFaults.contains { $0.kind == .slow && $0.process == process && $0.node == node } ? delay * 8 : delay
     }
 
     private func isBlocked(_ way: Fault.Direction, _ connection: SimulatedConnection) -> Bool {
-        weather.contains { $0.blocks(way, connection.process.index, connection.node) }
+        networkFaults.contains { $0.blocks(way, connection.process.index, connection.node) }
     }
 
     /// The current primary of a node. In a run with an alias, the last node is a second name for the first server.
@@ -123,7 +123,7 @@ extension Simulator {
         }
         defer { deliver(from: server) }
         let wall = server.clock.reading(at: now)
-        if options.hasNoLine, arguments.count > 1, arguments[1].elementsEqual(LockScripts.enqueue.digest.utf8) {
+        if options.hasNoWaitQueue, arguments.count > 1, arguments[1].elementsEqual(LockScripts.enqueue.digest.utf8) {
             return Array("-NOPERM this user has no permissions to run the 'zadd' command\r\n".utf8)
         }
         if index < options.failoverNodes, let reply = replyAboutTerm(to: arguments, on: server, at: wall) { return reply }

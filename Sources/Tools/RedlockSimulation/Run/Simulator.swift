@@ -36,12 +36,13 @@ final class Simulator: @unchecked Sendable {
     var groups: [WitnessedGroup] = []
     var processes: [SimulatedProcess] = []
     /// The dead processes, whose tasks end when the run is over.
-    var buried: [SimulatedProcess] = []
+    var deadProcesses: [SimulatedProcess] = []
     /// The network faults that are active, which may overlap.
-    var weather: [Fault] = []
+    var networkFaults: [Fault] = []
     var network: PRNG
     var work: PRNG
-    private var births: PRNG
+    /// Draws the properties of each new server and process, such as its clock.
+    private var machineTraits: PRNG
     var leaseCount = 0
     var taskCount = 0
     /// The tokens that attempts have used. `tookBack` has those whose rollback or release has begun.
@@ -72,20 +73,21 @@ final class Simulator: @unchecked Sendable {
         var random = PRNG(seed: simulation.seed)
         network = random.fork()
         work = random.fork()
-        births = random.fork()
+        machineTraits = random.fork()
         for number in 0..<options.nodes {
             let clock = SimulatedClock(
-                offset: Self.epoch + births.between(0, options.nodeSpread), gain: births.between(-options.gainMax, options.gainMax))
+                offset: Self.epoch + machineTraits.between(0, options.nodeSpread),
+                gain: machineTraits.between(-options.gainMax, options.gainMax))
             // Up for long, so that nobody begins in quarantine.
             let startedAt = clock.reading(at: 0) - options.quarantine * 2 - .seconds(10)
             var node = SimulatedNode(startedAt: startedAt)
-            node.expiresEarlyBy = options.earlyExpiry && births.chance(1, in: 2) ? 1 : 0
+            node.expiresEarlyBy = options.earlyExpiry && machineTraits.chance(1, in: 2) ? 1 : 0
             let server = SimulatedServer(node, number: number, clock: clock)
             if mutant == .quarantineShortByASecond { server.server.overstatedUptime = 1 }
             servers.append(server)
         }
-        for number in 0..<options.failoverNodes { addStandby(to: number, drawing: &births) }
-        for number in 0..<options.failoverNodes where options.deployment.witnesses > 0 { addWitnesses(to: number, drawing: &births) }
+        for number in 0..<options.failoverNodes { addStandby(to: number, drawing: &machineTraits) }
+        for number in 0..<options.failoverNodes where options.deployment.witnesses > 0 { addWitnesses(to: number, drawing: &machineTraits) }
         for fault in faults where fault.kind == .arrive { servers[fault.node].isUp = false }
     }
 
@@ -145,8 +147,8 @@ final class Simulator: @unchecked Sendable {
     /// How far apart two requests must be for the wait queue to serve them in order; nil if no order is promised.
     var orderTolerance: Nanoseconds? {
         // Clients that still connect ask the nodes late. Of several tasks of one client, only the first one is in the wait queue.
-        let isOneLine = options.clients == 1 && !options.hasNoLine && !options.usesFamily && options.scriptless == 0
-        let isOrderly = isOneLine && isQuiet && now > 1_000_000_000
+        let isOneQueue = options.clients == 1 && !options.hasNoWaitQueue && !options.usesFamily && options.scriptless == 0
+        let isOrderly = isOneQueue && isQuiet && now > 1_000_000_000
         // Clients know the nodes' clocks to within a round trip, and their requests need one. An exact reading is kept for long, while the clocks
         // drift apart.
         let drift = Nanoseconds(options.gainMax * 2 * (now / 1_000_000))
@@ -154,7 +156,7 @@ final class Simulator: @unchecked Sendable {
     }
 
     func startProcess(_ index: Int) -> SimulatedProcess {
-        let process = SimulatedProcess(self, index: index, drawing: &births)
+        let process = SimulatedProcess(self, index: index, drawing: &machineTraits)
         queue.push(at: now, in: process) {
             process.start()
             for _ in 0..<self.options.clients { process.run { await SimulatedClient(simulator: self, process: $0).run() } }
@@ -212,7 +214,7 @@ final class Simulator: @unchecked Sendable {
 
     /// Ends the tasks of all processes, so that nothing stays in memory.
     private func bury() {
-        for process in buried + processes {
+        for process in deadProcesses + processes {
             process.isAlive = true
             process.pausedSince = nil
             for client in process.clients.values { client.cancel() }
@@ -222,13 +224,13 @@ final class Simulator: @unchecked Sendable {
             process.run { await $0.redlock?.shutdown() }
         }
         for _ in 0..<1_000_000 {
-            let isBusy = (buried + processes).contains { !$0.clients.isEmpty }
+            let isBusy = (deadProcesses + processes).contains { !$0.clients.isEmpty }
             // Connections are closed at once, but only after this. Until then, they and their clients keep each other.
             guard let event = queue.pop(), isBusy || event.time <= now else { break }
             now = max(now, event.time)
             event.body()
         }
-        for process in buried + processes { process.end() }
+        for process in deadProcesses + processes { process.end() }
         queue = EventQueue()
     }
 }
