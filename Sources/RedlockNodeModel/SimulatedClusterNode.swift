@@ -2,8 +2,7 @@ package import RedlockNode
 
 /// A model of what one node of a Redis Cluster knows about all of them, and of its replies (`cluster.c`). A pure value.
 ///
-/// Whoever simulates the Cluster decides when each node learns of a change. `WitnessContractTests` compares the model with
-/// a real Cluster.
+/// The simulator decides when each node learns of a change. `WitnessContractTests` compares the model with a real Cluster.
 package struct SimulatedClusterNode: Sendable {
     /// The values of `cluster-preferred-endpoint-type`: what `CLUSTER SLOTS` and `MOVED` tell clients to connect to.
     package enum PreferredEndpoint: String, Sendable, CaseIterable {

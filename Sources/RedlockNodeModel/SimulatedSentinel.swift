@@ -2,8 +2,8 @@ package import RedlockNode
 
 /// A model of what one Sentinel knows about the primary that it monitors, and of its replies (`sentinel.c`). A pure value.
 ///
-/// Whoever simulates the group decides when each Sentinel learns of a failover. `WitnessContractTests` compares the model
-/// with real Sentinels.
+/// The simulator decides when each Sentinel learns of a failover. `WitnessContractTests` compares the model with real
+/// Sentinels.
 package struct SimulatedSentinel: Sendable {
     /// The address of a server, as a Sentinel announces it.
     package struct Address: Hashable, Sendable {

@@ -13,29 +13,8 @@ extension RedlockConfiguration {
     /// With this scope, the environment variables are those of the `redlock` command: `REDLOCK_NODES`,
     /// `REDLOCK_PASSWORD`, `REDLOCK_MAX_TTL` and so on.
     ///
-    /// ## Configuration keys
-    ///
-    /// - `nodes` (string array, required, secret): the URLs, see ``Node/init(url:)``.
-    /// - `user`, `password` (string, optional, secret): the login for all nodes whose URL has none.
-    /// - `tls.ca`, `tls.cert`, `tls.key`, `tls.server-name`, `tls.min-version` (string, optional): TLS options for all
-    ///   nodes. Options in a node's URL take precedence.
-    /// - `sentinel.user`, `sentinel.password`, `sentinel.tls.ca` and so on: the same for the nodes' Sentinels.
-    /// - `failover` (duration, optional, default: none): see ``failover``.
-    /// - `max-ttl` (duration, optional, default: `60s`): see ``maxTTL``. Write durations like `500ms`, `10s`, `1.5s`,
-    ///   `2m` or `1h`.
-    /// - `prefix` (string, optional, default: empty): see ``keyPrefix``.
-    /// - `drift` (number, optional, default: `0.01`): see ``driftFactor``.
-    /// - `quarantine` (bool, optional, default: `true`): see ``quarantinesRestartedNodes``.
-    /// - `timeout` (duration, optional, default: `1s`): see ``Connection/timeout``.
-    /// - `attempt-timeout` (duration, optional, default: `500ms`): see ``attemptTimeout``.
-    /// - `waiting` (duration, optional, default: `10s`): see ``waiting``.
-    /// - `waiting-for-nodes` (duration, optional, default: as `waiting`): see ``waitingForNodes``.
-    /// - `wait-for-release` (bool, optional, default: `true`): see ``waitsForRelease``.
-    /// - `wait-through-shutdown` (bool, optional, default: `false`): see ``waitsThroughShutdown``.
-    /// - `fencing` (bool, optional, default: `true`): see ``fencing``.
-    /// - `scripts` (bool, optional, default: `true`): see ``usesScripts``.
-    /// - `holder-name` (string, optional, default: none): see ``holderName``.
-    /// - `lanes` (int, optional, default: `1`): see ``lanes``.
+    /// <doc:ChoosingSettings#All-settings> lists the keys. Only `nodes`, a list of URLs, is required. That list and the
+    /// logins are read as secrets.
     ///
     /// - Parameter configReader: The source of the keys. Values are read once, so later changes have no effect.
     /// - Throws: ``RedlockError`` with `invalidConfiguration` if a value cannot be used. The message names the key, and

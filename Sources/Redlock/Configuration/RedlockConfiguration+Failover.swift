@@ -5,8 +5,8 @@ extension RedlockConfiguration {
     /// The key prefix for a Cluster if the user has set none. Its hash tag puts all keys of all locks into one slot.
     package static let defaultClusterPrefix = "{redlock}"
 
-    /// Copies the `failover` delay to the nodes that need one, and chooses the key prefix for a Redis Cluster.
-    /// Throws if a failover node lacks what it requires, such as scripts or the restart quarantine.
+    /// Copies the `failover` delay to the nodes that need one, and chooses the key prefix for a Redis Cluster. Throws
+    /// if a node that fails over lacks what it requires, such as scripts or the restart quarantine.
     package mutating func applyFailover(to endpoints: inout [NodeEndpoint]) throws(RedlockError) {
         let delay = failover.map { Nanoseconds($0) }
         if let delay, !(Nanoseconds.zero...NodeEndpoint.Failover.longestDelay).contains(delay) {
@@ -38,7 +38,7 @@ extension RedlockConfiguration {
     /// Makes sure that the key prefix has a hash tag if a node is a Cluster, because a script can use only keys of one slot.
     private mutating func requireHashTag(for endpoints: [NodeEndpoint]) throws(RedlockError) {
         guard endpoints.contains(where: \.isCluster), ClusterSlots.hashTag(in: keyPrefix.utf8) == nil else { return }
-        // With other nodes in the list, a default would silently rename the keys that earlier clients lock on them.
+        // With other nodes in the list, a default would silently rename the keys that clients without the Cluster lock on them.
         guard keyPrefix.isEmpty, endpoints.allSatisfy(\.isCluster) else {
             throw RedlockError(
                 .invalidConfiguration,

@@ -9,32 +9,19 @@ extension RedlockConfiguration {
     /// }
     /// ```
     ///
-    /// A string literal with a URL can stand wherever a node is expected. Creating a node never throws: `Redlock.init`
-    /// reports an invalid address or URL.
+    /// A string literal with a URL can be used wherever a node is expected. Creating a node never throws:
+    /// `Redlock.init` reports an invalid address or URL.
     public struct Node: Sendable {
         /// The parsed address and login, or the reason why they are invalid, which `Redlock.init` reports.
         package var endpoint: Result<NodeEndpoint, NodeEndpointError>
 
         /// Creates a node from a URL.
         ///
-        /// - Parameter url: A URL in one of these forms:
-        ///   - `redis://[user:password@]host[:port][/db]` for plain TCP.
-        ///   - `rediss://…` for TLS, with the optional query items `ca=FILE`, `cert=FILE&key=FILE`, `servername=NAME`,
-        ///     and `tls=1.3` to allow only that version. `insecure=true` turns the verification of the certificate off.
-        ///   - `redis+unix:///path[?db=N]` for a Unix domain socket.
-        ///   - `redis://…?failover=20s` for one address whose server can change, as with a managed service. The time, in
-        ///     `ms`, `s`, `m` or `h`, is how long the address may still lead to a former primary: see
-        ///     ``RedlockConfiguration/failover``.
-        ///   - `redis+sentinel://[user:password@]host,host,host/name[/db]` for the primary that these Sentinels monitor
-        ///     as `name`. Their port is 26379 by default. The login is for the primary, and the query items
-        ///     `sentinel_username` and `sentinel_password` are for the Sentinels. So are `sentinel_tls=true`,
-        ///     `sentinel_tls=false`, and each TLS item with `sentinel_` before its name.
-        ///   - `redis+cluster://[user:password@]host,host,host` for a Redis Cluster.
+        /// <doc:YourRedis> says which kind of URL is safe for a deployment, and <doc:ChoosingSettings#URLs> lists all forms
+        /// and parameters.
         ///
-        ///   `rediss+sentinel://` and `rediss+cluster://` use TLS. A majority of the listed hosts must agree on the
-        ///   primary, so list the same 3 to 16 hosts in all clients. Locks on fewer hosts need `failover=`.
-        ///
-        ///   The spellings of other Redis clients are accepted too: see <doc:ChoosingSettings#URLs>.
+        /// - Parameter url: A URL such as `redis://host:6379`, `rediss://host?failover=20s`,
+        ///   `redis+sentinel://s1,s2,s3/name` or `redis+cluster://n1,n2,n3`.
         public init(url: String) {
             endpoint = Result { () throws(NodeEndpointError) in try NodeEndpoint(url) }
         }

@@ -56,7 +56,7 @@ public struct RedlockConfiguration: Sendable {
     /// The nodes that vote on locks: independent Redis or Valkey servers, or primaries that fail over. There may be up
     /// to 32.
     ///
-    /// ``Node/init(url:)`` lists the forms of a URL.
+    /// <doc:YourRedis> says which URL to write.
     public var nodes: [Node]
 
     /// The text that is put before each resource name to form its key on the nodes: at most 1024 bytes.
@@ -196,8 +196,8 @@ public struct RedlockConfiguration: Sendable {
         package var longestSilence: Duration = .seconds(5)
         /// How many requests for new locks may be unanswered at one node.
         ///
-        /// Extensions have four times this capacity, so new requests never crowd them out. The limit bounds the memory
-        /// that a frozen node costs to a few MiB, plus the lengths of the keys.
+        /// Extensions have four times this capacity, so new requests never crowd them out. The limit also bounds the
+        /// memory that a frozen node costs.
         package var requestLimit: Int = 4096
         /// The client's name in the server's `CLIENT LIST`: 1 to 128 ASCII characters without spaces. `redlock` by
         /// default.

@@ -16,7 +16,7 @@ struct ValidatedConfiguration: Sendable {
     /// The backoff between attempts to acquire a lock.
     let retry: RetrySchedule
     let fences: FencingParameters
-    /// The settings on which all clients of the same locks must agree, for comparison with other clients.
+    /// The settings to compare with those of other clients.
     let sharedSettings: SharedSettings
     /// The options for each `NodeClient`.
     let client: NodeClientOptions
@@ -35,7 +35,7 @@ struct ValidatedConfiguration: Sendable {
         quorum = Quorum(nodes: endpoints.count)
         try Self.require(
             settings.keyPrefix.utf8.count <= 1024, "keyPrefix has \(settings.keyPrefix.utf8.count) bytes; at most 1024 are allowed")
-        // A suspicious prefix is rejected and not cleaned up, which would lock other keys than earlier versions do.
+        // A suspicious prefix is rejected, because cleaning it up would lock other keys than a client that uses it as written.
         if let fault = settings.keyPrefix.faultInCode { throw Self.invalid("keyPrefix \(fault)") }
 
         try Self.require(
@@ -267,7 +267,7 @@ extension RedlockConfiguration {
     /// The handshake for new connections, which depends on whether the client may use scripts.
     package var handshakeKind: NodeClientOptions.HandshakeKind { usesScripts ? .full : .withoutScripts(prefix: keyPrefix) }
 
-    /// The settings on which all clients of the same locks must agree, for a client with these nodes.
+    /// The `SharedSettings` of a client with these nodes.
     package func sharedSettings(of nodes: [NodeEndpoint]) -> SharedSettings {
         SharedSettings(
             maxTTL: Nanoseconds(maxTTL), drift: drift, nodes: nodes, prefix: keyPrefix, quarantines: quarantinesRestartedNodes)

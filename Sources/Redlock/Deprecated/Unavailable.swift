@@ -9,25 +9,23 @@
 // valid call can resolve to it.
 
 extension Redlock {
-    /// An unavailable method that makes the compiler tell callers of `lock` to use `acquire`.
+    /// The hint that `lock` is called `acquire`.
     @available(*, unavailable, renamed: "acquire(_:)")
     public func lock(_ resource: String) async throws(RedlockError) -> Lease { fatalError() }
 
-    /// An unavailable initializer that makes the compiler tell callers to pass the ttl to `withLock` or `acquire`,
-    /// and not to the client.
+    /// The hint that the ttl belongs to `withLock` or `acquire`, and not to the client.
     @available(*, unavailable, message: "use Redlock(nodes:), and give the ttl to withLock or acquire")
     public convenience init(nodes: [String], ttl: Duration) throws(RedlockError) { fatalError() }
 }
 
 extension RedlockError {
-    /// An unavailable error code that makes the compiler tell callers that a wait which times out throws
-    /// `contended` or `unreachable`, depending on the cause.
+    /// The hint that a wait which times out throws `contended` or `unreachable`, depending on the cause.
     @available(*, unavailable, message: "use .contended if another client has the lock, and .unreachable if too few nodes answer")
     public static var timedOut: Code { fatalError() }
 }
 
 extension Redlock {
-    /// An unavailable method that makes the compiler tell callers of `withLock` that `timeout` is called `waiting`.
+    /// The hint that the `timeout` of `withLock` is called `waiting`.
     @available(*, unavailable, message: "use waiting: to limit the wait, and ttl: for how long a lock outlives its holder")
     public func withLock<Result>(
         _ resource: some Collection, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -44,8 +42,7 @@ extension Redlock {
         _ body: (()) async throws -> Result
     ) async throws -> Result { fatalError() }
 
-    /// An unavailable method that makes the compiler tell callers of `withUninterruptedLock` that `timeout` is called
-    /// `waiting`.
+    /// The hint that the `timeout` of `withUninterruptedLock` is called `waiting`.
     @available(*, unavailable, message: "use waiting: to limit the wait, and ttl: for how long a lock outlives its holder")
     public func withUninterruptedLock<Result>(
         _ resource: some Collection, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -62,7 +59,7 @@ extension Redlock {
         _ body: (()) async throws -> Result
     ) async throws -> Result { fatalError() }
 
-    /// An unavailable method that makes the compiler tell callers that `withLockIfAvailable` does not wait.
+    /// The hint that `withLockIfAvailable` does not wait.
     @available(*, unavailable, message: "this call does not wait; use withLock with waiting:, and catch RedlockError.contended")
     @discardableResult
     public func withLockIfAvailable<Result>(
@@ -80,21 +77,21 @@ extension Redlock {
         _ body: (()) async throws -> Result
     ) async throws -> Result? { fatalError() }
 
-    /// An unavailable method that makes the compiler tell callers of `acquire` that `timeout` is called `waiting`.
+    /// The hint that the `timeout` of `acquire` is called `waiting`.
     @available(*, unavailable, message: "use waiting: to limit the wait, and ttl: for how long a lock outlives its holder")
     public func acquire(
         _ resource: some Collection, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         timeout: Duration, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Lease { fatalError() }
 
-    /// An unavailable method that makes the compiler tell callers that `tryAcquire` does not wait.
+    /// The hint that `tryAcquire` does not wait.
     @available(*, unavailable, message: "this call does not wait; use acquire with waiting:, and catch RedlockError.contended")
     public func tryAcquire(
         _ resource: some Collection, _ mode: LockMode = .exclusive, ttl: Duration? = nil,
         timeout: Duration, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Lease? { fatalError() }
 
-    /// An unavailable method that makes the compiler tell callers of `tryWithLock` to use `withLockIfAvailable`.
+    /// The hint that `tryWithLock` is called `withLockIfAvailable`.
     @available(*, unavailable, message: "use withLockIfAvailable, which returns nil at once if the lock has a holder")
     @discardableResult
     public func tryWithLock<Result>(
@@ -112,7 +109,7 @@ extension Redlock {
         _ body: (()) async throws -> Result
     ) async throws -> Result? { fatalError() }
 
-    /// An unavailable method that makes the compiler tell callers of `withLocks` to use `withLock` with a list.
+    /// The hint that `withLock` takes a list, in place of `withLocks`.
     @available(*, unavailable, message: "use withLock, which also takes an array of resources")
     public func withLocks<Result>(
         _ resources: some Collection, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -129,8 +126,8 @@ extension Redlock {
         _ body: (()) async throws -> Result
     ) async throws -> Result { fatalError() }
 
-    /// An unavailable method that makes the compiler tell callers of `withSemaphore` to use `withPermit`. Without
-    /// the unlabeled `count`, Swift 6.3 fails to produce a diagnostic for labels other than `permits`.
+    /// The hint that `withSemaphore` is called `withPermit`. Without the unlabeled `count`, Swift 6.3 fails to produce
+    /// a diagnostic for labels other than `permits`.
     @available(*, unavailable, message: "use semaphore(name, permits: count).withPermit { … }")
     public func withSemaphore<Result>(
         _ name: String, _ count: Int = 1, permits: Int = 1, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -147,7 +144,7 @@ extension Redlock {
 }
 
 extension RedlockSemaphore {
-    /// An unavailable method that makes the compiler tell callers of `withPermit` that `timeout` is called `waiting`.
+    /// The hint that the `timeout` of `withPermit` is called `waiting`.
     @available(*, unavailable, message: "use waiting: to limit the wait, and ttl: for how long a lock outlives its holder")
     public func withPermit<Result>(
         ttl: Duration? = nil, waiting: Duration? = nil, timeout: Duration, options: LeaseOptions = .extending,
@@ -162,7 +159,7 @@ extension RedlockSemaphore {
         _ body: (()) async throws -> Result
     ) async throws -> Result { fatalError() }
 
-    /// An unavailable method that makes the compiler tell callers of `acquire` that `timeout` is called `waiting`.
+    /// The hint that the `timeout` of `acquire` is called `waiting`.
     @available(*, unavailable, message: "use waiting: to limit the wait, and ttl: for how long a lock outlives its holder")
     public func acquire(
         ttl: Duration? = nil, waiting: Duration? = nil, timeout: Duration, options: LeaseOptions? = nil
@@ -170,7 +167,7 @@ extension RedlockSemaphore {
 }
 
 extension Lease {
-    /// An unavailable property that makes the compiler tell users of `token` to use `fencingToken`.
+    /// The hint that `token` is called `fencingToken`.
     @available(*, unavailable, renamed: "fencingToken")
     public var token: UInt64 { fatalError() }
 }

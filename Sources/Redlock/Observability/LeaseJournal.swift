@@ -14,8 +14,7 @@ final class LeaseJournal: Sendable {
     /// node's vote, or `handover` when a node hands the lock to this waiting request.
     typealias Entry = (event: String, node: NodeID?, vote: Vote?, at: Instant)
 
-    /// The most events that are recorded for the tracing span of one lock request. A long wait has thousands of
-    /// events, and the first ones explain enough.
+    /// The most events that a journal keeps. A long wait has thousands, and the first ones explain enough.
     private static let maximumEntries = 128
 
     #if Services || Tracing
@@ -25,7 +24,7 @@ final class LeaseJournal: Sendable {
 
     private let storage = Mutex<[Entry]>([])
 
-    /// Records an event for the lock request's tracing span, unless the maximum number of events has been reached.
+    /// Records an event, unless the journal is full.
     func note(_ event: String, _ node: NodeID? = nil, _ vote: Vote? = nil, at now: Instant) {
         storage.withLock { entries in
             guard entries.count < Self.maximumEntries else { return }

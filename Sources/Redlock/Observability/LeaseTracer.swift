@@ -12,8 +12,7 @@ final class LeaseTracer: Sendable {
     private let tracer: any Tracer
     private let nodeURLs: [String]
 
-    /// Creates a `LeaseTracer` that uses the process's global tracer. Returns nil if the process has not
-    /// bootstrapped one.
+    /// Creates a tracer from the process's global one. Returns nil if the process has not bootstrapped one.
     init?(nodes endpoints: [NodeEndpoint]) {
         tracer = InstrumentationSystem.tracer
         guard !(tracer is NoOpTracer) else { return nil }
@@ -53,8 +52,7 @@ final class LeaseTracer: Sendable {
         now - min(UInt64(max(age.count, 0)), now)
     }
 
-    /// Adds the events that were recorded for a lock request to its tracing span, with their times converted to the
-    /// tracer's wall clock.
+    /// Adds the events of the record's `LeaseJournal` to `span`, with their times converted to the tracer's wall clock.
     private func addEvents(of record: LeaseRecord, to span: any Span) {
         let now = record.coordinator.environment.now()
         let wallClockNow = DefaultTracerClock.now.nanosecondsSinceEpoch

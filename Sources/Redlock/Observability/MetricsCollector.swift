@@ -10,7 +10,7 @@ import Synchronization
 ///
 /// Only the coordinator's event loop touches the buffer, hence `@unchecked Sendable`.
 final class MetricsCollector: @unchecked Sendable {
-    /// The buffered metrics events are sent to the backend early each time this many more have accumulated.
+    /// The buffer is flushed early each time this many more events have accumulated.
     private static let flushThreshold = 8_192
     /// The most events that are buffered while the backend blocks. Further events are dropped.
     private static let capacity = 65_536
@@ -71,8 +71,8 @@ final class MetricsCollector: @unchecked Sendable {
         flush(isLast: true)
     }
 
-    /// Passes the buffered metrics to the backend, on a separate queue. If the backend is still busy with the
-    /// previous report, they stay buffered for the next one, unless this report is the last.
+    /// Passes the buffer to the backend, on a separate queue. If the backend is still busy with the previous report,
+    /// the events stay for the next one, unless this report is the last.
     private func flush(isLast: Bool = false) {
         let wasBusy = isBackendBusy.exchange(true, ordering: .acquiring)
         guard !wasBusy || isLast else { return }

@@ -25,8 +25,7 @@ package struct LockKey: Sendable {
     /// the former holder's extensions do not restore the lock.
     package static let forcedReleasePrefix: StaticString = "redlock.broken:"
 
-    /// The key of a server's admission marker, which names a server process that may vote without a quarantine. Each
-    /// server has one, whatever the key prefix.
+    /// The key of a server's `AdmissionMark`. Each server has one, whatever the key prefix.
     package static let admittedName: StaticString = "redlock.admitted"
 
     /// The error message for a lock name that has a reserved prefix.
@@ -75,7 +74,7 @@ extension LockKey: Hashable {
 }
 
 extension UnsafeBufferPointer<UInt8> {
-    /// Compares two buffers. `elementsEqual` would need more than twice the instructions.
+    /// Compares two buffers at once. `elementsEqual` would compare byte by byte.
     package func hasSameBytes(as other: Self) -> Bool {
         count == other.count && indices.allSatisfy { self[$0] == other[$0] }
     }

@@ -13,7 +13,7 @@ package struct LockToken: Hashable, Sendable {
     /// The length of a token on the wire, in bytes.
     @inlinable package static var wireLength: Int { 32 }
 
-    /// Writes the lock token as 32 hexadecimal digits into the first `wireLength` bytes of `memory`.
+    /// Writes the token's wire form into the first `wireLength` bytes of `memory`.
     @inlinable
     package func writeWireForm(to memory: UnsafeMutableRawBufferPointer) {
         memory.storeBytes(of: Self.digits(UInt32(truncatingIfNeeded: high >> 32)), toByteOffset: 0, as: UInt64.self)
@@ -22,8 +22,8 @@ package struct LockToken: Hashable, Sendable {
         memory.storeBytes(of: Self.digits(UInt32(truncatingIfNeeded: low)), toByteOffset: 24, as: UInt64.self)
     }
 
-    /// Formats 32 bits as eight hexadecimal ASCII digits packed into one word. Formatting digit by digit would take a
-    /// twentieth of the coordinator's time.
+    /// Formats 32 bits as eight hexadecimal ASCII digits packed into one word. Every request has a token, so formatting
+    /// digit by digit would show in the coordinator's time.
     @inlinable package static func digits(_ half: UInt32) -> UInt64 {
         // Splits each byte into two, and each of those into one digit, the first digit lowest.
         var word = UInt64(half.byteSwapped)
@@ -41,7 +41,7 @@ extension LockToken: CustomStringConvertible, CustomDebugStringConvertible, Cust
     package var debugDescription: String { description }
     package var customMirror: Mirror { Mirror(self, children: []) }
 
-    /// The lock token as 32 hexadecimal digits, for tests and tools that compare it with what a node stores.
+    /// The token as a node stores it, for tests and tools.
     package var wireForm: String {
         withUnsafeTemporaryAllocation(byteCount: Self.wireLength, alignment: 8) { memory in
             writeWireForm(to: memory)

@@ -3,7 +3,7 @@
 /// Nodes compare the whole value, so the name never decides who holds a lock. Values of other libraries have another form and no
 /// name.
 package struct LockValue: Hashable, Sendable {
-    /// The token part of the value. Whoever knows it can release the lock, so it must never be shown.
+    /// The token part of the value. Anyone who knows it can release the lock, so it must never be shown.
     package let token: ArraySlice<UInt8>
     /// The holder's name. Anyone can write anything here, so escape it before showing it.
     package let name: String?

@@ -17,8 +17,7 @@ package struct NodeAvailability: Hashable, Sendable {
     /// When the current outage began, during which too few nodes can vote; nil if there is none.
     package var outageSince: Instant?
 
-    /// Creates a `NodeAvailability` in which the given nodes accept every kind of request, and the other nodes
-    /// accept none.
+    /// Creates an availability in which `nodes` accept every kind of request, and the others none.
     package init(_ nodes: NodeSet) {
         canAttempt = nodes
         reachable = nodes

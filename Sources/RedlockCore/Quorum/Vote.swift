@@ -8,7 +8,7 @@ package enum Vote: Hashable, Sendable {
     case refused
     /// The node answered with an error. It may still have stored our key.
     case failed
-    /// The node is quarantined, so no client counts its vote. It may have stored our key.
+    /// The node is quarantined or paused, so no client counts its vote. It may have stored our key.
     case ignored
     /// The node did not answer, or the connection broke. It may execute the request, even later.
     case unknown

@@ -6,8 +6,7 @@ package struct RoundID: Hashable, Sendable {
 
     package var next: RoundID { RoundID(number &+ 1) }
 
-    /// Whether this request ID was allocated before `other`. Uses serial number arithmetic, because the IDs wrap
-    /// around.
+    /// Whether this round began before `other`. Uses serial number arithmetic, because the IDs wrap around.
     func isBefore(_ other: RoundID) -> Bool { Int32(bitPattern: number &- other.number) < 0 }
 }
 
@@ -26,7 +25,7 @@ package struct VotingRound: Hashable, Sendable {
     package private(set) var refused = NodeSet.empty
     package private(set) var failed = NodeSet.empty
     package private(set) var unknown = NodeSet.empty
-    /// The nodes that count as `failed` because they are quarantined, so that no client counts their votes.
+    /// The nodes that count as `failed` because their vote was `Vote.ignored`.
     package private(set) var ignored = NodeSet.empty
 
     package let id: RoundID
@@ -65,8 +64,8 @@ package struct VotingRound: Hashable, Sendable {
     /// without queueing it.
     package var mayHold: NodeSet { isInWaitQueue ? asked : asked.subtracting(refused) }
 
-    /// Whether so many nodes are down or have answered with errors that no quorum can vote on this request. If the
-    /// request failed although this is false, other clients' keys were in its way.
+    /// Whether so many nodes are down or have answered with errors that no quorum can vote in this round. If the round
+    /// was lost although this is false, other clients' keys were in its way.
     package var isOutage: Bool { quorum.nodes - granted.count - refused.count - outstanding.count > quorum.spare }
 
     package mutating func record(_ vote: Vote, from node: NodeID) {
@@ -101,8 +100,7 @@ package struct VotingRound: Hashable, Sendable {
     /// Whether the missing answers can still complete a quorum of refusals.
     package var mayBeRefusedByQuorum: Bool { refused.count + outstanding.count >= quorum.needed }
 
-    /// Ends the wait for votes on a request whose deadline has come. Nodes that have not answered count as
-    /// `unknown`.
+    /// Ends the round at its deadline. Nodes that have not answered count as `unknown`.
     package mutating func close() {
         unknown = unknown.union(outstanding)
     }

@@ -10,9 +10,8 @@
 package struct DriftBound: Hashable, Sendable {
     package var partsPerMillion: Int64
     package var constant: Nanoseconds
-    /// Whether the drift allowance includes a thirteenth of the ttl for slewing, in which a time daemon corrects a
-    /// clock by running it fast. False only in models that count time in coarse whole units; no client can turn it
-    /// off.
+    /// Whether the allowance includes the thirteenth for slewing. False only in models that count time in coarse whole
+    /// units; no client can turn it off.
     package var allowsForSlew: Bool
 
     package init(partsPerMillion: Int64 = 10_000, constant: Nanoseconds = .milliseconds(2), allowsForSlew: Bool = true) {
@@ -33,12 +32,10 @@ package struct DriftBound: Hashable, Sendable {
         return Nanoseconds(millions) * partsPerMillion + Nanoseconds((rest * partsPerMillion + 999_999) / 1_000_000) + constant
     }
 
-    /// How much a node's clock may gain or lose on the client's during `span` without jumping: by drift, and by a
-    /// time daemon that corrects it gradually (slewing).
+    /// How much a node's clock may gain or lose on the client's during `span`, by drift and slewing.
     package func divergence(over span: Nanoseconds) -> Nanoseconds { drift(over: span) + slew(span, dividedBy: 12) }
 
-    /// How much of `ttl` a lease gives up because a node's clock may run fast: by drift, or while a time daemon
-    /// corrects it gradually (Protocol.md, C1 and C1b).
+    /// How much of `ttl` a lease gives up for drift and slewing (C1, C1b).
     package func allowance(for ttl: Nanoseconds) -> Nanoseconds { drift(over: ttl) + slew(ttl, dividedBy: 13) }
 
     /// How long a lease of `ttl` is valid, counted from its request.

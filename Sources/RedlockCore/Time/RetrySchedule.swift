@@ -49,7 +49,7 @@ extension Nanoseconds {
 
 /// A small seeded pseudo-random generator (SplitMix64) for spreading retries.
 ///
-/// Its output is predictable, so it must never be used for lock tokens.
+/// The output is predictable, so it must never be used for lock tokens.
 package struct Jitter: Hashable, Sendable {
     package var state: UInt64
 

@@ -3,30 +3,26 @@ package import RedlockCore
 
 /// The lock requests that a coordinator produces in one pass on its event loop, encoded once for all nodes.
 ///
-/// Consecutive requests to the same set of nodes form a *run*, and each node is sent its runs in order. Usually
-/// all requests go to all nodes. One write for each command would cost 6 to 8 times the CPU.
+/// Consecutive requests to the same set of nodes form a *run*, and each node is sent its runs in order. Usually all
+/// requests go to all nodes. One write for each command would spend most of the CPU time in system calls.
 ///
-/// Each request is stored with its `NodeTicket`, the record that says how to interpret the reply. So the
-/// replies that a connection expects always match the bytes it wrote.
+/// Each request is stored with its `NodeTicket`, so the replies that a connection expects always match the bytes it wrote.
 package struct CommandBatch {
     /// Consecutive requests of a batch that go to the same nodes.
     package struct Run {
         package let nodes: NodeSet
         /// The position of the encoded requests in the batch's `buffer`.
         package var bytes: Range<Int>
-        /// The range of the batch's `tickets` that holds the records of these requests, in the order in which the
-        /// requests are encoded.
+        /// The position of the run's tickets in the batch's `tickets`, which are in the order of the requests.
         package var tickets: Range<Int>
-        /// Whether any of these consecutive requests is a step in acquiring a new lock.
+        /// Whether any request of the run is a step in acquiring a new lock.
         var hasAcquisitions = false
-        /// The offset in the batch's buffer at which the `TIME` command after these requests ends, or 0 if none follows
-        /// them.
+        /// Where the `TIME` behind the run ends in the buffer; 0 if none follows.
         var timeCommandEnd = 0
-        /// The offset in the batch's buffer at which the `INFO replication` command after these requests and their
-        /// `TIME` ends, or 0 if none follows them.
+        /// Where the `INFO replication` behind that `TIME` ends in the buffer; 0 if none follows.
         var roleCommandEnd = 0
-        /// Whether this group of consecutive requests has reached its size limit. A full group is flushed by itself, so
-        /// that the server works on it while the client writes the next one.
+        /// Whether the run has reached its size limit. A full run is flushed by itself, so that the server works on it
+        /// while the client writes the next one.
         var isFull: Bool { tickets.count >= Self.requestLimit }
 
         private static let requestLimit = 256
@@ -35,8 +31,7 @@ package struct CommandBatch {
     package private(set) var buffer: ByteBuffer
     package private(set) var runs: [Run] = []
     package private(set) var tickets: [NodeTicket] = []
-    /// The bytes that are appended to every lock token that is sent to a node: a space and the holder's name, or
-    /// nothing if the holder has no name.
+    /// The `LockValue.suffix` that follows every token.
     private let suffix: [UInt8]
     private let usesScripts: Bool
 
@@ -54,11 +49,9 @@ package struct CommandBatch {
 
     package var isEmpty: Bool { runs.isEmpty }
 
-    /// Appends `TIME` and `INFO replication` after the batch's last group of requests, if that group acquires
-    /// locks.
+    /// Appends `TIME` and `INFO replication` to the last run, if that run acquires locks.
     ///
-    /// A grant counts only after the node's clock and role are verified (Protocol.md#votes). Without these commands
-    /// in the batch, each connection would need another write for them.
+    /// `VoteVerifier` needs their replies. Without these commands in the batch, each connection would need another write.
     package mutating func end() {
         guard let last = runs.indices.last, runs[last].hasAcquisitions, runs[last].timeCommandEnd == 0 else { return }
         buffer.writeBytes(Self.clock)
@@ -243,8 +236,8 @@ package struct CommandBatch {
         }
     }
 
-    /// Appends one command of at most `capacity` bytes to the batch. It joins the last group of requests, or starts
-    /// a new group if that one is full or goes to other nodes.
+    /// Appends one command of at most `capacity` bytes. It joins the last run, or starts a new one if that is full or
+    /// goes to other nodes.
     private mutating func write(to nodes: NodeSet, _ ticket: NodeTicket, capacity: Int, _ body: (inout RESPWriter) -> Void) {
         if runs.last?.nodes != nodes || runs.last?.isFull == true {
             end()

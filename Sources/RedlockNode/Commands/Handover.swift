@@ -8,8 +8,8 @@ package struct Handover: Hashable, Sendable {
     package let token: LockToken
     /// The proposed fencing token, or 0 without fencing.
     package let fence: UInt64
-    /// The evidence that lets this handover count as a vote without another request to the node. It is nil for shared
-    /// locks, and if a client of an earlier version handed the lock over.
+    /// What lets the handover count as a vote without another request. Nil for shared locks, and for a message of only
+    /// three words.
     package let proof: Proof?
 
     /// The node's state at a handover, with which the client rules out a clock step and a spell as a replica.
@@ -26,7 +26,7 @@ package struct Handover: Hashable, Sendable {
         guard tape.tokens.count == 4, tape.tokens[0].kind == .array, tape.isText(tape.tokens[1], "message") else {
             return nil
         }
-        // Splits bytes, because splitting characters took a third of all instructions of a waiting client.
+        // Splits bytes, because splitting characters is slow, and a waiting client does little else.
         let words = tape.text(tape.tokens[3]).utf8.split(separator: UInt8(ascii: " ")).map { Substring($0) }
         let hasProof = words.count == 5
         guard words.count == 3 || hasProof,

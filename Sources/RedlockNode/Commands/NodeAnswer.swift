@@ -29,8 +29,8 @@ package struct NodeAnswer: Hashable, Sendable {
 
 /// The translation of replies into votes. No other code interprets what a reply says about a lock.
 extension NodeAnswer {
-    /// Translates a node's parsed reply (`tape`) to the lock request that `ticket` describes into a vote. Sets
-    /// `fault` if the reply is an error or is malformed, and leaves it unchanged otherwise.
+    /// Translates the reply to the request of `ticket` into a vote. Sets `fault` if the reply is an error or is
+    /// malformed, and leaves it unchanged otherwise.
     init(
         _ ticket: NodeTicket, reply tape: borrowing ReplyTape, of spelling: @autoclosure () -> URLSpelling = .plain, fault: inout NodeFault?
     ) {

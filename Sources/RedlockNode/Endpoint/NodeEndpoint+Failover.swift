@@ -1,25 +1,20 @@
 package import RedlockCore
 
 extension NodeEndpoint {
-    /// How to find the current primary of a failover node, whose server can be replaced by a replica
-    /// (Protocol.md#nodes-that-fail-over).
+    /// How to find the current primary of a node that fails over (Protocol.md#nodes-that-fail-over).
     package struct Failover: Sendable {
         package var discovery: Discovery
-        /// How long one client may still be directed to a failover node's former primary after another was directed to
-        /// the new one (D in assumption B1). Nil if the user has stated no delay, which means zero and requires the URL
-        /// to list at least `fewestWitnesses` Sentinels or Cluster nodes.
+        /// How long one client may still be directed to a former primary after another was directed to the new one (D
+        /// in assumption B1). Nil if the user has stated none, which means zero and requires `fewestWitnesses`.
         package var delay: Nanoseconds?
 
-        /// How many Sentinels or Cluster nodes a URL must list so that it needs no `?failover=` delay. With this many,
-        /// the client can rely on their majority to name the current primary.
+        /// How many witnesses a URL must list so that their majority can be relied on, and it needs no `delay`.
         package static let fewestWitnesses = 3
-        /// The most Sentinels or Cluster nodes that a URL may list. The client connects to all of them each time it
-        /// looks up the current primary.
+        /// The most witnesses that a URL may list. Each lookup connects to all of them.
         package static let mostWitnesses = 16
         package static let longestDelay = Nanoseconds.seconds(3600)
 
-        /// The Sentinels or Cluster nodes that the client asks for the current primary; empty if the node's own address
-        /// always leads to it.
+        /// The Sentinels or Cluster nodes that a lookup asks; empty if the node's own address leads to the primary.
         package var witnesses: [Address] {
             switch discovery {
             case .address: []
@@ -50,7 +45,7 @@ extension NodeEndpoint {
                 + "the URL lists, \(addDelay)"
         }
 
-        /// Validates the addresses of Sentinels or Cluster nodes, and converts their host names to lower case.
+        /// Validates the addresses of witnesses, and converts their host names to lower case.
         static func validated(witnesses: [Address]) throws(NodeEndpointError) -> [Address] {
             guard !witnesses.isEmpty else { throw .address }
             guard witnesses.count <= mostWitnesses else { throw .tooManyHosts }

@@ -10,8 +10,7 @@ package import NIOSSL
 ///
 /// `URLQuery` has the spellings of other Redis clients.
 package struct NodeEndpoint: Sendable {
-    /// The server's address. For a node whose URL lists Sentinels or Cluster nodes, this is the first of those, and
-    /// the client asks them for the actual server.
+    /// The server's address. For a URL that lists witnesses, the first of those.
     package var address: Address
     package var database: Int
     /// The source of the credentials for AUTH; nil to connect without authentication.

@@ -63,7 +63,7 @@ extension NodeEndpoint {
     /// One of the servers behind this node, as an endpoint that does not fail over, with the login and the TLS options
     /// that apply to it.
     ///
-    /// - Parameter asWitness: whether `address` is a listed Sentinel or Cluster node, rather than the presumed primary.
+    /// - Parameter asWitness: whether `address` is a witness, rather than the presumed primary.
     package func server(at address: Address, asWitness: Bool) -> NodeEndpoint {
         var server = self
         server.address = address
@@ -77,6 +77,6 @@ extension NodeEndpoint {
         return server
     }
 
-    /// The listed Sentinels or Cluster nodes, each as an endpoint of its own.
+    /// The witnesses, each as an endpoint of its own.
     package var witnessEndpoints: [NodeEndpoint] { (failover?.witnesses ?? []).map { server(at: $0, asWitness: true) } }
 }

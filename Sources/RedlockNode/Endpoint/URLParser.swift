@@ -131,7 +131,7 @@ private struct URLParser {
 
     // MARK: Address
 
-    /// The server's address, or those of the Sentinels or Cluster nodes. The result is never empty.
+    /// The server's address, or those of the witnesses. The result is never empty.
     private func addresses(host: URLBytes, path: URLBytes) throws(NodeEndpointError) -> [NodeEndpoint.Address] {
         if scheme.isSentinel || scheme.isCluster { return try witnesses(host) }
         return [try scheme.isUnixSocket ? socketAddress(host: host, path: path) : hostAddress(host)]
@@ -169,7 +169,7 @@ private struct URLParser {
 
     // MARK: Failover
 
-    /// Parses the comma-separated hosts of Sentinels or Cluster nodes. The result is never empty.
+    /// Parses the comma-separated hosts of the witnesses. The result is never empty.
     private func witnesses(_ text: URLBytes) throws(NodeEndpointError) -> [NodeEndpoint.Address] {
         let hosts = text.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
         var addresses: [NodeEndpoint.Address] = []

@@ -169,7 +169,7 @@ package enum System {
 
     /// The SO_LINGER value with which a socket discards its unsent data when it is closed.
     ///
-    /// It is a bit cast because, in a release build, the compiler attributes the initializer of `linger` to a C module
+    /// A bit cast, because, in a release build, the compiler attributes the initializer of `linger` to a C module
     /// of SwiftNIO that cannot be imported.
     static var noLinger: linger { unsafeBitCast((isOn: Int32(1), seconds: Int32(0)), to: linger.self) }
 }
@@ -193,7 +193,7 @@ struct FileStamp: Equatable {
         modifiedNanoseconds = modified.tv_nsec
     }
 
-    /// Reads a file's inode, size and modification time; nil if there is no such file. This blocks on the file system.
+    /// Reads a file's stamp; nil if there is no such file. This blocks on the file system.
     init?(ofFile path: String) {
         var status = stat()
         guard stat(path, &status) == 0 else { return nil }

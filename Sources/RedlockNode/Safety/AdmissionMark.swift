@@ -21,19 +21,17 @@ package enum AdmissionMark: Hashable, Sendable {
     /// one quarantine.
     case seen(uptime: Int64)
 
-    /// How long a server keeps the key that exempts it from the restart quarantine (an `admitted` or `watched`
-    /// marker), in seconds.
+    /// How long a server keeps an `admitted` or `watched` marker, in seconds.
     ///
-    /// It exceeds every quarantine, which is at most a day for the ttl and half a day for drift. After that the
+    /// This exceeds every quarantine, which is at most a day for the ttl and half a day for drift. After that the
     /// server votes because of its uptime, unless it was a replica or its uptime is impossible.
     package static let seconds = 2 * 24 * 3600
 
-    /// The command that reads `redlock.admitted`, the key that can shorten or prolong a server's restart
-    /// quarantine.
+    /// The command that reads the marker.
     static let query = ["GET", "\(LockKey.admittedName)"]
 
-    /// The command that exempts this server process from the restart quarantine, by storing an admission marker
-    /// key. The key never expires if the uptime cannot take its place: for a former replica, and if it is impossible.
+    /// The command that stores `admitted`. The marker never expires if the uptime cannot take its place: for a former
+    /// replica, and if the uptime is impossible.
     package static func command(admitting server: ServerIdentity) -> [String] {
         let isPermanent = server.wasReplica || server.impossibleUptime != nil
         return admitted.command(for: server) + (isPermanent ? [] : ["EX", "\(seconds)"])
@@ -42,8 +40,7 @@ package enum AdmissionMark: Hashable, Sendable {
     /// The command that stores this marker without an expiry.
     func command(for server: ServerIdentity) -> [String] { ["SET", "\(LockKey.admittedName)", text(for: server)] }
 
-    /// The command that stores this correction of the restart quarantine in the server's key `redlock.admitted`, to
-    /// expire after `lifetime`.
+    /// The command that stores this marker for `lifetime`.
     func command(for server: ServerIdentity, lasting lifetime: Nanoseconds) -> [String] {
         command(for: server) + ["PX", "\(max(lifetime.wholeMilliseconds, 1))"]
     }
@@ -51,7 +48,7 @@ package enum AdmissionMark: Hashable, Sendable {
     private func text(for server: ServerIdentity) -> String {
         let word =
             switch self {
-            // Clients of earlier versions read this number as a server that was watched for longer than any quarantine.
+            // A client that knows only numbers reads this one as a server that was watched for longer than any quarantine.
             case .admitted: "\(Self.seconds * 1_000)"
             case .watched(let span): "\(span.wholeMilliseconds)"
             case .young: "young"
@@ -60,13 +57,12 @@ package enum AdmissionMark: Hashable, Sendable {
         return "\(server.runID) \(server.replicationID ?? "") \(word)"
     }
 
-    /// Parses the value of `redlock.admitted`, the key that corrects a server's restart quarantine. Fails if the
-    /// value names another process or data set, as one restored from disk does.
+    /// Parses a stored marker. Fails if it names another process or data set, as one restored from disk does.
     init?(_ text: String, of server: ServerIdentity) {
         let words = text.split(separator: " ", omittingEmptySubsequences: false)
         guard words[0] == server.runID[...] else { return nil }
         switch words.count {
-        // Earlier versions and operators' scripts name only the process. That proves nothing if its data
+        // The form `RUNID`, which operators' scripts write, names only the process. That proves nothing if its data
         // came from elsewhere. A server that hides this is not quarantined as a former replica in any case.
         case 1 where !server.hasFormerData || server.hidesPromotions: self = .admitted
         case 3 where words[1] == (server.replicationID ?? "")[...]:
@@ -79,8 +75,8 @@ package enum AdmissionMark: Hashable, Sendable {
         }
     }
 
-    /// Parses the last word in the key `redlock.admitted`: for how many milliseconds the server is known to have
-    /// run. Any other word counts as `young`, the cautious choice, which keeps the server quarantined.
+    /// Parses the third word: for how many milliseconds the server is known to have run. Any other word counts as
+    /// `young`, which keeps the server quarantined.
     private static func parse(word: Substring) -> AdmissionMark {
         guard let milliseconds = Int64(word) else { return .young }
         let span = Nanoseconds.milliseconds(milliseconds)

@@ -9,13 +9,12 @@ package import RedlockCore
 /// For example, if the offset was between 100 and 101 ms a second ago, slewing and drift allow about 7 to 194 ms. A
 /// reading of 400 to 401 ms then proves a step, of at most 394 ms.
 package struct ClockStepDetector: Sendable {
-    /// How far a reading of the server's clock may lie outside of the expected range without counting as a clock
-    /// step. Smaller steps in quick succession add up until they are detected.
+    /// How far a reading may lie outside of the expected range without counting as a step. Smaller steps in quick
+    /// succession add up until they are detected.
     package static let tolerance = Nanoseconds.milliseconds(50)
     /// How old the time in a handover message may be before the server's clock must be read again.
     private static let oldestMessage = Nanoseconds.milliseconds(250)
-    /// An estimate of the offset between the server's and the client's clock loses accuracy by its age divided by
-    /// this number: a millisecond in ten seconds.
+    /// An `Estimate` loses accuracy by its age divided by this number: a millisecond in ten seconds.
     private static let estimateAgingDivisor: Int64 = 10_000
 
     /// The bounds of the server's clock minus the client's, as of an instant.
@@ -31,11 +30,10 @@ package struct ClockStepDetector: Sendable {
         let at: Instant
     }
 
-    /// The range of offsets between the server's and the client's clock that fits all readings since the last clock
-    /// step; nil before the first reading.
+    /// The offsets that fit all readings since the last step; nil before the first reading.
     private var range: OffsetRange?
-    /// The best estimate of the offset between the server's and the client's clock, from the recent reading with
-    /// the shortest round trip. It is not used to detect clock steps.
+    /// The best estimate of the offset, from the recent reading with the shortest round trip. It plays no part in
+    /// detecting steps.
     private var estimate: Estimate?
     private let drift: DriftBound
 
@@ -47,7 +45,7 @@ package struct ClockStepDetector: Sendable {
     /// The shortest recent round-trip time of `TIME`; nil before the first reading.
     package var roundTrip: Nanoseconds? { estimate?.roundTrip }
 
-    /// Checks a reply to `TIME` for a step of the server's clock, given the instants of the request and the reply.
+    /// Checks a reply to `TIME` for a step.
     ///
     /// - Returns: the largest step that is consistent with the readings (rule C4b), negative for a step back; nil
     ///   if slewing and drift explain them.
@@ -67,7 +65,7 @@ package struct ClockStepDetector: Sendable {
         return nil
     }
 
-    /// Whether the server time in a lock handover message shows that the server's clock was not stepped.
+    /// Whether the time in a `Handover` shows that the clock was not stepped.
     ///
     /// The message's age can hide a step of the same size, but then the lease that the step cut short has ended by
     /// `now`.
@@ -81,16 +79,14 @@ package struct ClockStepDetector: Sendable {
         serverTime - (instant - Instant(nanoseconds: 0))
     }
 
-    /// The range in which the offset between the server's and the client's clock must lie at `now`: the last known
-    /// range, widened by what drift and slewing can have changed since.
+    /// Where the offset must lie at `now`: the last known range, widened by what drift and slewing can have changed since.
     private func expectedRange(at now: Instant) -> OffsetRange? {
         guard let range else { return nil }
         let slack = drift.divergence(over: now - range.at)
         return OffsetRange(lowest: range.lowest - slack, highest: range.highest + slack, at: now)
     }
 
-    /// Adopts `reading` as the estimate of the server's clock offset if it is more exact than the current estimate,
-    /// or contradicts it.
+    /// Adopts `reading` if it is more exact than the current estimate, or contradicts it.
     private mutating func updateEstimate(with reading: OffsetRange) {
         let roundTrip = reading.highest - reading.lowest
         if let estimate {

@@ -7,19 +7,16 @@ import RedlockCore
 /// (C4). If the steps add up to more than `longestDelay`, the server is quarantined instead. Steps back are not
 /// recorded, because they restore no key (C4c).
 struct ForwardSteps: Sendable {
-    /// The longest time for which a server's grants are delayed after its clock steps forward; larger steps cause a
-    /// quarantine instead. It covers the pause of a virtual machine that migrates, which looks to the clients on it
-    /// like a clock step of every node.
+    /// The longest delay of a grant; larger steps cause a quarantine instead. It covers the time for which a migrating
+    /// virtual machine stands still, which looks to the clients on it like a step of every node's clock.
     static let longestDelay = Nanoseconds.seconds(2)
 
-    /// The size of each recent forward step of the server's clock, and the end of the last lease that the step can
-    /// have cut short.
+    /// The size of each recent step, and the end of the last lease that it can have cut short.
     private var steps: [(size: Nanoseconds, mattersUntil: Instant)] = []
-    /// When the quarantine ends that the server got because its clock stepped forward by more than `longestDelay`;
-    /// `distantPast` if that never happened.
+    /// The end of the quarantine for steps beyond `longestDelay`; `distantPast` if there was none.
     private(set) var quarantineEnd = Instant.distantPast
 
-    /// Records a forward step of the server's clock, which was detected at `now` and affects leases until `end`.
+    /// Records a step that was detected at `now`, and affects leases until `end`.
     mutating func record(_ size: Nanoseconds, at now: Instant, mattersUntil end: Instant) {
         steps.removeAll { $0.mattersUntil <= now }
         steps.append((size, end))
@@ -28,8 +25,7 @@ struct ForwardSteps: Sendable {
         steps = []
     }
 
-    /// How long a grant that arrives at `now` must wait before it counts: the sum of the recent forward steps of
-    /// the server's clock.
+    /// How long a grant that arrives at `now` must wait before it counts: the sum of the recent steps.
     func grantDelay(at now: Instant) -> Nanoseconds {
         steps.reduce(.zero) { sum, step in now < step.mattersUntil ? sum + step.size : sum }
     }

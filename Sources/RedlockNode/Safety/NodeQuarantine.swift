@@ -17,11 +17,12 @@ import RedlockCore
 
 /// Tracks from when the votes of the server at one address count, across connections and restarts (Protocol.md#votes).
 ///
-/// A server is quarantined after a restart, after it was a replica, and after a large forward step of its clock. A pure
-/// value. `VoteVerifier` applies the result to single votes.
+/// A server is quarantined after a restart, after it was a replica, and after a large forward step of its clock. On a
+/// node that fails over, a term's pause takes the place of the restart quarantine. A pure value. `VoteVerifier` applies
+/// the result to single votes.
 struct NodeQuarantine {
-    /// The tolerance for the uptime that a restarted server reports: by how many seconds it may exceed the time
-    /// since the previous process last answered, and still be believed.
+    /// By how many seconds a restarted server's uptime may exceed the time since the previous process last answered,
+    /// and still be believed.
     private static let uptimeToleranceSeconds: Int64 = 2
 
     /// The length of the restart quarantine; nil if votes count however young the server is.
@@ -31,8 +32,7 @@ struct NodeQuarantine {
     private let drift: DriftBound
     /// Whether the configuration has no other node, so that extensions may count during the quarantine (F5).
     private let isOnlyNode: Bool
-    /// For a failover node, the time span in which the votes of its current primary count. The wait until that span
-    /// begins takes the place of the restart quarantine.
+    /// The current term's `VotingWindow`; nil for a plain node.
     private var termWindow: VotingWindow?
     private var isFirstTerm = false
 
@@ -79,8 +79,7 @@ struct NodeQuarantine {
 
     // MARK: Observations
 
-    /// Updates the quarantine from the run id and uptime that the server reported in the handshake of a new
-    /// connection. A changed run id means that the server has restarted.
+    /// Updates the quarantine from a new connection's handshake. A changed run id means that the server has restarted.
     mutating func recordHandshake(with server: ServerIdentity) {
         let previous = self.server
         let isSameProcess = previous?.runID == server.runID
@@ -112,8 +111,8 @@ struct NodeQuarantine {
         lastSeenAlive = max(lastSeenAlive, sentAt)
     }
 
-    /// Updates the restart quarantine from the server's admission marker, the key that can shorten or prolong it;
-    /// `mark` is nil if there is no such key. A server that was admitted stays admitted.
+    /// Updates the restart quarantine from the server's `AdmissionMark`, or nil if it has none. A server that was
+    /// admitted stays admitted.
     mutating func updateMark(_ mark: AdmissionMark?) {
         guard server?.isAdmitted == false else { return }
         // A sighting can be compared only with an uptime that was read with it, because the clock may be set back between.
@@ -146,8 +145,7 @@ struct NodeQuarantine {
         return step
     }
 
-    /// Stores the time span in which a failover node's votes count, and quarantines the node until that span
-    /// begins.
+    /// Adopts a term's `VotingWindow`. The node is paused until the window begins.
     ///
     /// - Parameter isFirstTerm: whether the server had no record of an earlier primary, as at first use.
     mutating func follow(_ window: VotingWindow, isFirstTerm: Bool) {
@@ -189,12 +187,13 @@ struct NodeQuarantine {
         return start + duration + drift.drift(over: duration * 2)
     }
 
-    // MARK: Verdicts
+    // MARK: Conclusions
 
     /// When the server's votes begin to count, after both the restart quarantine and any quarantine for clock steps.
     var votesFrom: Instant { max(restartQuarantineEnd, forwardSteps.quarantineEnd) }
 
-    /// The instant from which extensions count although the restart quarantine goes on (F5); `distantFuture` if they do not.
+    /// The instant from which extensions count although the restart quarantine or pause goes on (F5); `distantFuture`
+    /// if they do not.
     ///
     /// A plain server's former process is dead, so they count at once. Not so on a former replica, whose primary may live.
     var extensionsFrom: Instant {
@@ -202,14 +201,13 @@ struct NodeQuarantine {
         return termWindow?.extensionsFrom ?? possiblePromotionQuarantineEnd
     }
 
-    /// The instant until which a failover node's votes count unless its server is confirmed as the primary again (rule F1);
-    /// `distantFuture` for a node without failover.
+    /// When the latest lookup expires (F1); `distantFuture` for a plain node.
     var countsUntil: Instant { termWindow?.countsUntil ?? .distantFuture }
 
     /// When the server's votes begin to count; nil if they count at `now`.
     func quarantineEnd(at now: Instant) -> Instant? { now < votesFrom ? votesFrom : nil }
 
-    /// How much longer the quarantine will probably last, for messages; nil if the server's votes count at `now`.
+    /// How much longer the quarantine or pause will probably last, for messages; nil if the server's votes count at `now`.
     ///
     /// The end of a pause is a bound that allows for a slow server clock, and each reading of that clock moves it
     /// forward. With a correct clock, the pause is over an eighth sooner than the bound first says.
@@ -238,8 +236,8 @@ struct NodeQuarantine {
         return clock.agrees(with: proof.time, at: now)
     }
 
-    /// The admission marker to store on the server, and its lifetime. That key tells clients that connect later
-    /// whether to quarantine the server. Nil if the server's uptime leads them to the right verdict anyway.
+    /// The `AdmissionMark` to store for clients that connect later, and its lifetime. Nil if the server's uptime tells
+    /// them the truth anyway.
     ///
     /// A client that has read a `young` marker does not repeat it, or clients might renew the marker for each other
     /// forever.
@@ -263,7 +261,7 @@ struct NodeQuarantine {
 
     /// The `seen` marker to store on a server whose uptime is impossible, if it lacks one. It is returned only once.
     ///
-    /// It replaces a `young` marker only after this client's own quarantine, when that marker is no longer true.
+    /// The sighting replaces a `young` marker only after this client's own quarantine, when that marker is no longer true.
     mutating func takeSightingToPublish(at now: Instant) -> AdmissionMark? {
         guard needsSighting, duration != nil, let server, !server.isAdmitted, !server.wasReplica else { return nil }
         guard let uptime = server.impossibleUptime, ServerIdentity.uptimesInUnixTime.contains(uptime) else { return nil }
@@ -275,7 +273,7 @@ struct NodeQuarantine {
         return sighting
     }
 
-    /// The fault that explains the quarantine and its remaining time; nil if the server's votes count at `now`.
+    /// The fault that explains the quarantine or pause, and its remaining time; nil if the server's votes count at `now`.
     func fault(at now: Instant) -> NodeFault? {
         guard let timeLeft = expectedTimeLeft(at: now) else { return nil }
         guard votesFrom < .distantFuture else {
@@ -288,7 +286,7 @@ struct NodeQuarantine {
         return NodeFault(.quarantined, "is \(reason.state), \(secondsLeft) s left: \(reason.cause)")
     }
 
-    /// The word for a quarantine that goes on at `now` and will end by itself, and its cause.
+    /// The state, `quarantined` or `paused`, of a server that does not vote at `now` but will by itself, and the cause.
     func reason(at now: Instant) -> (state: String, cause: String) {
         guard now < restartQuarantineEnd else {
             return ("quarantined", "its clock was set forward, so it may have ended locks that are still held")

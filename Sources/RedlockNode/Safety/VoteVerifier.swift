@@ -16,9 +16,8 @@ import RedlockCore
 // well, and as `ignored` if the time has put the server into quarantine.
 //
 // Scripts could return the server's time and replication id with each lock, as a handover does. Then no grant would
-// wait. But each lock would cost the server at least 1.3 times the CPU time (by `INFO commandstats`, with ACQUIRE
-// changed so), whereas one check serves up to 256 requests. A plain `SET NX` cannot return them, so both ways would be
-// needed.
+// wait. But the server would read both for every lock, whereas one check serves up to 256 requests. A plain `SET NX`
+// cannot return them, so both ways would be needed.
 
 /// Decides which votes of one connection count, and holds back grants until the server's clock and role are verified.
 ///
@@ -26,21 +25,19 @@ import RedlockCore
 /// Answers are released in the order of their requests. Handovers arrive on another connection with a proof of their
 /// own, which `NodeQuarantine.confirms` checks.
 struct VoteVerifier {
-    /// The commands that are sent after lock requests to verify the server's clock and its role as a primary.
+    /// The commands that verify the grants before them.
     enum Checks {
-        /// Only `TIME` is sent to verify the grants, because the server has recently proved that it is a primary.
+        /// Only `TIME`, because the server has recently proved that it is a primary.
         case clock
-        /// `TIME` is sent to verify the server's clock, and then `INFO replication` to verify that it is a primary.
+        /// `TIME`, and then `INFO replication`.
         case clockAndRole
     }
 
-    /// Which votes could count when a request was written, given the server's quarantine after a restart or a
-    /// failover.
+    /// Which votes could count when a request was written. This type treats a pause as a quarantine.
     enum Phase {
-        /// The request was written during the server's quarantine, so its vote does not count.
+        /// No vote counts.
         case quarantine
-        /// The server was quarantined when the request was written, but a vote on an extension counts: this is the only
-        /// node, and no other client can have a lock from it (rule F5).
+        /// Only a vote on an extension counts: this is the only node, and no other client can have a lock from it (F5).
         case extensionsOnly
         case noQuarantine
     }
@@ -50,12 +47,11 @@ struct VoteVerifier {
     /// A server takes 20 ms or more to become a replica, drop its keys and be a primary again. It was faster, 3 ms,
     /// only with `repl-diskless-sync-delay 0` and a program that waited for that moment.
     static let roleProofLifetime = Nanoseconds.milliseconds(10)
-    /// After the server has refused this many lock requests in a row, the client stops sending clock and role
-    /// checks along with the next ones.
+    /// After this many refusals in a row, requests are sent without `Checks`.
     static let refusalsBeforeSkippingChecks = 8
 
-    /// Whether granted extensions are held back until they are verified, like new locks. That is so on a failover
-    /// node, where they too must come from the current primary (rules F1, F4).
+    /// Whether granted extensions are held back like new locks. On a node that fails over, they too must come from the
+    /// current primary (F1, F4).
     private let verifiesExtensions: Bool
     /// The answers that have not been delivered yet, in the order of their requests.
     private var answers: [NodeAnswer] = []
@@ -68,8 +64,7 @@ struct VoteVerifier {
     private var repliesBeforeExtensionsCount = 0
     /// How many requests for new locks the server has refused since its last grant.
     private var consecutiveRefusals = 0
-    /// Whether any lock request was sent without a check of the server's clock and role after it, since the last
-    /// such check began.
+    /// Whether a lock request was sent without `Checks` since the last verification began.
     private var hasUncheckedRequests = false
     /// The server is proved to have been a primary without interruption from the handshake until this instant.
     private var primaryUntil = Instant.distantPast
@@ -91,21 +86,18 @@ struct VoteVerifier {
         primaryUntil = now
     }
 
-    /// Whether requests for new locks should be directly followed by the commands that check the server's clock and
-    /// role.
+    /// Whether requests for new locks should be directly followed by `Checks`.
     ///
     /// Only grants need verification, so the checks are skipped while the server refuses everything. A request that
     /// is granted after all is verified afterwards, at the cost of a second round trip.
     var wantsChecksBehindRequests: Bool { consecutiveRefusals < Self.refusalsBeforeSkippingChecks }
 
-    /// Records that requests for new locks were written without the commands that check the server's clock and
-    /// role.
+    /// Records that requests for new locks were written without `Checks`.
     mutating func checksWereSkipped() {
         hasUncheckedRequests = true
     }
 
-    /// Begins to verify the server's clock and role for all votes requested so far, and returns which commands the
-    /// connection must write for that.
+    /// Begins to verify all votes requested so far, and returns the commands that the connection must write for that.
     mutating func beginVerification(at now: Instant) -> Checks {
         // Half of the proof's lifetime is left for the reply. After unchecked requests the role is always requested,
         // because a grant from before the verification does not show that the server is still a primary.
@@ -127,8 +119,8 @@ struct VoteVerifier {
         if now < extensionsFrom { repliesBeforeExtensionsCount = unanswered }
     }
 
-    /// Discards every vote that awaits verification or has not arrived yet, because it was requested before the
-    /// client learned that the failover node has a new epoch or quarantine.
+    /// Discards every vote that awaits verification or has not arrived yet, because it was requested before the client
+    /// learned of a new epoch or pause.
     mutating func discardOutstandingVotes(unanswered: Int) {
         repliesFromQuarantine = unanswered
         repliesBeforeExtensionsCount = unanswered
@@ -142,8 +134,7 @@ struct VoteVerifier {
 
     // MARK: What the connection reads
 
-    /// Counts one reply of any kind, and returns whether its request was written during the server's quarantine,
-    /// and in which phase of it.
+    /// Counts one reply of any kind, and returns the `Phase` in which its request was written.
     mutating func countReply() -> Phase {
         guard repliesFromQuarantine > 0 else { return .noQuarantine }
         repliesFromQuarantine -= 1
@@ -169,12 +160,12 @@ struct VoteVerifier {
         answers.append(answer)
     }
 
-    /// Completes a verification that consists only of `TIME`, and releases the grants that waited for it. Call this
-    /// after `NodeQuarantine` has checked that time for a clock step.
+    /// Ends a verification of the kind `Checks.clock`, and releases the grants that waited for it. Call this after
+    /// `NodeQuarantine` has checked the time for a step.
     ///
     /// - Parameters:
     ///   - votesFrom: when the server's quarantine ends, in the light of that time.
-    ///   - countsUntil: when the latest confirmation of a failover node's primary expires (rule F1).
+    ///   - countsUntil: when the latest lookup of a node that fails over expires (F1).
     /// - Returns: false if the proof that the server is a primary expired while the reply was under way. The held
     ///   grants then need another verification.
     mutating func finishClockCheck(sentAt: Instant, at now: Instant, votesFrom: Instant, countsUntil: Instant = .distantFuture) -> Bool {
@@ -212,8 +203,7 @@ struct VoteVerifier {
         return true
     }
 
-    /// Turns the grants that await verification into `unknown` votes, because the connection has closed and their
-    /// clock and role checks will never be answered (rule C8).
+    /// Turns the held grants into `unknown` votes, because their `Checks` will never be answered (C8).
     mutating func connectionClosed() {
         releaseHeldGrants(as: .unknown)
     }
@@ -226,8 +216,7 @@ struct VoteVerifier {
     /// How many answers may be delivered: all before the first grant that awaits verification.
     var deliverableCount: Int { firstHeld ?? answers.count }
 
-    /// The answers that may be delivered: all before the first grant that awaits verification. The array is copied
-    /// only if there is such a grant.
+    /// The first `deliverableCount` answers. The array is copied only while a grant is held.
     var deliverable: [NodeAnswer] {
         guard let firstHeld else { return answers }
         return Array(answers[..<firstHeld])
@@ -282,8 +271,8 @@ struct VoteVerifier {
         }
     }
 
-    /// Lets the waiting grants be delivered, after the server's clock and role were verified. They count unless the
-    /// server is in quarantine, or its confirmation as a failover node's primary has expired.
+    /// Releases the held grants after their verification. They count unless the server is in quarantine, or the latest
+    /// lookup has expired.
     private mutating func releaseVerifiedGrants(at now: Instant, votesFrom: Instant, countsUntil: Instant) {
         if now >= countsUntil {
             // Not `ignored`, because a client with a newer lookup may count this server's votes.
@@ -296,8 +285,7 @@ struct VoteVerifier {
         }
     }
 
-    /// Replaces every grant that awaits verification by `vote`, and lets it be delivered together with the answers
-    /// queued behind it.
+    /// Replaces every held grant by `vote`, and releases it together with the answers behind it.
     private mutating func releaseHeldGrants(as vote: Vote, exceptExtensions: Bool = false) {
         guard let first = firstHeld else { return }
         firstHeld = nil

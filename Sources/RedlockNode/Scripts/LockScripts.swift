@@ -55,8 +55,8 @@ package enum LockScripts {
     /// must have the same token: a copy of this virtual machine, for example. A counter of 2^53 or more is an error,
     /// because Lua counts in doubles and would propose the same number again.
     ///
-    /// `SET`, `ZADD` and `PEXPIRE` without a script would cost a server a third less CPU. But they need eight more
-    /// protocol rules, and counters that older clients cannot read.
+    /// `SET`, `ZADD` and `PEXPIRE` without a script would cost a server less CPU. But they need eight more protocol
+    /// rules, and counters in another format, which the clients of this script cannot read.
     package static let acquire = LockScript(
         name: "acquire",
         source: """
@@ -189,8 +189,8 @@ package enum LockScripts {
     ///
     /// There is one marker for each released token. With one for each lock, a second forced release would replace the
     /// first one's marker, and the first holder could store its key again. The marker's name is not sent in `KEYS`,
-    /// because every extension would have to send it. So markers do not work in Cluster mode, or for users whose ACL
-    /// permissions do not let them read the marker.
+    /// because every extension would have to send it. So markers do not work for users whose ACL permissions do not let
+    /// them read the marker. In a Cluster, the prefix's hash tag puts it into the lock's slot.
     package static let forceReleaseSource = """
         local lockKey = KEYS[1]
         local counterKey = KEYS[2] -- optional

@@ -29,7 +29,7 @@ package struct ServerIdentity: Hashable, Sendable {
     package var role = "master"
     /// How many hash slots a Cluster node serves; nil outside of a Cluster, or if the node did not say.
     package var servedSlots: Int?
-    /// Whether the server is the primary of a failover node, so that it may have replicas or have been one.
+    /// Whether the server is the primary of a node that fails over, so that it may have replicas or have been one.
     package var failsOver = false
     /// How the URL that led to the server spells its settings, for advice.
     package var spelling = URLSpelling.plain
@@ -55,8 +55,7 @@ package struct ServerIdentity: Hashable, Sendable {
     package var hidesPromotions = false
     /// Whether the server is known to be a promoted replica. It dropped its own keys when it became a replica.
     package var wasReplica = false
-    /// The value of the key with which an operator or a client has shortened or prolonged this server process's
-    /// restart quarantine; nil if there is none.
+    /// The server's `AdmissionMark`; nil if it has none for this process.
     package var mark: AdmissionMark?
     /// The server's wall clock minus the client's lease clock, to within the round trip of `INFO`; nil if not reported.
     package var clock: Nanoseconds?

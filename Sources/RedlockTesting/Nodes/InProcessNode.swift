@@ -129,8 +129,7 @@ final class InProcessNode: @unchecked Sendable {
     /// The locks whose wait queues are not empty.
     var waitedFor: [LockKey] { server.node.waitedFor(at: clock()) }
 
-    /// Tells waiting clients that a lock was handed to them, by sending the node's pending pub/sub messages to the
-    /// connections that have subscribed to them.
+    /// Sends the node's pending handover messages to the connections that have subscribed to them.
     private func publishHandovers() {
         for message in server.takeMessages() {
             for subscriber in connections where subscriber.handoverChannel == message.inbox { subscriber.send(message.bytes) }

@@ -12,8 +12,7 @@ final class ServerConnection {
     private let node: InProcessNode
     private let wire: any ReplyTransport
     private var reader = CommandReader()
-    /// The ID of the pub/sub channel on which this connection's client learns that a lock was handed to it; nil if
-    /// the connection has not subscribed.
+    /// The ID of the handover channel to which this connection has subscribed, if any.
     var handoverChannel: UInt64?
     /// The hash of the client's key prefix; see `KeyPrefixes`.
     var prefixHash: String?

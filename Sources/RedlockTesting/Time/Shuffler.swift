@@ -17,15 +17,13 @@ final class Shuffler {
     /// Draws a random index below `count`, which must be positive.
     func index(below count: Int) -> Int { Int(random.next() % UInt64(count)) }
 
-    /// Queues the delivery of a message behind those that are already waiting on the same direction of a
-    /// connection.
+    /// Queues the delivery of a message behind those that are already waiting on `link`.
     func send(over link: Link, _ delivery: @escaping () -> Void) {
         if link.deliveries.isEmpty { busyLinks.append(link) }
         link.deliveries.append(delivery)
     }
 
-    /// Picks a random direction of a connection on which messages are waiting, and delivers its oldest message.
-    /// Returns false if no message is waiting.
+    /// Delivers the oldest message of a random `Link` on which any are waiting. Returns false if there is none.
     func deliverNext() -> Bool {
         guard !busyLinks.isEmpty else { return false }
         let index = index(below: busyLinks.count)

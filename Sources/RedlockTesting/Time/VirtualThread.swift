@@ -217,8 +217,7 @@ final class VirtualThread: @unchecked Sendable {
         advance.continuation.resume()
     }
 
-    /// Blocks the test's thread until another thread submits work, or for `span` at most, and deducts the time from
-    /// how long the test may still wait.
+    /// Blocks the test's thread until another thread submits work, or for `span` at most, and charges that time to `budget`.
     private func waitForSubmission(atMost span: TimeAmount, _ budget: inout WaitBudget) {
         let start = NIODeadline.now()
         watchdog.idle()

@@ -28,8 +28,7 @@ struct WaitBudget {
     var isSpent: Bool { remaining <= .zero }
     var isSpinning: Bool { spinning > limit }
 
-    /// Deducts `span` from how long the test may still wait. It is real time in which the thread was blocked
-    /// because all tasks were suspended.
+    /// Deducts `span` from the budget. It is real time in which the thread was blocked because all tasks were suspended.
     mutating func chargeWait(for span: TimeAmount) {
         remaining -= span
         hasProgressed = true
@@ -43,8 +42,7 @@ struct WaitBudget {
     /// counts toward the test's limit on waiting; otherwise a test that waits forever would never end.
     mutating func recordSkip() { hasSkipped = true }
 
-    /// Counts the jobs and events that have run, and periodically adds their CPU time to the totals that decide
-    /// whether the test has waited or busy-looped for too long.
+    /// Counts the jobs and events that have run, and periodically charges their CPU time to the budget.
     mutating func chargeWork(steps: Int) {
         stepsSinceSample += steps
         guard stepsSinceSample >= Self.sampleInterval else { return }

@@ -17,8 +17,7 @@ final class Watchdog: Sendable {
         isIdle.store(false, ordering: .relaxed)
     }
 
-    /// Tells the watchdog not to treat the test's thread as stuck until its next job or event. Call it before the
-    /// thread blocks on purpose or ends.
+    /// Keeps the thread from counting as stuck until its next job or event. Call this before it blocks on purpose or ends.
     func idle() { isIdle.store(true, ordering: .relaxed) }
 
     /// Calls `onStall` if one job runs for longer than `limit`. The checks stop when the watchdog is deallocated.

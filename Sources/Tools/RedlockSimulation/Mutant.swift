@@ -23,9 +23,10 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     /// The rule that the mutant breaks, and how.
     package var sentence: String { facts.sentence }
 
-    /// The number of seeds until a checker must notice, several times what it took when this was written. Nil for rules that
-    /// random runs rarely miss; the explorer finds them. `raiseNotQuarantined` cannot show here at all, because it needs a request
-    /// that outlives its server. Nil also for mistakes of operators, because no nodes are admitted or replaced here.
+    /// The number of seeds until a checker must notice, several times what it usually takes. Nil for rules that random
+    /// runs rarely miss; the explorer finds them. `raiseNotQuarantined` cannot show here at all, because it needs a
+    /// request that outlives its server. Nil also for mistakes of operators, because no nodes are admitted or replaced
+    /// here.
     package var bound: Int? { facts.bound }
 
     private var facts: (sentence: String, bound: Int?) {

@@ -104,7 +104,7 @@ struct AdmitCommand: AsyncParsableCommand {
         }
     }
 
-    /// Asks the operator whether to end the nodes' restart quarantine despite signs that locks were granted before.
+    /// Asks the operator whether to admit the nodes despite the `riskSigns`.
     ///
     /// - Returns: the messages that explain why nothing is admitted, or nil if the operator confirmed.
     private func refusal(of admission: Admission) -> [String]? {
@@ -125,8 +125,8 @@ struct AdmitCommand: AsyncParsableCommand {
     }
 }
 
-/// Ends the restart quarantine of new servers by writing an admission marker key to each. For a node that
-/// fails over, it ends the pause in the term marker instead.
+/// Admits new servers: stores an `AdmissionMark` on a plain node, and ends the pause in the `TermMarker` of one that
+/// fails over.
 ///
 /// Admitting a server that only restarted is unsafe, because it may have forgotten locks that are still held. So the
 /// nodes are first probed for signs that the deployment has granted locks before.
@@ -151,8 +151,7 @@ struct Admission: Sendable {
     /// a second until the next retry, and another second to connect.
     private static let settlingSeconds: Int64 = 3
 
-    /// The nodes that the operator wants to admit and that only their restart quarantine keeps from voting, by
-    /// index.
+    /// The chosen nodes that only a restart quarantine or a pause keeps from voting, by index.
     private var candidates: [Int: NodeVotingStatus] {
         chosen.reduce(into: [:]) { candidates, index in
             if responses[index].fault == nil, responses[index].votingStatus?.quarantine != nil {
@@ -161,8 +160,8 @@ struct Admission: Sendable {
         }
     }
 
-    /// The time until the quarantine of all nodes to be admitted would end by itself. Nil if one of them was a
-    /// replica, whose quarantine never ends by itself.
+    /// The time until all `candidates` would vote by themselves. Nil if one of them was a replica, whose quarantine
+    /// never ends by itself.
     var longestQuarantine: Duration? {
         candidates.values.contains { $0.endlessQuarantineReason != nil }
             ? nil : candidates.values.compactMap(\.quarantine).max() ?? .zero
@@ -208,8 +207,7 @@ struct Admission: Sendable {
         }
     }
 
-    /// Ends the restart quarantine of the nodes that the operator chose, by writing a key to each that tells
-    /// clients to count its votes. Returns an error message for each chosen node that could not be admitted.
+    /// Admits the chosen nodes. Returns an error message for each that could not be admitted.
     func admit() async -> [String] {
         let answers = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
             let index = node.client.id.index

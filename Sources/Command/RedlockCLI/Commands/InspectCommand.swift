@@ -131,8 +131,8 @@ extension InspectReport.Lock {
         nodes = zip(names, snapshots).map { $1.row(of: $0) }
     }
 
-    /// Sentences that say which client name belongs to each lock token in the table of `redlock inspect`. Empty if
-    /// the lock is held, because the summary then names the holder.
+    /// Sentences that say which client name belongs to each token in the table. Empty if the lock is held, because the
+    /// summary then names the holder.
     private var tokenOwners: [String] {
         guard verdict != "held" else { return [] }
         return nodes.reduce(into: []) { sentences, node in

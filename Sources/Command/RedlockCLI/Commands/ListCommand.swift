@@ -91,8 +91,7 @@ struct LockList: Encodable {
 
         enum CodingKeys: CodingKey { case resource, key, verdict, heldBy, holder, holderName, ttlMs, cooldown, ranAt }
 
-        /// Creates one row of `redlock list` from what each node stores under the lock's key. Returns nil if no node
-        /// stores a value for it.
+        /// Creates a row from what each node stores under the lock's key. Returns nil if no node stores a value.
         init?(_ name: [UInt8], _ prefix: String, _ snapshots: [LockSnapshot]) {
             let held = snapshots.filter { $0.token != nil }
             guard !held.isEmpty else { return nil }
@@ -173,8 +172,7 @@ struct LockListWriter {
         return table.nextLines(width: width).map { $0 + "\n" }.joined()
     }
 
-    /// The text that ends the output of `redlock list`, including the summary, which is known only after the last
-    /// page of locks.
+    /// The text that ends the output, including the summary, which is known only after the last page of locks.
     func end(of list: LockList) -> String {
         if let width { return list.remarks(width: width).map { $0 + "\n" }.joined() }
         return (hasWrittenLocks ? "" : Self.head) + "\n  ],\(list.json(isPretty: true, snakeCase: true).dropFirst())\n"

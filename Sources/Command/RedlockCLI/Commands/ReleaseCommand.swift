@@ -90,7 +90,7 @@ struct ReleaseCommand: AsyncParsableCommand {
     /// doubles.
     private static let fencingTokenLimit: UInt64 = 1 << 53
 
-    /// Takes the lock from whoever holds it, after asking for confirmation unless `--yes` was given.
+    /// Takes the lock from its holder, after asking for confirmation unless `--yes` was given.
     private func forceRelease(_ key: LockKey, _ deployment: Deployment) async -> ReleaseResult {
         let before = await LockSnapshot.read([key], on: deployment)[0]
         let hasValue = before.contains { $0.token != nil }

@@ -4,11 +4,10 @@ import RedlockNode
 
 /// Turns the facts that were collected from the nodes into the findings of `redlock doctor`.
 ///
-/// It is pure: it uses no server and no clock. Each check is a property in one of the extensions.
+/// A pure value, which uses no server and no clock. Each check is a property in one of the extensions.
 struct Diagnosis: Sendable {
     let facts: [NodeFacts]
-    /// The nodes and settings given to `redlock doctor`, which should match those of the clients that use the
-    /// nodes.
+    /// The doctor's nodes and settings, which should match those of the clients.
     var deployment: Deployment
     /// The ttl that clients are assumed to use.
     var ttl: Nanoseconds
@@ -34,8 +33,7 @@ struct Diagnosis: Sendable {
         ok(check, detail, unless: nodeFindings(judge))
     }
 
-    /// Calls `judge` with the facts about each node, and returns the problems that it finds, each labelled with its
-    /// node.
+    /// The findings of `judge` about each node, labelled with that node.
     func nodeFindings(_ judge: (NodeFacts) -> Finding?) -> [Finding] {
         facts.compactMap { node in
             var finding = judge(node)
@@ -61,7 +59,7 @@ struct Diagnosis: Sendable {
 
     /// A remedy that changes settings with `CONFIG SET` and also in redis.conf.
     ///
-    /// It avoids `CONFIG REWRITE`, which often fails because a container cannot write its redis.conf.
+    /// `CONFIG REWRITE` is not advised: it often fails because a container cannot write its redis.conf.
     static func configRemedy(_ settings: String...) -> String {
         func list(_ form: (String) -> String) -> String { settings.map(form).joined(separator: " and ") }
         return

@@ -1,7 +1,7 @@
 import CommandOutput
 import RedlockNode
 
-/// The doctor's remedies for the Sentinels or Cluster nodes of one node, and for the address that they name.
+/// The doctor's remedies for the witnesses of one node, and for the address that they name.
 struct WitnessAdvice {
     let survey: WitnessSurvey
     /// The name under which Sentinels monitor the primary. Nil for a Cluster.

@@ -1,6 +1,6 @@
 import RedlockNode
 
-/// What each listed Sentinel or Cluster node says about the primary of one node. A pure value.
+/// What each witness says about the primary of one node. A pure value.
 ///
 /// A lookup ends as soon as a majority agrees, so clients never notice a witness that is down or wrong until the next
 /// one fails.

@@ -1,15 +1,14 @@
 import RedlockNode
 
-/// Compares the settings that connected clients publish in CLIENT LIST, and finds the clients that deviate from the
-/// majority. Pure.
+/// Compares the `SharedSettings` of connected clients, and finds those that deviate from the majority. Pure.
 struct ClientSettingsComparison: Sendable {
     /// A group of clients whose settings deviate from the majority in the same way.
     struct Outliers: Encodable, Sendable, Hashable, CustomStringConvertible {
         /// The clients as `name@host`, sorted.
         let clients: [String]
         let differences: [String]
-        /// Whether these clients' settings differ from the majority's in a way that certainly lets two clients hold the
-        /// same lock. Different host names for the nodes, for example, may be harmless.
+        /// Whether the difference certainly lets two clients hold the same lock. Other host names for the nodes, for
+        /// example, may be harmless.
         let isCertain: Bool
 
         enum CodingKeys: CodingKey { case clients, differences }

@@ -11,8 +11,7 @@ struct KeyScan: Sendable {
     private(set) var rounds = 0
     private var cursor: String? = "0"
 
-    /// The COUNT argument of each SCAN command. An idle server needs about a third of a millisecond for that many
-    /// keys.
+    /// The COUNT argument of each SCAN command, small enough that one step hardly delays the server's other clients.
     private static let perStep = 1000
 
     init(pattern: String) { self.pattern = pattern }

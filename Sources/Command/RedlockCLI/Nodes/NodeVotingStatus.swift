@@ -2,7 +2,7 @@ import NIOCore
 import RedlockCore
 import RedlockNode
 
-/// The identity of a node's server and its remaining restart quarantine, which decide whether its vote counts.
+/// The identity of a node's server and its remaining quarantine or pause, which decide whether its vote counts.
 struct NodeVotingStatus: Sendable, Hashable {
     let identity: ServerIdentity
     /// The remaining restart quarantine or pause, or nil if the node's votes count.
@@ -22,8 +22,7 @@ struct NodeVotingStatus: Sendable, Hashable {
         return "was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)"
     }
 
-    /// Returns the node's server identity and remaining quarantine as found when the connection was opened, without
-    /// sending a request.
+    /// The status that was found when the connection was opened. No request is sent.
     static func read(from node: NodeClient) async throws(NodeFault) -> NodeVotingStatus {
         let now = BootClock.now()
         let lost = NodeFault(.notConnected, "closed the connection before it answered")

@@ -30,7 +30,7 @@ struct Deployment: Sendable {
     var sharedSettings: SharedSettings { configuration.sharedSettings(of: endpoints) }
     /// The timeout of a diagnostic query, for connecting and then for each reply.
     ///
-    /// It is longer than a library client's timeout, because a client retries and a query does not.
+    /// The default is longer than a library client's timeout, because a client retries and a query does not.
     var queryTimeout: Nanoseconds { Nanoseconds(timeout ?? .seconds(3)) }
 
     func key(of resource: String) -> LockKey { LockKey(prefix + resource) }

@@ -1,8 +1,8 @@
 import CChild
 import Foundation
 
-/// A watchdog process that kills the child command if `redlock` is killed or crashes, because nothing would extend the
-/// lock then.
+/// The *guard*: a process that kills the child command if `redlock` is killed or crashes, because nothing would extend
+/// the lock then.
 ///
 /// The guard is a shell in its own process group. It reads a pipe from this process, and acts when that reaches end of
 /// file.
@@ -30,11 +30,10 @@ struct CommandGuard {
         kill -s KILL -- "-$group"
         """
 
-    /// Starts the watchdog process that kills the command if `redlock run` dies. Call it before starting the
-    /// command.
+    /// Starts the guard. Call this before starting the command.
     ///
-    /// `grace` is the time from the watchdog's SIGTERM to its SIGKILL. If this process dies, the lock stays valid
-    /// for longer than that.
+    /// `grace` is the time from the guard's SIGTERM to its SIGKILL. If this process dies, the lock stays valid for
+    /// longer than that.
     static func start(grace: Duration) throws(CommandFailure) -> CommandGuard {
         InheritedState.atStart.hideLaterDescriptors()
         var pipe: Int32 = -1
@@ -43,20 +42,16 @@ struct CommandGuard {
         return CommandGuard(pipe: pipe)
     }
 
-    /// Tells a restarted watchdog process which process group to kill if `redlock run` dies. The first watchdog
-    /// learns that from the forked child instead.
+    /// Tells a restarted guard which process group to kill. The first guard learns that from the forked child instead.
     func watch(_ command: ChildCommand) { send("\(command.group)") }
 
-    /// Tells the watchdog process to kill the command at once, without a grace period, if `redlock run` dies. The
-    /// lock is about to end, so there is no time for a second grace period.
+    /// Tells the guard to leave out the grace period. The lock is about to end, so there is no time for a second one.
     func skipGrace() { send("0") }
 
-    /// Tells the watchdog process, which would kill the command if `redlock run` died, to exit without signalling
-    /// the command.
+    /// Tells the guard to exit without signalling the command.
     func dismiss() { send("") }
 
-    /// Whether the watchdog process, which kills the command if `redlock run` dies, has itself died. The pipe to it
-    /// then has no reader.
+    /// Whether the guard has died. The pipe to it then has no reader.
     ///
     /// Linux reports that as POLLERR. macOS reports POLLHUP, but only if some event is requested.
     var isGone: Bool {

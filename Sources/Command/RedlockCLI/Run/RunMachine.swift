@@ -3,7 +3,7 @@ import Foundation
 /// The pure state machine of `redlock run`: it takes events and returns the effects that ``RunSession`` performs, in
 /// order.
 ///
-/// Its job is to end the command before another client can acquire the lock. When the lock is lost, the command's
+/// The command must end before another client can acquire the lock. When the lock is lost, the command's
 /// process group gets SIGTERM, and SIGKILL after the grace period. The run finishes only when the whole group is gone.
 /// The machine also mirrors job control: Ctrl-Z stops both processes, and the command resumes only if the lock is still
 /// valid.
@@ -42,8 +42,8 @@ struct RunMachine: Hashable {
     /// How long processes may take to disappear after SIGKILL. Only uninterruptible I/O takes longer.
     static let killTimeout = Duration.seconds(1)
 
-    /// Updates the state of `redlock run` for one event, and returns the effects that the caller must perform. An
-    /// event that is irrelevant in the current state is ignored.
+    /// Updates the state for one event, and returns the effects that the caller must perform. An event that is
+    /// irrelevant in the current state is ignored.
     mutating func handle(_ event: Event) -> [Effect] {
         switch (state, event) {
         case (.waiting, .locked(isUsable: false)): return [.takeLock]
@@ -185,8 +185,8 @@ extension RunMachine {
         case notStopped
         case childStopped(by: Int32, foreground: Foreground)
         case childContinued
-        /// The command has been suspended for a whole ttl, so `redlock run` gives up the lock. If the command is then
-        /// sent SIGTERM, it has `grace` to exit.
+        /// The command has been suspended for a whole ttl, so the lock is given up. If the command is then sent
+        /// SIGTERM, it has `grace` to exit.
         case stoppedTooLong(grace: Duration)
         case childEnded(Outcome, lockIsValid: Bool)
         /// The time limit of `--at-most` has passed. The command has `grace` to exit.
@@ -219,8 +219,8 @@ extension RunMachine {
         case announceLoss
         /// Print that the lock expired before the command exited.
         case announceLateEnd
-        /// Start a timer that delivers ``Event/graceOver`` after this time. `redlock
-        /// run` has only one such timer, so this cancels the one that ``armSuspensionLimit`` started.
+        /// Start a timer that delivers
+        /// ``Event/graceOver`` after this time. There is only one timer, so this cancels that of ``armSuspensionLimit``.
         case armGrace(Duration)
         /// Start a timer that delivers ``Event/stoppedTooLong(grace:)`` after one ttl, so that a suspended command
         /// cannot keep the lock forever.

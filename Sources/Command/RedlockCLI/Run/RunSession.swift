@@ -20,8 +20,7 @@ final class RunSession: @unchecked Sendable {
     private var lease: Lease?
     private var child: ChildCommand?
     private var childGuard: CommandGuard?
-    /// Counts how often the timer of `redlock run` has been set, so that a timer that was replaced is ignored when
-    /// it fires.
+    /// How often the timer has been set, so that one that was replaced is ignored when it fires.
     private var timerGeneration = 0
     /// The explanation to print if the lock ends before the command.
     private var lossExplanation: String
@@ -30,8 +29,8 @@ final class RunSession: @unchecked Sendable {
     private var outcome: RunMachine.Outcome?
     private var isOver = false
 
-    /// Prepares one `redlock run`: creates the pipe for signals, the threads and the Redlock client, so that a
-    /// shortage of system resources causes a failure before the lock is acquired.
+    /// Creates the pipe for signals, the threads and the client, so that a shortage of system resources causes a
+    /// failure before the lock is acquired.
     init(_ request: RunRequest) throws(CommandFailure) {
         self.request = request
         machine = RunMachine(onLost: request.timing.onLost, descendantGrace: request.timing.descendantGrace)
@@ -115,8 +114,8 @@ final class RunSession: @unchecked Sendable {
         handle(.lost(grace: graceLeft))
     }
 
-    /// Handles each time that the command has stopped, continued or ended since the last call. Also restarts the
-    /// watchdog process, which kills the command if `redlock run` dies, if the watchdog itself has died.
+    /// Handles each time that the command has stopped, continued or ended since the last call. Also replaces a dead
+    /// `CommandGuard`.
     private func pollChild() {
         while let child,
             let event = child.change(foreground: foreground(of: child), lockIsValid: lease?.isValid ?? false)
@@ -140,8 +139,7 @@ final class RunSession: @unchecked Sendable {
         executor.after(delay) { self.pollGroup(next: min(delay * 2, .milliseconds(100))) }
     }
 
-    /// Checks at least once a second that the lease is still being extended, and that the watchdog process, which
-    /// kills the command if `redlock run` dies, is alive.
+    /// Checks at least once a second that the lease is still being extended, and that the `CommandGuard` is alive.
     private func watch(_ lease: Lease, _ child: ChildCommand) {
         guard outcome == nil else { return }
         // Normally the client reports the loss first. This deadline covers a client whose thread hangs.
@@ -151,8 +149,7 @@ final class RunSession: @unchecked Sendable {
         executor.after(left <= .zero ? .seconds(1) : min(left, .seconds(1))) { self.watch(lease, child) }
     }
 
-    /// Restarts the watchdog process, which kills the command if `redlock run` dies, if the watchdog was killed. It
-    /// is a child of this process, so SIGCHLD reports its death at once.
+    /// Restarts the `CommandGuard` if it was killed. It is a child of this process, so SIGCHLD reports its death at once.
     private func replaceGuard(of child: ChildCommand) {
         guard childGuard?.isGone == true, let another = try? CommandGuard.start(grace: request.timing.grace) else {
             return

@@ -31,9 +31,9 @@ struct RunTiming: Sendable, Hashable {
 
     private static let leastTTL = Duration.milliseconds(500)
 
-    /// Computes when `redlock run` sends SIGTERM and SIGKILL, and validates the options for that. Stopping the
-    /// command may take at most half of the ttl. After the drift allowance, that leaves two fifths of the ttl for
-    /// an extension and its retries.
+    /// Computes when SIGTERM and SIGKILL are sent, and validates the options for that. Stopping the command may take at
+    /// most half of the ttl. After the drift allowance, that leaves two fifths of the ttl for an extension and its
+    /// retries.
     init(ttl: Duration, grace: Duration?, maxTTL: Duration, onLost: LossPolicy = .term) throws {
         try require(
             ttl >= Self.leastTTL,

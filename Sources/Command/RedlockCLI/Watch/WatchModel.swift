@@ -16,7 +16,7 @@ struct WatchModel: Sendable {
 
     private let prefix: String
     private var samples = 0
-    /// The times of recent grants and losses of locks, from which `redlock watch` computes their rates per second.
+    /// The times of recent grants and losses, for their rates per second.
     private var grants: [Duration] = []
     private var losses: [Duration] = []
 
@@ -72,8 +72,7 @@ struct WatchModel: Sendable {
             complete: sample.isComplete && !sample.isTruncated)
     }
 
-    /// Updates the state of `redlock watch` with a new reading of the nodes and locks, and returns the events that
-    /// describe what has changed since the previous reading.
+    /// Updates the state with a new sample, and returns the events that describe what has changed since the previous one.
     @discardableResult
     mutating func take(_ sample: WatchSample) -> [WatchEvent] {
         var newEvents = zip(nodes, sample.nodes).compactMap { change(from: $0.state, to: $1, at: sample.date) }
@@ -100,8 +99,7 @@ struct WatchModel: Sendable {
         return WatchEvent(event: state, at: date, node: node.node, detail: node.vote)
     }
 
-    /// Updates what `redlock watch` knows about one lock from what the nodes store now, and returns an event, such
-    /// as a grant or a release, if the lock has changed.
+    /// Updates one lock from what the nodes store now, and returns an event if it has changed.
     private mutating func update(_ key: [UInt8], with snapshots: [LockSnapshot]) -> WatchEvent? {
         let old = locks[key]
         var lock = old ?? Lock(resource: Escaping.text(key.dropFirst(prefix.utf8.count)))
@@ -192,8 +190,7 @@ struct WatchModel: Sendable {
         return event("granted", detail, of: lock)
     }
 
-    /// Whether the lock's remaining ttl, as last read from the nodes, has run out by the time of the current
-    /// reading.
+    /// Whether the ttl that was last read for the lock has run out by the time of the current sample.
     private func isPastExpiry(_ lock: Lock?) -> Bool {
         guard let lock, lock.holder != nil, let endsAt = lock.endsAt else { return false }
         return endsAt <= sample.elapsed

@@ -8,8 +8,8 @@ struct WatchSample: Sendable {
     var date = Date(timeIntervalSince1970: 0)
     /// The time from the start of `redlock watch` to this reading of the nodes.
     var elapsed = Duration.zero
-    /// The state of each node. A node that votes is shown as `unseen` if its ACL denies the commands with which
-    /// `redlock watch` finds and reads locks. Clients do not need those permissions.
+    /// The state of each node. One that votes is `unseen` if its ACL denies the commands that find and read locks,
+    /// which clients do not need.
     var nodes: [NodeRow] = []
     /// For each key, what each node stores.
     var locks: [[UInt8]: [LockSnapshot]] = [:]
@@ -17,8 +17,8 @@ struct WatchSample: Sendable {
     var isComplete = false
     /// Whether there are more locks than `--limit` allows to track.
     var isTruncated = false
-    /// Whether the key scan had found all held locks before this reading of the nodes. If not, a lock that appears
-    /// for the first time may have been held all along.
+    /// Whether the key scan had found all held locks before this sample. If not, a lock that appears for the first time
+    /// may have been held all along.
     var knewAllLocks = true
 }
 
@@ -40,21 +40,19 @@ struct WatchSampler {
     private let nodes: NodeConnections
     private let interval: Nanoseconds
     private let limit: Int
-    /// How long `redlock watch` keeps reading a lock after it was last seen held. The key scan alone could miss a
-    /// lock that is constantly acquired and released.
+    /// How long a lock is still read after it was last seen held. The key scan alone could miss one that is constantly
+    /// acquired and released.
     private let retention: Nanoseconds
-    /// The lock keys that `redlock watch` reads at each refresh, each with the time at which it is dropped unless
-    /// it is seen again.
+    /// The keys that each sample reads, each with the time at which it is dropped unless it is seen again.
     private var tracked: [[UInt8]: Instant] = [:]
     private var searches: [Search]
     private let begunAt = BootClock.now()
 
     private static let scansPerSample = 20
 
-    /// Creates the reader of node and lock states for `redlock watch`, for the locks whose names match `pattern`.
+    /// Creates a sampler for the locks whose names match `pattern`.
     ///
-    /// - Parameter interval: the time between two readings. A lock that was found is read for at least two
-    ///   intervals.
+    /// - Parameter interval: the time between two samples. A lock that was found is read for at least two intervals.
     init(_ nodes: NodeConnections, pattern: String, interval: Duration, limit: Int) {
         self.nodes = nodes
         self.interval = Nanoseconds(interval)
@@ -106,8 +104,7 @@ struct WatchSampler {
             isTruncated: searches.contains(where: \.isTruncated), knewAllLocks: knewAllLocks)
     }
 
-    /// What one refresh of `redlock watch` has read from one node: its round-trip time, its voting status and its
-    /// locks.
+    /// One node's part of a sample: its round-trip time, its voting status and its locks.
     private struct NodeSample: Sendable {
         let roundTrip: Nanoseconds
         let votingStatus: NodeVotingStatus

@@ -3,9 +3,9 @@ import RedlockSimulation
 
 /// What a client process must do, as JSON on its command line.
 struct ClientPlan: Codable, Sendable {
-    /// Its number in the history, from 1 on. The successor of a killed process has the same number.
+    /// The client's number in the history, from 1 on. The successor of a killed process has the same number.
     var process: Int
-    /// Its leases are numbered from here, so that the numbers are unique in a run.
+    /// The number of the client's first lease, chosen so that the numbers are unique in a run.
     var firstLease: Int
     var seed: UInt64
     var nodes: [String]
@@ -36,7 +36,8 @@ struct ClientPlan: Codable, Sendable {
 
     static func key(_ index: Int) -> LockKey { LockKey(keyPrefix + Client.resource(index)) }
 
-    /// Its number and, if names are long, as much else as a name may have. Nodes store it with each lock and each place in line.
+    /// The client's number and, if names are long, padding up to the limit. Nodes store it with each lock and each
+    /// entry of a wait queue.
     var holderName: String {
         let name = "\(process) "
         return settings.hasLongNames ? name + String(repeating: "é", count: (LockValue.nameLimit - name.utf8.count) / 2) : name + "client"

@@ -80,7 +80,8 @@ struct ThreadWaits {
     /// The second number of `schedstat`: the time on the run queue, in nanoseconds.
     private static func total(of thread: Int32) -> Int64? { number(1, in: "/proc/self/task/\(thread)/schedstat") }
 
-    /// The number behind so many words. Read with C's functions, because a client looks at all its threads a hundred times a second.
+    /// The number that follows `words` words in a file. Read with C's functions, because a client looks at all its
+    /// threads a hundred times a second.
     private static func number(_ words: Int, in path: String) -> Int64? {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }

@@ -6,7 +6,7 @@ struct Suite: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Do many runs, and print a table of the results.",
         discussion: """
-            quick: one mix of all faults within the promise, those of the line, one outside the promise, and one that watches a holder; about a minute.
+            quick: one mix of all faults within the promise, those of the wait queue, one outside the promise, and one that watches a holder; about a minute.
             full: every fault alone, eleven mixes, a quarter of an hour of all within the promise, and the failovers of each kind of \
             node; about 55 minutes.
 

@@ -20,7 +20,7 @@ extension FaultKind {
     }
 
     /// Kills a client that is in a wait queue. The clients queued behind it must not be affected.
-    static let waiterKill = FaultKind("waiter-kill", "kills a client process that stands in line for a lock (SIGKILL)") { cluster, random in
+    static let waiterKill = FaultKind("waiter-kill", "kills a client process in a lock's wait queue (SIGKILL)") { cluster, random in
         let crew = cluster.crew
         var waiter: Int?
         _ = await eventually(within: .seconds(2)) {

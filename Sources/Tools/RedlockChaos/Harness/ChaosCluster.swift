@@ -88,7 +88,7 @@ struct ChaosCluster: Sendable {
         return injection.what + (whom.isEmpty ? "" : ": \(whom.joined(separator: "; "))")
     }
 
-    /// The clients that wait for a lock in line, as the first node that answers has them.
+    /// The clients in a lock's wait queue, as the first node that answers has them.
     func queuedClients() async -> [Int] {
         let script = """
             local all = {}

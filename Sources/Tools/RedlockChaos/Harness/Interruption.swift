@@ -1,7 +1,8 @@
 import Foundation
 import Synchronization
 
-/// Ctrl-C, SIGTERM or a closed terminal ends a run early, with a report, and a suite. A second signal ends the process at once.
+/// Ends a run or a suite early, with a report, at Ctrl-C, SIGTERM or a closed terminal. A second signal ends the
+/// process at once.
 enum Interruption {
     private static let signals = Atomic(0)
 

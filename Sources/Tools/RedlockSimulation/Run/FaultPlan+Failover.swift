@@ -8,7 +8,7 @@ extension Fault {
         package enum FormerPrimary: String, Hashable, Sendable {
             case crashes = "crashes"
             case stepsDown = "steps down"
-            /// It does not learn of the promotion, and serves the clients that still reach it: a split brain.
+            /// The former primary does not learn of the promotion, and serves the clients that still reach it: a split brain.
             case goesOn = "goes on"
         }
 

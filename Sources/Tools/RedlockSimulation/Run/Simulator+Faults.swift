@@ -74,7 +74,7 @@ extension Simulator {
         }
     }
 
-    /// What `redlock release --force` does: deletes the lock, and stores a marker key for its value, so that the holder does not store it again.
+    /// What `redlock release --force` does: deletes the lock, and stores the marker that keeps the holder from restoring it.
     private func takeAway(_ key: LockKey) {
         let seen = servers.flatMap { $0.isUp ? $0.node.holders(of: key, at: $0.clock.reading(at: now)) : [] }
         guard let holder = seen.max(by: { a, b in seen.count { $0 == a } < seen.count { $0 == b } }) else { return }
@@ -212,7 +212,7 @@ extension Simulator {
 
     private func shutDown(_ process: SimulatedProcess) {
         guard process.isAlive, !process.isShutDown, process.pausedSince == nil else { return }
-        // Its clock may be fast.
+        // The process's clock may be fast.
         let end = now + Self.grace * 99 / 100
         process.isShutDown = true
         record(.shutsDown, process: process.index)
