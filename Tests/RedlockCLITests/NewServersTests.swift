@@ -31,7 +31,7 @@ extension EndToEnd {
         }
 
         @Test func `the manual's line for CI is named in the error, and lets a fresh server grant locks`() async throws {
-            let line = try #require(MarkdownArticle("YourRedis.md").blocks("sh", below: "First use").last)
+            let line = try #require(MarkdownArticle("Pauses.md").blocks("sh", below: "Throwaway servers").last)
             try await withRedisServer { server in
                 let program = Program(nodes: [server.url])
                 let refused = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")

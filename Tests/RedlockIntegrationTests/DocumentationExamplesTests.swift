@@ -37,7 +37,7 @@ import Configuration
     private func cancelled(_ redlock: Redlock) async throws {
         try await Task {
             withUnsafeCurrentTask { $0?.cancel() }
-            // example: GettingStarted
+            // example: TakingLocks
             do {
                 try await redlock.withLock("orders/42") { try await writeReport() }
             } catch {
@@ -64,7 +64,7 @@ import Configuration
             let shop = Shop(resource: resource)
             let logger = Logger(label: "shop")
             let bank = Bank()
-            // example: GettingStarted
+            // example: TakingLocks
             let redlock = try Redlock(nodes: nodes, logger: logger)
             let left = try await redlock.withLock("stock/42") { lease in
                 let left = try await shop.stock(fencingToken: lease.fencingToken) - 1
@@ -81,7 +81,7 @@ import Configuration
     }
 
     private func rates(_ redlock: Redlock, _ bank: Bank) async throws {
-        // example: GettingStarted
+        // example: the doc comment of withLockIfAvailable
         let rates = try await redlock.withLockIfAvailable("rates") { try await bank.rates() }
         // end
         #expect(rates == [1])
@@ -95,6 +95,14 @@ import Configuration
         return redlock
     }
 
+    /// The first page names a server that the tests did not start, so this is only compiled.
+    private func clientOfFirstPage() throws -> Redlock {
+        // example: GettingStarted
+        let redlock = try Redlock(nodes: ["redis://127.0.0.1:6379"])
+        // end
+        return redlock
+    }
+
     @Test func `the nightly job`() async throws {
         let fleet = try await TestFleet(nodes: 1)
         let url = fleet.urls[0]
@@ -102,8 +110,8 @@ import Configuration
         @Sendable func writeReport() async throws { report.yield() }
         let service = Task {
             defer { report.finish() }
-            // example: README
             let redlock = try Redlock(nodes: [url])
+            // example: ScheduledJobs
             try await redlock.every(.seconds(24 * 3600), "report", offset: .seconds(3 * 3600)) { try await writeReport() }
             // end
             await redlock.shutdown()
@@ -115,10 +123,10 @@ import Configuration
         #expect(await fleet.nodes(holding: "redlock.job:report") == 1)
     }
 
-    @Test func `the first lock`() async throws {
-        let fleet = try await TestFleet(nodes: 3)
+    @Test(arguments: [1, 3]) func `the first lock`(nodes: Int) async throws {
+        let fleet = try await TestFleet(nodes: nodes)
         let redlock = try Redlock(nodes: fleet.urls)
-        // example: README
+        // example: README, GettingStarted
         try await redlock.withLock("orders/42") { lease in
             print("Nobody else has order 42. Fencing token: \(lease.fencingToken)")
         }
@@ -188,14 +196,14 @@ import Configuration
     @Test func `leases are acquired and released by hand`() async throws {
         let fleet = try await TestFleet(nodes: 3)
         let redlock = try Redlock(nodes: fleet.urls)
-        // example: GettingStarted
+        // example: TakingLocks
         if let lease = try await redlock.tryAcquire("reports/daily") {
             try await writeReport()
             await lease.release()
         }
         // end
         await #expect(throws: CancellationError.self) { try await cancelled(redlock) }
-        // example: GettingStarted
+        // example: TakingLocks
         do throws(RedlockError) {
             let lease = try await redlock.acquire("orders/42", ttl: .seconds(10), waiting: .seconds(5))
             await lease.release()
@@ -293,10 +301,11 @@ import Configuration
         let compiled = Repository.files.filter { $0.path.hasPrefix("Tests/") && $0.path.hasSuffix(".swift") }.flatMap {
             blocks($0.text, from: { $0.hasPrefix("// example:") }, to: "// end").joined()
         }
-        let articles = ["GettingStarted", "Fencing", "LockTypes", "ScheduledJobs", "TestingYourService", "ChoosingSettings", "Comparison"]
-            .map {
-                "Sources/Redlock/Redlock.docc/\($0).md"
-            }
+        let names = [
+            "GettingStarted", "TakingLocks", "Fencing", "LockTypes", "ScheduledJobs", "TestingYourService", "ChoosingSettings",
+            "Comparison",
+        ]
+        let articles = names.map { "Sources/Redlock/Redlock.docc/\($0).md" }
         for document in ["README.md"] + articles {
             let text = try Repository.text(document)
             let shown = blocks(text, from: { $0 == "```swift" }, to: "```")

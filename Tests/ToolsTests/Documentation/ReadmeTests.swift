@@ -7,10 +7,10 @@ import Testing
 
     init() throws { readme = try Repository.text("README.md") }
 
-    @Test func `two commands set up a fresh machine and run the demo`() throws {
+    @Test func `two commands run the demo and the tests on a fresh machine`() throws {
         let firstScript = try #require(readme.firstMatch(of: /(?ms)^```sh\n(.*?)^```$/)).1
         let commands = firstScript.split(separator: "\n").map { $0.replacing(/\s*#.*/, with: "") }
-        #expect(commands == ["./cluster.sh setup", "./cluster.sh demo"])
+        #expect(commands == ["./cluster.sh demo", "./cluster.sh test"])
     }
 
     /// `ReferenceTests` checks that the links lead to files.

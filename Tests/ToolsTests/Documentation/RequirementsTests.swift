@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test func `the manual names the traits that Reloading needs`() throws {
-        let paragraph = try #require(try article("GettingStarted.md").split(separator: "\n\n").first { $0.contains("`Reloading`") })
+        let paragraph = try #require(try article("ChoosingSettings.md").split(separator: "\n\n").first { $0.contains("`Reloading`") })
         #expect(paragraph.contains(#"traits: ["Configuration", "Metrics", "ServiceLifecycle"]"#))
     }
 

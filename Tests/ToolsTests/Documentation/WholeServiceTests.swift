@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// `WholeService.md` shows the code of a package that is built and tested every night.
+/// `WholeService.md` shows the code of the package in `Fixtures/service`.
 @Suite struct WholeServiceTests {
     @Test func `the article shows the code of the package`() throws {
         let article = try Repository.text("Sources/Redlock/Redlock.docc/WholeService.md")
