@@ -62,11 +62,24 @@ extension CoordinatorState {
     private mutating func wakeMachine(of record: LeaseRecord, at now: Instant) {
         if record.runtime.status.isBackingOff {
             attempt(record, at: now)
+        } else if mustAskBeforeGivingUp(record, at: now) {
+            promoteToHead(record, at: now)
         } else {
             let token = tokens.next()
             let availability: NodeAvailability? = isBehindRejectedHead(record, at: now) ? .nobody : nil
             step(record, .woke(fresh: token), at: now, availability: availability)
         }
+    }
+
+    /// Whether a locally queued lease is out of time, and nobody knows whether its lock still has a holder.
+    ///
+    /// A head that backs off has no entry in the nodes' queues, so the lock may have been free since its last attempt.
+    private func mustAskBeforeGivingUp(_ record: LeaseRecord, at now: Instant) -> Bool {
+        guard record.runtime.status.isQueuedLocally, now >= record.waitsUntil, !shutdown.hasBegun else { return false }
+        guard let head = leases.head(of: record.key), head.runtime.status.isBackingOff, !head.runtime.machine.lacksQuorum else {
+            return false
+        }
+        return record.runtime.machine.outage == nil && nodeGroup.health.outageSince == nil
     }
 
     /// Whether a lease waits in its client's queue for a lock, and the head of that queue gets errors from nodes

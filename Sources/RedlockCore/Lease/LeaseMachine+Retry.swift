@@ -62,7 +62,10 @@ extension LeaseMachine {
         if !attempt.isCutShort || outage != nil || isInOutage(step) {
             enterOutage(since: max(start(of: attempt), lastContactAt), hadContact: lostAnswers || isHeadOfLocalQueue)
         }
-        if parameters.waits || lostAnswers || attempts > 1 || outage != nil {
+        // A node that was too busy for this attempt may replace one that has failed in it.
+        let voters = reachableVoters(step)
+        let hasUnaskedVoters = voters.count >= parameters.quorum.needed && !voters.isSubset(of: attempt.round.asked)
+        if parameters.waits || lostAnswers || hasUnaskedVoters || attempts > 1 || outage != nil {
             backOff(orEndWith: .unreachable, &step)
         } else {
             end(lastFailure ?? .unreachable, &step)

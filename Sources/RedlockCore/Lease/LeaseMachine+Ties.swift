@@ -44,6 +44,11 @@ extension LeaseMachine {
     /// handing it over. So a waiting call asks the nodes whether there is a holder before it reports `contended`.
     mutating func endWait(_ failure: AcquireFailure, _ step: inout Step) {
         if failure == .unreachable || (failure == .contended && isInOutage(step)) { return endWaitInOutage(&step) }
+        if failure == .contended, outage != nil {
+            // The time that has run out was that for the nodes. They are back, so the wait for the holder goes on.
+            endOutage(at: step.now)
+            return backOff(orEndWith: .contended, &step)
+        }
         guard parameters.waits, parameters.giveUpAt != nil, failure == .contended else { return end(failure, &step) }
         stopWaiting()
         leaveTimeToBreakTie(at: step.now)
