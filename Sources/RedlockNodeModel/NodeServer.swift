@@ -81,7 +81,7 @@ package struct NodeServer {
         return bytes(of: execute.map { $0(command, &node) } ?? node.apply(command, at: now))
     }
 
-    /// Stores the admission marker, as `redlock admit` does, which ends the server's restart quarantine.
+    /// Stores an `AdmissionMark`, as `redlock admit` does.
     package mutating func admit(at now: Instant) {
         // An operator would try again until the server accepts the write.
         let suspendedComplaint = complaint.take()

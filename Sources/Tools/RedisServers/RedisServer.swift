@@ -149,7 +149,7 @@ package final class RedisServer: Sendable {
         }
     }
 
-    /// Writes the admission marker, which ends the restart quarantine. A new server cannot have forgotten a lock.
+    /// Stores the admission marker, as `redlock admit` does. A new server cannot have forgotten a lock.
     package func admit() async throws {
         let identity = try ServerIdentity(ServerInfo(try await cli("INFO")), readAt: BootClock.now())
         _ = try await command(AdmissionMark.command(admitting: identity))

@@ -2,7 +2,7 @@ import CommandOutput
 import RedlockCore
 
 extension Escaping {
-    /// What stands in place of a token for a lock in its cooldown.
+    /// What is shown in place of a token for a lock in its cooldown.
     static let cooldown = "cooldown"
 
     /// A prefix of a lock's token that is long enough to recognize it, but too short to release the lock: at most 8

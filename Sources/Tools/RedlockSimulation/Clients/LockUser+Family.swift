@@ -54,7 +54,7 @@ extension LockUser {
         } catch {}
     }
 
-    /// Stands for leader until its task is cancelled at a random moment.
+    /// Campaigns for leadership until its task is cancelled at a random moment.
     private func lead() async {
         let (resource, ttl) = (resource, ttl)
         // The requests of a candidate are hidden in the library.
