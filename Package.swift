@@ -166,7 +166,8 @@ let package = Package(
         .testTarget(
             name: "RedlockNodeTests",
             dependencies: [
-                "RedisServers", "RedlockCore", "RedlockNode", nioCore, nioSSL, .product(name: "NIOEmbedded", package: "swift-nio"),
+                "RedisServers", "RedlockCore", "RedlockNode", "RedlockNodeModel", nioCore, nioSSL,
+                .product(name: "NIOEmbedded", package: "swift-nio"),
             ],
             swiftSettings: settings),
         .testTarget(

@@ -1,11 +1,11 @@
-import RedlockNode
+package import RedlockNode
 
 extension RESPValue {
     /// A bulk string.
     static func string(_ text: String) -> RESPValue { .bulk(Array(text.utf8)) }
 
-    /// The reply as a server sends it in RESP2.
-    var encoded: [UInt8] {
+    /// The reply as a server sends it in RESP2. The client has no such encoder, so tests of its decoder can rely on this one.
+    package var encoded: [UInt8] {
         switch self {
         case .status(let text): Array("+\(text)\r\n".utf8)
         case .error(let text): Array("-\(text)\r\n".utf8)

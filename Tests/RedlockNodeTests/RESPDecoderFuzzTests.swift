@@ -1,5 +1,6 @@
 import NIOCore
 import RedlockCore
+import RedlockNodeModel
 import Testing
 
 @testable import RedlockNode

@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockNodeModel
 import Testing
 
 @testable import RedlockNode

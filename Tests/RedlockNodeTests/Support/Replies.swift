@@ -34,17 +34,5 @@ enum Replies {
 }
 
 extension RESPValue {
-    /// The reply as a server would send it. This encoder is independent of the code under test.
-    var encoded: [UInt8] {
-        switch self {
-        case .status(let text): Array("+\(text)\r\n".utf8)
-        case .error(let text): Array("-\(text)\r\n".utf8)
-        case .integer(let value): Array(":\(value)\r\n".utf8)
-        case .bulk(let bytes): Array("$\(bytes.count)\r\n".utf8) + bytes + Array("\r\n".utf8)
-        case .null: Array("$-1\r\n".utf8)
-        case .array(let elements): Array("*\(elements.count)\r\n".utf8) + elements.flatMap(\.encoded)
-        }
-    }
-
     static func bulk(_ text: String) -> RESPValue { .bulk(Array(text.utf8)) }
 }
