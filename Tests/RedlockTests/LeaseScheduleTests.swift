@@ -86,14 +86,14 @@ import Testing
         #expect(
             tell(first, .queuedLocally(seed: 1)) == 1 && tell(second, .queuedLocally(seed: 2)) == 2
                 && tell(third, .queuedLocally(seed: 3)) == 3)
-        #expect(leases.head(of: first.key) === first)
+        #expect(leases.waitQueues.head(of: first.key) === first)
         #expect(leases.nextUnblocked() === first && leases.nextUnblocked() == nil)
 
         tell(first, .promotedToHead(fresh: token(1)))
         tell(second, .cancelled)
         #expect(leases.nextUnblocked() == nil, "nobody has to wait for whoever has given up")
         try grant(first)
-        #expect(leases.nextUnblocked() === third && leases.head(of: first.key) === third)
+        #expect(leases.nextUnblocked() === third && leases.waitQueues.head(of: first.key) === third)
         tell(third, .cancelled)
         #expect(leases.waitQueues.isEmpty)
     }
@@ -107,7 +107,65 @@ import Testing
         tell(first, .promotedToHead(fresh: token(1)))
         try grant(first)
         #expect(leases.nextUnblocked() === readers[0] && leases.nextUnblocked() === readers[1] && leases.nextUnblocked() == nil)
-        #expect(leases.head(of: first.key) === readers[1])
+        #expect(leases.waitQueues.head(of: first.key) === readers[1])
+    }
+
+    private mutating func takeUnblocked() -> [ObjectIdentifier] {
+        var records: [ObjectIdentifier] = []
+        while let record = leases.nextUnblocked() { records.append(ObjectIdentifier(record)) }
+        return records
+    }
+
+    /// Lets calls arrive, and begins the attempts of those whose turn it is.
+    private mutating func arrive(_ modes: [LockMode]) throws -> (records: [LeaseRecord], turns: [LocalWaitQueue.Turn]) {
+        var records: [LeaseRecord] = []
+        var turns: [LocalWaitQueue.Turn] = []
+        for mode in modes {
+            let record = try insert("r", mode)
+            records.append(record)
+            turns.append(leases.waitQueues.join(record))
+            if turns.last == .attempt { tell(record, .started(token: token(UInt64(records.count)), seed: 1)) }
+        }
+        return (records, turns)
+    }
+
+    private mutating func answer(_ record: LeaseRecord, with vote: Vote) throws {
+        let round = try #require(record.runtime.status.openRound)
+        for node in 0..<2 { tell(record, .voted(NodeID(node), vote, round)) }
+    }
+
+    @Test mutating func `calls are held back until the first has its answer, and then queue behind it`() throws {
+        let (records, turns) = try arrive([.exclusive, .shared, .exclusive])
+        #expect(turns == [.attempt, .holdBack, .holdBack])
+        #expect(!leases.waitQueues.hasWaiters)
+        try answer(records[0], with: .refused)
+        #expect(takeUnblocked() == [records[1], records[2], records[0]].map(ObjectIdentifier.init))
+        #expect(leases.waitQueues.turn(of: records[1]) == .queue && leases.waitQueues.hasWaiters)
+        for record in records { tell(record, .cancelled) }
+        #expect(leases.waitQueues.isEmpty && !leases.waitQueues.hasWaiters)
+    }
+
+    @Test mutating func `readers attempt together until a writer arrives`() throws {
+        let (readers, turns) = try arrive([.shared, .shared])
+        #expect(turns == [.attempt, .attempt])
+        try grant(readers[0])
+        #expect(try arrive([.shared, .exclusive, .shared]).turns == [.attempt, .holdBack, .holdBack])
+    }
+
+    @Test mutating func `a reader that is refused first does not overtake an earlier one`() throws {
+        let (readers, _) = try arrive([.shared, .shared])
+        try answer(readers[1], with: .refused)
+        #expect(takeUnblocked().isEmpty)
+        try answer(readers[0], with: .refused)
+        #expect(takeUnblocked() == [ObjectIdentifier(readers[0])])
+    }
+
+    @Test mutating func `all calls attempt on their own if the first finds no quorum`() throws {
+        let (records, _) = try arrive([.exclusive, .exclusive, .exclusive])
+        try answer(records[0], with: .failed)
+        #expect(takeUnblocked() == records[1...].map(ObjectIdentifier.init))
+        #expect(leases.waitQueues.isEmpty)
+        #expect(leases.waitQueues.turn(of: records[2]) == .attempt)
     }
 
     @Test mutating func `postponed attempts begin in order, without those that were dropped`() throws {

@@ -120,7 +120,7 @@ extension CoordinatorState {
         if shutdown.hasBegun { return record.shutDownError }
         guard failure == .contended else { return nodeGroup.error(failure.code, record, at: now) }
         // A locally queued lease has asked no node, so its error uses what the head of its queue has learned.
-        let head = leases.head(of: record.key)?.runtime
+        let head = leases.waitQueues.head(of: record.key)?.runtime
         let nodesWithForeignKey = record.runtime.nodesWithForeignKey.union(head?.nodesWithForeignKey ?? .empty)
         let isForeignKey = nodesWithForeignKey.count > configuration.quorum.spare
         let value = record.runtime.blockingValue ?? head?.blockingValue

@@ -64,15 +64,8 @@ extension CoordinatorState {
         record.runtime.acquireCall = call
         leases.insert(record)
         metrics?.asked()
-        if !record.runtime.machine.parameters.queues {
-            attempt(record, at: now)
-        } else if leases.head(of: record.key) != nil, !leases.firstAttempts.contains(record.key) {
-            step(record, .queuedLocally(seed: jitter.next()), at: now)
-        } else if leases.firstAttempts.join(record) {
-            attempt(record, at: now)
-        } else {
-            leases.reschedule(record)
-        }
+        let turn = record.runtime.machine.parameters.queues ? leases.waitQueues.join(record) : .attempt
+        take(turn, of: record, at: now)
     }
 
     private mutating func cancel(_ record: LeaseRecord, at now: Instant) {

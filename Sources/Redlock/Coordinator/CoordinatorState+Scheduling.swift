@@ -44,9 +44,8 @@ extension CoordinatorState {
     mutating func wake(_ record: LeaseRecord, at now: Instant) {
         record.runtime.dropExpiredReleases(at: now)
         deliverDueGrants(to: record, at: now)
-        if record.runtime.isBehindFirstAttempt, now >= record.waitsUntil {
+        if record.isHeldBack, now >= record.waitsUntil {
             // Nobody knows yet whether the lock is taken, so the call must not give up without asking the nodes.
-            leases.firstAttempts.removeFollower(record)
             attempt(record, at: now)
         } else if record.runtime.isPostponed, now >= record.latestStart {
             leases.postponed.remove(record)
@@ -76,7 +75,7 @@ extension CoordinatorState {
     /// A head that backs off has no entry in the nodes' queues, so the lock may have been free since its last attempt.
     private func mustAskBeforeGivingUp(_ record: LeaseRecord, at now: Instant) -> Bool {
         guard record.runtime.status.isQueuedLocally, now >= record.waitsUntil, !shutdown.hasBegun else { return false }
-        guard let head = leases.head(of: record.key), head.runtime.status.isBackingOff, !head.runtime.machine.lacksQuorum else {
+        guard let head = leases.waitQueues.head(of: record.key), head.runtime.status.isBackingOff, !head.runtime.machine.lacksQuorum else {
             return false
         }
         return record.runtime.machine.outage == nil && nodeGroup.health.outageSince == nil
@@ -89,7 +88,7 @@ extension CoordinatorState {
     /// a queued lease sends nothing, so it must give up as `unreachable` for the same reason as the head of its
     /// queue.
     private mutating func isBehindRejectedHead(_ record: LeaseRecord, at now: Instant) -> Bool {
-        guard record.runtime.status.isQueuedLocally, let head = leases.head(of: record.key)?.runtime.machine else { return false }
+        guard record.runtime.status.isQueuedLocally, let head = leases.waitQueues.head(of: record.key)?.runtime.machine else { return false }
         // Answers that were merely lost say nothing about the nodes now.
         guard head.lacksQuorum, head.lastTally?.failed.isEmpty == false else { return false }
         nodeGroup.updateAvailability(at: now)
@@ -98,41 +97,28 @@ extension CoordinatorState {
 
     // MARK: Turns
 
-    /// Resumes the leases that no longer have to wait: calls that waited for an earlier call's first attempt on the
-    /// same lock, new heads of wait queues, and leases whose holder has requested another extension.
-    mutating func resumeUnblockedLeases() {
-        while true {
-            if let record = leases.finishedFirstAttempts.popFirst() {
-                resumeFollowers(of: record, at: environment.now())
-            } else if let record = leases.nextUnblocked() {
-                resume(record, at: environment.now())
-            } else {
-                return
-            }
+    /// Lets a call that has not asked the nodes yet do what its `LocalWaitQueue` says.
+    mutating func take(_ turn: LocalWaitQueue.Turn, of record: LeaseRecord, at now: Instant) {
+        switch turn {
+        case .attempt: attempt(record, at: now)
+        case .holdBack: leases.reschedule(record)
+        case .queue: step(record, .queuedLocally(seed: jitter.next()), at: now)
         }
+    }
+
+    /// Resumes the leases that no longer have to wait: calls that were held back, new heads of wait queues, and leases
+    /// whose holder has requested another extension.
+    mutating func resumeUnblockedLeases() {
+        while let record = leases.nextUnblocked() { resume(record, at: environment.now()) }
     }
 
     private mutating func resume(_ record: LeaseRecord, at now: Instant) {
-        if record.runtime.status.isQueuedLocally {
+        if record.isHeldBack {
+            take(leases.waitQueues.turn(of: record), of: record, at: now)
+        } else if record.runtime.status.isQueuedLocally {
             promoteToHead(record, at: now)
         } else {
             beginNextChange(of: record, at: now)
-        }
-    }
-
-    /// Resumes the calls that held back their own attempts until `first`, an earlier call for the same lock, had
-    /// the result of its first attempt.
-    private mutating func resumeFollowers(of first: LeaseRecord, at now: Instant) {
-        let isTaken = first.runtime.heldSince != nil || leases.head(of: first.key) != nil
-        if isTaken {
-            for record in leases.firstAttempts.removeFollowers(of: first.key) {
-                step(record, .queuedLocally(seed: jitter.next()), at: now)
-            }
-        } else if first.runtime.machine.lastFailure == .unreachable {
-            // All at once. One after the other, each call would wait for the timeouts of all calls before it.
-            for record in leases.firstAttempts.removeFollowers(of: first.key) { attempt(record, at: now) }
-        } else if let record = leases.firstAttempts.promoteFollower(of: first.key) {
-            attempt(record, at: now)
         }
     }
 

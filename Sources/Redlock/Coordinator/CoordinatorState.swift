@@ -119,7 +119,7 @@ struct CoordinatorState {
             for id in state.leases.takeDue(at: now) {
                 if let record = state.leases[id] { state.wake(record, at: now) }
             }
-            state.nodeGroup.checkConnections(at: now, somebodyWaits: !state.leases.waitQueues.isEmpty)
+            state.nodeGroup.checkConnections(at: now, somebodyWaits: state.leases.waitQueues.hasWaiters)
             if now >= state.nextClockReading { state.nodeGroup.readClocks(at: now) }
         }
     }

@@ -6,7 +6,7 @@ import RedlockCore
 /// Membership is a flag in each lease's runtime. Removing a lease only clears its flag, and its slot is skipped later.
 struct LeaseQueue {
     /// The kinds of queues. A lease can be in one queue of each kind at a time.
-    enum Kind { case postponed, waitQueue, behindFirstAttempt }
+    enum Kind { case postponed, waitQueue }
 
     private let kind: Kind
     private var records = Deque<LeaseRecord>()
@@ -16,6 +16,9 @@ struct LeaseQueue {
     init(_ kind: Kind) { self.kind = kind }
 
     var isEmpty: Bool { count == 0 }
+
+    /// The leases in the queue, oldest first.
+    var all: [LeaseRecord] { records.filter { $0[isIn: kind] } }
 
     mutating func append(_ record: LeaseRecord) {
         record[isIn: kind] = true
@@ -53,14 +56,12 @@ extension LeaseRecord {
             switch kind {
             case .postponed: runtime.isPostponed
             case .waitQueue: runtime.isInWaitQueue
-            case .behindFirstAttempt: runtime.isBehindFirstAttempt
             }
         }
         set {
             switch kind {
             case .postponed: runtime.isPostponed = newValue
             case .waitQueue: runtime.isInWaitQueue = newValue
-            case .behindFirstAttempt: runtime.isBehindFirstAttempt = newValue
             }
         }
     }

@@ -18,12 +18,10 @@ struct LeaseRuntime {
     var isUnused = false
     /// Whether the lease's next attempt waits for connections, or for overloaded nodes to catch up.
     var isPostponed = false
-    /// Whether the lease is in its client's wait queue for the lock, as the head or behind it.
+    /// Whether the lease is in its lock's `LocalWaitQueue`, as the head or behind it.
     var isInWaitQueue = false
-    /// Whether the lease's first attempt is in flight, and later calls for the lock wait for its result in `FirstAttempts`.
-    var isFirstAttempt = false
-    /// Whether the lease waits in `FirstAttempts` for the result of an earlier call's attempt.
-    var isBehindFirstAttempt = false
+    /// Whether the call has begun to wait for a holder. Stays true after the wait.
+    var hasFoundLockTaken = false
     /// Whether there is a `releaseCall`. Comparing that with nil would copy it for every reply.
     private(set) var isReleaseAwaited = false
     /// When the call began, in milliseconds by the nodes' clocks, which orders the nodes' wait queues; nil until the lease enqueues there.

@@ -18,10 +18,7 @@ struct LeaseSchedule {
     private var due: [UInt32] = []
     /// The leases whose next attempt waits for connections, or for overloaded nodes to catch up.
     var postponed = LeaseQueue(.postponed)
-    private(set) var waitQueues: [LockKey: LocalWaitQueue] = [:]
-    var firstAttempts = FirstAttempts()
-    /// Leases whose first attempt is over, and for whose result other calls wait.
-    var finishedFirstAttempts = Deque<LeaseRecord>()
+    var waitQueues = LocalWaitQueues()
     /// Leases that can go on because their turn in a queue has come, or their holder has requested another
     /// extension. They are resumed after the coordinator's current batch of events and not at once, because
     /// thousands of calls that fail one after the other would overflow the stack.
@@ -50,7 +47,7 @@ struct LeaseSchedule {
     /// Updates the coordinator's lease counts, the lease's deadline and its place in the queues, after the lease
     /// has handled an event.
     ///
-    /// - Returns: the length of the lock's wait queue if the lease has just joined it; nil otherwise.
+    /// - Returns: how many calls wait for the lock's holder, if this one has just begun to; nil otherwise.
     mutating func settle(_ record: LeaseRecord) -> Int? {
         if record.runtime.status.isEnded {
             openCount -= 1
@@ -59,8 +56,7 @@ struct LeaseSchedule {
             unblocked.append(record)
         }
         reschedule(record)
-        updateFirstAttempts(record)
-        return updateWaitQueue(record)
+        return waitQueues.update(after: record, unblocked: &unblocked)
     }
 
     mutating func nextUnblocked() -> LeaseRecord? { unblocked.popFirst() }
@@ -100,40 +96,6 @@ struct LeaseSchedule {
         reschedule(record)
     }
 
-    // MARK: Queues
-
-    /// The lease that is enqueued at the nodes for all of this client's calls that wait for the lock; nil if none waits.
-    func head(of key: LockKey) -> LeaseRecord? { waitQueues.isEmpty ? nil : waitQueues[key]?.head }
-
-    private mutating func updateFirstAttempts(_ record: LeaseRecord) {
-        if record.runtime.isBehindFirstAttempt, record.runtime.status.isEnded { firstAttempts.removeFollower(record) }
-        guard record.runtime.isFirstAttempt else { return }
-        let isOver = record.runtime.status.isHeld || record.runtime.status.openRound == nil
-        if isOver, firstAttempts.finish(record) { finishedFirstAttempts.append(record) }
-    }
-
-    /// Adds a lease to its lock's wait queue when it begins to wait, and removes it when it gets the lock or gives up.
-    ///
-    /// - Returns: the length of the queue if the lease has just joined it.
-    private mutating func updateWaitQueue(_ record: LeaseRecord) -> Int? {
-        let status = record.runtime.status
-        if record.runtime.isInWaitQueue, status.isEnded || status.isHeld { leaveWaitQueue(record) }
-        guard status.isQueuedLocally, !record.runtime.isInWaitQueue else { return nil }
-        guard let index = waitQueues.index(forKey: record.key) else {
-            waitQueues[record.key] = LocalWaitQueue(head: record)
-            unblocked.append(record)
-            return 1
-        }
-        waitQueues.values[index].append(record)
-        return waitQueues.values[index].count
-    }
-
-    private mutating func leaveWaitQueue(_ record: LeaseRecord) {
-        guard let index = waitQueues.index(forKey: record.key) else { return }
-        let isEmpty = waitQueues.values[index].remove(record, promotingInto: &unblocked)
-        if isEmpty { waitQueues.remove(at: index) }
-    }
-
     // MARK: Releases
 
     /// Keeps a release or rollback with its lease until the nodes have confirmed it.
@@ -156,7 +118,7 @@ extension LeaseRecord {
     var latestStart: Instant { runtime.machine.attempts == 0 ? firstAttemptBy : waitsUntil }
 
     fileprivate var nextDeadline: Instant {
-        if runtime.isBehindFirstAttempt { return waitsUntil }
+        if isHeldBack { return waitsUntil }
         let next = runtime.isPostponed ? latestStart : wakeAt ?? .distantFuture
         guard !runtime.releases.isEmpty else { return next }
         return min(next, runtime.releases.nextDeadline(isAwaited: runtime.isReleaseAwaited))

@@ -133,6 +133,7 @@ extension LeaseMachine {
         package var wakeAt: Instant?
         /// The round whose votes are being counted.
         package var openRound: RoundID?
+        package var isIdle = false
         package var isEnded = false
         /// Whether a request to extend the lease, or to raise its fencing token, is in flight. A second one must wait
         /// for it.
@@ -146,7 +147,7 @@ extension LeaseMachine {
 
     @inline(__always) package var status: Status {
         switch state {
-        case .idle: Status()
+        case .idle: Status(isIdle: true)
         case .voting(let attempt): Status(wakeAt: attempt.deadline, openRound: attempt.round.id)
         case .raising(let attempt, let round): Status(wakeAt: attempt.deadline, openRound: round.id)
         case .probingHolders(let probe): Status(wakeAt: probe.deadline, openRound: probe.round)
