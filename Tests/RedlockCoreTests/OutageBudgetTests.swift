@@ -4,8 +4,8 @@ import Testing
 /// A call with `waitingForNodes` gives up neither before nor long after its time.
 struct OutageBudgetTests {
     private static func parameters(queues: Bool = false) -> LeaseParameters {
-        var parameters = LeaseParameters.usual(giveUpAt: .ms(100), queues: queues)
-        parameters.waitingForNodes = .seconds(8)
+        var parameters = LeaseParameters.usual(queues: queues)
+        parameters.budget = CallBudget(giveUpAt: .ms(100), waitingForNodes: .seconds(8))
         return parameters
     }
 

@@ -23,7 +23,6 @@ struct LockRequest: Sendable {
     var waiting: Duration?
     var options: LeaseOptions
     var onGracefulShutdown = OnGracefulShutdown.takesOnlyFreeLock
-    /// When the public call began, if that call makes several lock requests and this is one of them; otherwise nil.
-    /// Such a call reports its own outcome to the metrics, and sets each request's `waitingForNodes` itself.
-    var callStartedAt: Instant?
+    /// The call of which this request is a part; nil if the request is the whole call.
+    var call: CompositeCall?
 }

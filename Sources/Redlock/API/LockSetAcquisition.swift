@@ -34,7 +34,7 @@ struct LockSetAcquisition {
     private let redlock: Redlock
     /// One request for each distinct resource, sorted by the bytes of the names.
     private let requests: [LockRequest]
-    private var limits: CallLimits
+    private let call: CompositeCall
     /// The leases that the call has so far. `run` releases them if the call fails.
     private var held: [Lease] = []
     /// Whether the call has found a lock held by someone else, for the metrics.
@@ -62,7 +62,7 @@ struct LockSetAcquisition {
         }
         self.redlock = redlock
         self.requests = requests
-        limits = try CallLimits(of: redlock, waiting: waiting, options: options)
+        call = try CompositeCall(of: redlock, waiting: waiting, options: options)
     }
 
     /// The order in which every client waits for locks: by the UTF-8 bytes of their names.
@@ -79,11 +79,11 @@ struct LockSetAcquisition {
         }
         do throws(RedlockError) {
             let lease = try await acquireAndCombine(waitsForHolders: waitsForHolders)
-            redlock.recordEnd(of: limits.startedAt, wasTaken: wasRefused)
+            redlock.recordEnd(of: call.startedAt, wasTaken: wasRefused)
             return lease
         } catch {
             await rollBack(held, awaitingConfirmation: error.code != .unreachable)
-            redlock.recordEnd(of: limits.startedAt, error, wasTaken: wasRefused || error.code == .contended)
+            redlock.recordEnd(of: call.startedAt, error, wasTaken: wasRefused || error.code == .contended)
             guard waitsForHolders, let request = requests.first(where: { $0.resource == error.resource }) else {
                 throw error
             }
@@ -95,6 +95,7 @@ struct LockSetAcquisition {
     /// and the call has time left, releases them and starts over.
     private mutating func acquireAndCombine(waitsForHolders: Bool) async throws(RedlockError) -> Lease {
         var failures = 0
+        var timeFailing = Nanoseconds.zero
         while true {
             if waitsForHolders {
                 try await waitForAll()
@@ -105,21 +106,23 @@ struct LockSetAcquisition {
             do throws(RedlockError) {
                 return try await combineHeldLeases()
             } catch {
-                let isOutageWithOwnLimit = error.code == .unreachable && limits.outageBudget != nil
-                let hasTime = isOutageWithOwnLimit ? limits.mayOutlast(error) : waitsForHolders && hasTimeToWait
+                // The grants of each new try end the outage, so the failures are added up against its limit.
+                let outageLimit = error.code == .unreachable ? call.budget.waitingForNodes : nil
+                let hasTime = outageLimit.map { timeFailing < $0 } ?? (waitsForHolders && hasTimeToWait)
                 guard error.isRetryable, hasTime, !redlock.mustStopWaiting else { throw error }
+                if outageLimit != nil { call.updateBudget { $0.beginOutage(since: startedAt) } }
                 await rollBack(held, awaitingConfirmation: false)
                 held = []
                 failures += 1
-                await backOff(failures, roundTrip: .zero, until: isOutageWithOwnLimit ? .distantFuture : limits.giveUpAt)
-                if isOutageWithOwnLimit { limits.chargeOutage(from: startedAt, to: redlock.now) }
+                await backOff(failures, roundTrip: .zero, until: call.budget.giveUpAt)
+                if outageLimit != nil { timeFailing = timeFailing + (redlock.now - startedAt) }
             }
         }
     }
 
     // MARK: Waiting for holders
 
-    private var hasTimeToWait: Bool { redlock.now < limits.giveUpAt }
+    private var hasTimeToWait: Bool { call.budget.waiting(at: redlock.now) > .zero }
 
     /// Acquires all locks: at once if they are free, and otherwise one at a time in sort order.
     private mutating func waitForAll() async throws(RedlockError) {
@@ -134,42 +137,24 @@ struct LockSetAcquisition {
                 try await acquireWithoutWaiting(Array(requests[held.count...]))
                 return
             }
-            try await wait(for: requests[held.count])
+            let part = call.part(requests[held.count], waiting: call.budget.waiting(at: redlock.now))
+            held.append(try await redlock.acquire(part))
         }
     }
 
     /// Requests all locks at once. Returns false, and holds nothing, if the call has to wait for them one at a time.
     private mutating func acquireAllIfFree() async throws(RedlockError) -> Bool {
         do throws(RedlockError) {
-            let round = try await requestOutlastingOutage(requests)
+            let round = try await requestConcurrently(requests)
             if round.refusal == nil {
                 held += round.granted
                 return true
             }
             await rollBack(round.granted)
         } catch {
-            // If outages have a limit of their own, `unreachable` means that this limit is used up.
-            let isOutageLimitReached = error.code == .unreachable && limits.outageBudget != nil
-            guard error.isRetryable, hasTimeToWait, !isOutageLimitReached else { throw error }
+            guard hasTimeToWait, !call.isEnded(by: error) else { throw error }
         }
         return false
-    }
-
-    /// Waits for one of the call's locks, and adds its lease to `held`.
-    ///
-    /// If too few nodes can vote meanwhile and `waitingForNodes` is set, this waits for the nodes instead, and then
-    /// tries the lock once. If another client holds it then, this returns without adding a lease, and the caller
-    /// must call again.
-    private mutating func wait(for request: LockRequest) async throws(RedlockError) {
-        do throws(RedlockError) {
-            let waiting = limits.waiting(at: redlock.now)
-            let part = limits.part(request, waiting: waiting, waitingForNodes: limits.ordinaryWaitingForNodes)
-            held.append(try await redlock.acquire(part))
-        } catch {
-            guard limits.mayOutlast(error) else { throw error }
-            let round = try await requestWhenOutageEnds([request])
-            held += round.granted
-        }
     }
 
     // MARK: Breaking ties
@@ -177,8 +162,8 @@ struct LockSetAcquisition {
     /// Acquires all `wanted` locks without waiting for a holder. If only some are granted, a concurrent call may
     /// have got the rest, so this releases them and retries a limited number of times.
     private mutating func acquireWithoutWaiting(_ wanted: [LockRequest]) async throws(RedlockError) {
-        var round = try await requestOutlastingOutage(wanted)
-        let tieEndsAt = min(redlock.now, limits.giveUpAt) + redlock.configuration.attemptTimeout * 2
+        var round = try await requestConcurrently(wanted)
+        let tieEndsAt = min(redlock.now, call.budget.giveUpAt) + redlock.configuration.attemptTimeout * 2
         var retries = 0
         while let refusal = round.refusal {
             // A call that got nothing cannot have caused the refusal of another call.
@@ -211,10 +196,10 @@ struct LockSetAcquisition {
     private mutating func requestPivotFirst(
         _ wanted: [LockRequest], pivot: LockRequest
     ) async throws(RedlockError) -> Round {
-        let pivotRound = try await requestOutlastingOutage([pivot])
+        let pivotRound = try await requestConcurrently([pivot])
         guard pivotRound.refusal == nil else { return pivotRound }
         do throws(RedlockError) {
-            var round = try await requestOutlastingOutage(wanted.filter { $0.key != pivot.key })
+            var round = try await requestConcurrently(wanted.filter { $0.key != pivot.key })
             round.granted += pivotRound.granted
             return round
         } catch {
@@ -226,39 +211,11 @@ struct LockSetAcquisition {
 
     // MARK: One round of requests
 
-    /// Requests the `wanted` locks concurrently. If too few nodes can vote and the call has some of its
-    /// `waitingForNodes` left, requests the locks again as soon as a quorum can vote.
-    private mutating func requestOutlastingOutage(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
-        let requestedAt = redlock.now
-        do throws(RedlockError) {
-            let round = try await requestConcurrently(wanted, waitingForNodes: limits.ordinaryWaitingForNodes)
-            if round.refusal != nil { wasRefused = true }
-            return round
-        } catch {
-            if error.code == .unreachable { limits.chargeOutage(from: requestedAt, to: redlock.now) }
-            guard limits.mayOutlast(error) else { throw error }
-            return try await requestWhenOutageEnds(wanted)
-        }
-    }
-
-    /// Requests the `wanted` locks as soon as a quorum of the nodes can vote. Throws `unreachable` if that takes
-    /// longer than what is left of the call's `waitingForNodes`.
-    private mutating func requestWhenOutageEnds(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
-        let requestedAt = redlock.now
-        let round = try await requestConcurrently(wanted, waitingForNodes: limits.outageBudget)
-        limits.chargeOutage(from: requestedAt, to: redlock.now)
-        limits.endOutage()
-        if round.refusal != nil { wasRefused = true }
-        return round
-    }
-
     /// Requests each of the `wanted` locks once, all at the same time. If a request fails for another reason than a
     /// holder, this rolls back the granted locks and throws that error.
-    private func requestConcurrently(
-        _ wanted: [LockRequest], waitingForNodes: Nanoseconds?
-    ) async throws(RedlockError) -> Round {
-        let waiting = redlock.postponementLimit(within: limits)
-        let parts = wanted.map { limits.part($0, waiting: waiting, waitingForNodes: waitingForNodes) }
+    private mutating func requestConcurrently(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
+        let waiting = redlock.postponementLimit(within: call)
+        let parts = wanted.map { call.part($0, waiting: waiting) }
         let results = await results(ofRequesting: parts)
         var round = Round(granted: results.compactMap { try? $0.get() })
         for (request, result) in zip(wanted, results) {
@@ -269,6 +226,7 @@ struct LockSetAcquisition {
             }
             if round.refusal == nil { round.refusal = (request: request, error: error) }
         }
+        if round.refusal != nil { wasRefused = true }
         return round
     }
 

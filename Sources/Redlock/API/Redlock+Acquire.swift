@@ -129,10 +129,9 @@ extension Redlock {
         try await requestLease(request, startedAt: now, giveUpAt: nil)
     }
 
-    /// How long a lock request may be postponed while the client connects or is overloaded, if it is one of several
-    /// requests that share the time limits of one call.
-    func postponementLimit(within limits: CallLimits) -> Nanoseconds {
-        limits.waiting(at: now) + configuration.attemptTimeout / 2
+    /// How long a request of `call` may be postponed while the client connects or is overloaded.
+    func postponementLimit(within call: CompositeCall) -> Nanoseconds {
+        call.budget.waiting(at: now) + configuration.attemptTimeout / 2
     }
 
     /// Creates the `LeaseRecord` for a request, submits it to its coordinator, and waits for the grant.
@@ -165,10 +164,10 @@ extension Redlock {
         let mustNotWait = stopsWaitingAtShutdown && GracefulShutdown.hasBegun
         let giveUpAt = giveUpAt.map { mustNotWait ? startedAt : $0 }
         var parameters = try configuration.leaseParameters(request, startedAt: startedAt, giveUpAt: giveUpAt)
-        if mustNotWait { parameters.waitingForNodes = nil }
+        if mustNotWait { parameters.budget?.stopWaitingForNodes(at: startedAt) }
 
         let waitsForHolder = giveUpAt != nil && !mustNotWait
-        let waitsForNodes = (parameters.waitingForNodes ?? .zero) > .zero
+        let waitsForNodes = (parameters.budget?.waitingForNodes ?? .zero) > .zero
         let watchesShutdown = stopsWaitingAtShutdown && (waitsForHolder || waitsForNodes)
 
         // A first attempt must end one attempt timeout after `giveUpAt`. Postponing it may use up half of that time.

@@ -65,7 +65,8 @@ extension Redlock {
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (LeaderTerm) async throws -> Void
     ) async throws {
         var request = try electionRequest(resource, ttl: ttl, options: options)
-        var hasWarnedOfOutage = false
+        // A request reports an outage only at the end of its wait, so the warning needs no further delay.
+        var outageWarning = OutageWarning(after: .zero)
         var nextTermAt = now
         while true {
             await sleep(until: nextTermAt)
@@ -74,11 +75,11 @@ extension Redlock {
             do {
                 guard let scope = try await awaitElection(request) else { return }
                 isElected = true
-                hasWarnedOfOutage = false
+                outageWarning.recordQuorum()
                 nextTermAt = now + Self.minimumTermInterval
-                recordEnd(of: request.callStartedAt ?? now, wasTaken: false)
+                recordEnd(of: request.call?.startedAt ?? now, wasTaken: false)
                 // After its term, this process joins the wait queue at the back.
-                defer { request.callStartedAt = now }
+                defer { request.call = beginCandidacy() }
                 try await GracefulShutdown.cancel {
                     try await self.run(in: scope) { try await body(LeaderTerm(lease: $0)) }
                 }
@@ -93,11 +94,11 @@ extension Redlock {
                 guard let lockError = error as? RedlockError, lockError.resource == resource else { throw error }
                 guard lockError.code == .lost || (!isElected && lockError.isRetryable) else { throw error }
 
-                let isOutage = lockError.code == .unreachable
-                if isOutage, !hasWarnedOfOutage {
+                if lockError.code != .unreachable {
+                    outageWarning.recordQuorum()
+                } else if outageWarning.recordFailure(at: now) {
                     logWarning("nobody can be elected, because too few servers can vote", about: resource)
                 }
-                hasWarnedOfOutage = isOutage
             }
         }
     }
@@ -109,13 +110,14 @@ extension Redlock {
         var options = options
         options.fencing = true
         options.reentrant = false
-        options.waitingForNodes = nil
         var request = try request(resource, ttl: ttl, waiting: Self.electionWait, options)
-        // The wait queue is ordered by this time, so a repeated request keeps its position.
-        request.callStartedAt = now
+        request.call = beginCandidacy()
         request.onGracefulShutdown = .stops
         return request
     }
+
+    /// Begins a wait for the lead, which has no limit. Its repeated requests keep their position in the wait queue.
+    private func beginCandidacy() -> CompositeCall { CompositeCall(startedAt: now, budget: CallBudget(giveUpAt: .distantFuture)) }
 
     /// Waits until this process holds the leadership lock, and returns the object that tracks the leader's body and
     /// its lease. Returns nil, and releases the lock, if the service is shutting down by then.
@@ -139,8 +141,6 @@ extension Redlock {
 // MARK: - Observing the leader
 
 extension Redlock {
-    /// How long an observer may be unable to determine the leader before it logs a warning.
-    private static let unknownLeaderWarningDelay = Nanoseconds.seconds(5)
     /// The shortest time between two polls of an observer, which would otherwise spin while no node can be asked.
     private static let shortestPollInterval = Nanoseconds.milliseconds(1)
 
@@ -185,18 +185,15 @@ extension Redlock {
         of resource: String, key: LockKey, using poll: NodePoll, every interval: Duration, onChange: (Leader?) -> Void
     ) async {
         var lastReported = LeaderStatus.unknown
-        var lastKnownAt = now
-        var hasWarned = false
+        var outageWarning = OutageWarning()
         while !Task.isCancelled && !isClosed && !GracefulShutdown.hasBegun {
             let status = await readLeader(of: key, using: poll)
             if case .known(let leader) = status {
                 if status != lastReported { onChange(leader) }
                 lastReported = status
-                lastKnownAt = now
-                hasWarned = false
-            } else if !hasWarned, now - lastKnownAt > Self.unknownLeaderWarningDelay {
+                outageWarning.recordQuorum()
+            } else if outageWarning.recordFailure(at: now) {
                 logWarning("too few servers answer to say who leads", about: resource)
-                hasWarned = true
             }
             await sleep(until: now + max(Nanoseconds(interval), Self.shortestPollInterval))
         }

@@ -135,18 +135,19 @@ struct ValidatedConfiguration: Sendable {
         parameters.drift = drift
         parameters.retry = retry
         parameters.safetyMargin = safetyMargin
-        parameters.giveUpAt = endOfWait ?? startedAt + timeout
+        parameters.budget = try budget(of: request, from: startedAt, until: endOfWait ?? startedAt + timeout)
         parameters.waits = endOfWait != nil
         parameters.queues = endOfWait != nil && settings.usesScripts
         parameters.restores = settings.usesScripts
         parameters.fencing = fencing
         if options.extendsItself { parameters.autoExtension = AutoExtension(maximumHold: maximumHold) }
-        // A call with several requests sets the limit of each one itself, so the client's setting does not apply to
-        // them.
-        let defaultWaitingForNodes = request.callStartedAt == nil ? waitingForNodes : nil
-        parameters.waitingForNodes =
-            try Self.positiveIfSet(options.waitingForNodes, "waitingForNodes", orZero: true) ?? defaultWaitingForNodes
         return parameters
+    }
+
+    /// The budget of a request: its own, or a loan from the call of which it is a part.
+    private func budget(of request: LockRequest, from start: Instant, until end: Instant) throws(RedlockError) -> CallBudget {
+        if let call = request.call { return call.budget.lend(waiting: end - start, at: start) }
+        return CallBudget(giveUpAt: end, waitingForNodes: try waitingForNodes(request.options.waitingForNodes))
     }
 
     /// Validates a lease's safety margin, which defaults to a tenth of its ttl.
@@ -218,6 +219,11 @@ struct ValidatedConfiguration: Sendable {
     /// Validates a call's `waiting`. Returns the client's setting if the call has none.
     func waiting(_ duration: Duration?) throws(RedlockError) -> Nanoseconds {
         try Self.positiveIfSet(duration, "waiting", orZero: true) ?? waiting
+    }
+
+    /// Validates a call's limit for outages, which defaults to the client's.
+    func waitingForNodes(_ duration: Duration?) throws(RedlockError) -> Nanoseconds? {
+        try Self.positiveIfSet(duration, "waitingForNodes", orZero: true) ?? waitingForNodes
     }
 
     private static func positiveIfSet(_ duration: Duration?, _ name: String, orZero: Bool = false) throws(RedlockError) -> Nanoseconds? {

@@ -13,8 +13,7 @@ extension CoordinatorState {
         guard record.isOpen else { return }
         nodeGroup.updateAvailability(at: now)
         var availability = availability ?? nodeGroup.availability
-        // An outage counts against a call's limit only from the call's own start.
-        if let since = availability.outageSince { availability.outageSince = max(since, record.requestedAt) }
+        if let since = availability.outageSince { availability.outageSince = max(since, record.outagesCountFrom) }
         effects.removeAll(keepingCapacity: true)
         record.runtime.apply(event, at: now, availability: availability, into: &effects)
         for index in effects.indices { perform(effects[index], of: record, at: now) }
@@ -45,10 +44,10 @@ extension CoordinatorState {
             leases.markHeld(record, since: now)
             if record.atLeast > .zero { record.runtime.grantedAtMs = nodeTimeMs(of: now, at: now) }
             metrics?.acquired(record, at: now)
-            record.runtime.acquireCall.take()?.resume(returning: .success(()))
+            record.answerAcquireCall(with: .success(()))
         case .failed(let failure):
             metrics?.acquired(record, failure: shutdown.hasBegun ? .shutDown : failure.code, at: now)
-            record.runtime.acquireCall.take()?.resume(returning: .failure(error(failure, record, at: now)))
+            record.answerAcquireCall(with: .failure(error(failure, record, at: now)))
         case .extended(let requested):
             coordinator.statistics.withLock { $0.extended += 1 }
             metrics?.note(.extended(left: record.validUntil - now))

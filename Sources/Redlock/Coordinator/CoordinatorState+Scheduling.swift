@@ -88,7 +88,9 @@ extension CoordinatorState {
     /// a queued lease sends nothing, so it must give up as `unreachable` for the same reason as the head of its
     /// queue.
     private mutating func isBehindRejectedHead(_ record: LeaseRecord, at now: Instant) -> Bool {
-        guard record.runtime.status.isQueuedLocally, let head = leases.waitQueues.head(of: record.key)?.runtime.machine else { return false }
+        guard record.runtime.status.isQueuedLocally, let head = leases.waitQueues.head(of: record.key)?.runtime.machine else {
+            return false
+        }
         // Answers that were merely lost say nothing about the nodes now.
         guard head.lacksQuorum, head.lastTally?.failed.isEmpty == false else { return false }
         nodeGroup.updateAvailability(at: now)

@@ -18,8 +18,8 @@ final class LeaseRecord: Sendable {
     let atLeast: Nanoseconds
     /// When the call began, which may have made other lock requests before this one.
     let startedAt: Instant
-    /// When the call made this lock request.
-    let requestedAt: Instant
+    /// The earliest start of an outage for this request: its own start, or that of the outage which it takes over from `call`.
+    let outagesCountFrom: Instant
     /// The instant until which the first attempt may be postponed while the client connects or the nodes are overloaded.
     let firstAttemptBy: Instant
     let lossObservers = Mutex(LossObservers())
@@ -31,9 +31,8 @@ final class LeaseRecord: Sendable {
     private let fenceBox = Atomic<UInt64>(0)
     private let phaseBox = Atomic<Phase>(.pending)
     private let isSharedBox: Atomic<Bool>
-    /// Whether this lock request is one of several that a single call makes, as for several resources or a
-    /// semaphore. That call then reports its own outcome to the metrics.
-    let isPartOfCall: Bool
+    /// The call of which this request is a part; nil if the request is the whole call.
+    let call: CompositeCall?
 
     /// The lease's mutable state, which only the coordinator uses, on its event loop.
     @exclusivity(unchecked) nonisolated(unsafe) var runtime: LeaseRuntime
@@ -48,9 +47,9 @@ final class LeaseRecord: Sendable {
         isSharedBox = Atomic(request.mode == .shared)
         self.coordinator = coordinator
         self.ttl = parameters.ttl
-        self.startedAt = request.callStartedAt ?? startedAt
-        isPartOfCall = request.callStartedAt != nil
-        requestedAt = startedAt
+        self.startedAt = request.call?.startedAt ?? startedAt
+        call = request.call
+        outagesCountFrom = parameters.budget?.outage?.since ?? startedAt
         self.firstAttemptBy = firstAttemptBy
         self.journal = journal
         self.runtime = LeaseRuntime(machine: LeaseMachine(parameters: parameters))

@@ -111,6 +111,12 @@ struct LeaseRuntime {
 // These are not members of `LeaseRuntime`, because the compiler would copy the whole runtime out of the record to call
 // one. Only the coordinator may use them.
 extension LeaseRecord {
+    /// Resumes the caller that waits for the lock. A `CompositeCall` first gets its budget back.
+    func answerAcquireCall(with result: Result<Void, RedlockError>) {
+        if let call, let loan = runtime.machine.parameters.budget { call.updateBudget { $0.takeBack(loan) } }
+        runtime.acquireCall.take()?.resume(returning: result)
+    }
+
     /// Whether more than `span` has passed since the lock was granted.
     func isHeld(for span: Nanoseconds, at now: Instant) -> Bool { runtime.heldSince.map { now - $0 > span } ?? false }
 

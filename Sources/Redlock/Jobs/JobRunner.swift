@@ -20,8 +20,6 @@ struct JobRunner {
     private static let longestSleep = Nanoseconds.seconds(60)
     /// The longest time between two tries while too few nodes answer.
     private static let longestOutageRetry = Nanoseconds.seconds(1)
-    /// How long too few nodes may answer before a warning is logged, so that a client that is connecting logs none.
-    private static let outageWarningDelay = Nanoseconds.seconds(5)
 
     private let redlock: Redlock
     private let request: LockRequest
@@ -30,9 +28,7 @@ struct JobRunner {
     private let body: Body
     /// The most advanced record that this process has read or written, or has failed to write.
     private var latest: JobRecord?
-    /// Since when the job cannot make progress because too few nodes answer; nil while they do.
-    private var outageSince: Instant?
-    private var hasWarnedOfOutage = false
+    private var outageWarning = OutageWarning()
 
     init(_ request: LockRequest, _ schedule: JobSchedule, in redlock: Redlock, body: @escaping Body) {
         self.redlock = redlock
@@ -59,8 +55,7 @@ struct JobRunner {
             let pause: Nanoseconds
             do {
                 pause = try await check()
-                outageSince = nil
-                hasWarnedOfOutage = false
+                outageWarning.recordQuorum()
             } catch {
                 noteOutage(reason: (error as? JobStore.NoQuorum)?.reason ?? "\(error)")
                 pause = outageRetry
@@ -77,7 +72,7 @@ struct JobRunner {
         let isDue = timeUntilDue(by: reading) == .zero
         guard isDue || needsRepair(reading) else { return timeUntilDue(by: reading) }
         // A run may have completed during the outage that has just ended. Its process gets time to store that.
-        if outageSince != nil, latest?.state == .started { return pollInterval }
+        if outageWarning.failingSince != nil, latest?.state == .started { return pollInterval }
         guard !mustStop, let lease = try await redlock.tryAcquire(request) else { return pollInterval }
         do {
             return try await check(holding: lease)
@@ -218,10 +213,7 @@ struct JobRunner {
     }
 
     private mutating func noteOutage(reason: String) {
-        let since = outageSince ?? redlock.now
-        outageSince = since
-        guard !hasWarnedOfOutage, !mustStop, redlock.now - since >= Self.outageWarningDelay else { return }
-        hasWarnedOfOutage = true
+        guard outageWarning.recordFailure(at: redlock.now), !mustStop else { return }
         log(.warning, "a job cannot run until a quorum of the nodes serves it", reason: reason)
     }
 

@@ -45,7 +45,7 @@ final class MetricsCollector: @unchecked Sendable {
         buffer.levels.waiting -= 1
         if failure == nil { buffer.levels.held += 1 }
         // A call with several requests reports its outcome itself, once.
-        if record.isPartOfCall { return }
+        if record.call != nil { return }
         let wasTaken = failure == .contended || record.runtime.hasFoundLockTaken
         let attempts = record.runtime.machine.attempts
         note(.acquired(failure: failure, after: now - record.startedAt, attempts: attempts, wasTaken: wasTaken))

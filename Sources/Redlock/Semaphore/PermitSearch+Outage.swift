@@ -1,55 +1,38 @@
 import RedlockCore
 
-/// What a call for a semaphore permit does while too few nodes can vote, if it has a `waitingForNodes` limit
-/// for that case.
+/// What a call for a permit does during an outage, if it has a `waitingForNodes` limit.
 ///
-/// The call does not track the health of nodes. It reads `Redlock.outage`, and every `unreachable` that it
-/// throws is the error of a real lock request.
+/// The head of the queue waits for a quorum inside a lock request. The other calls sleep, which preserves their order,
+/// and follow `Redlock.outage`. Every `unreachable` that a call throws is the error of a real lock request.
 extension PermitSearch {
     /// How often a call with a `waitingForNodes` reads `Redlock.outage` while it sleeps behind another call.
     static let outageCheckInterval = Nanoseconds.milliseconds(100)
 
-    /// Whether `Redlock.outage` says that too few nodes can vote, and no quorum has just voted on one of this
-    /// call's requests.
-    var isOutageReported: Bool { redlock.now >= ignoresReportedOutageUntil && redlock.outage != nil }
+    /// Whether a quorum has just voted on one of this call's requests, which outweighs any other sign of an outage.
+    private var hasJustHeardQuorum: Bool { redlock.now < ignoresOutageUntil }
 
-    /// Whether the semaphore call must next wait for a quorum of nodes to return. That time counts against its
-    /// `waitingForNodes` limit instead of `waiting`.
+    var isOutageReported: Bool { !hasJustHeardQuorum && redlock.outage != nil }
+
+    /// Whether the call must next wait for a quorum.
     var mustWaitOutOutage: Bool {
-        limits.outageBudget != nil && !redlock.mustStopWaiting && (lastRequestMetOutage || isOutageReported)
+        let budget = call.budget
+        guard budget.waitingForNodes != nil, !redlock.mustStopWaiting, !hasJustHeardQuorum else { return false }
+        return budget.outage != nil || redlock.outage != nil
     }
 
-    /// Makes a semaphore call wait for a quorum of nodes to return, and counts that time against its
-    /// `waitingForNodes` limit.
-    ///
-    /// The head of the client's queue waits inside a lock request while the other calls sleep, which preserves
-    /// their order.
+    /// Performs the next action of a call that waits for a quorum: it sleeps behind older calls, or requests any permit.
     ///
     /// - Returns: the permit, or nil if the call has none yet and must go on.
     mutating func outageStep() async throws(RedlockError) -> Permit? {
-        let startedAt = redlock.now
-        let budget = limits.outageBudget ?? .zero
-        defer {
-            limits.chargeOutage(from: startedAt, to: redlock.now)
-            verificationDeadline = nil
+        let now = redlock.now
+        call.updateBudget { $0.beginOutage(since: now) }
+        verificationDeadline = nil
+        // `Redlock.outage` misses nodes that fail only for the permits' keys, so only a request can end such an outage.
+        guard isOutageReported, now < call.budget.giveUpAt, !queue.isHead(waiter) else {
+            return try await request(queue.claimAnyPermit(startingAt: randomSlot()))
         }
-        if budget > .zero, !lastRequestMetOutage, !queue.isHead(waiter) {
-            await sleepUnlessShuttingDown(until: startedAt + min(budget, Self.outageCheckInterval))
-            return nil
-        }
-        lastRequestMetOutage = false
-        return try await request(queue.claimAnyPermit(startingAt: randomSlot()), waitingForNodes: budget)
-    }
-
-    /// Prepares a retry after a lock request has failed, or rethrows `error` if the call's limits allow none.
-    mutating func recover(from error: RedlockError) throws(RedlockError) {
-        if error.code == .unreachable, limits.outageBudget != nil {
-            guard limits.mayOutlast(error), !redlock.mustStopWaiting else { throw error }
-            lastRequestMetOutage = true
-        } else {
-            guard error.isRetryable, hasTimeToWait, !redlock.mustStopWaiting else { throw error }
-            // Skip the race for free permits and wait at the nodes, where retries have a backoff.
-            refusals = Self.maxConsecutiveRefusals
-        }
+        await sleepUnlessShuttingDown(until: min(call.budget.giveUpAt, now + Self.outageCheckInterval))
+        if !isOutageReported { call.updateBudget { [redlock] in $0.endOutage(at: redlock.now) } }
+        return nil
     }
 }

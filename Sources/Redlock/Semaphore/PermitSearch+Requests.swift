@@ -17,47 +17,31 @@ extension PermitSearch {
 
     // MARK: Single requests
 
-    /// Requests the lock of the permit that the call has reserved, once, and recovers from errors where the call's
-    /// time limits allow that.
+    /// Requests the claimed permit once, and records the result in the `PermitQueue`.
     ///
     /// - Returns: the permit, or nil if it is taken or the call should retry.
     mutating func request(_ claim: PermitQueue.Claim) async throws(RedlockError) -> Permit? {
-        let requestedAt = redlock.now
         do throws(RedlockError) {
-            return try await request(claim, waitingForNodes: limits.ordinaryWaitingForNodes)
-        } catch {
-            if error.code == .unreachable { limits.chargeOutage(from: requestedAt, to: redlock.now) }
-            try recover(from: error)
-            return nil
-        }
-    }
-
-    /// Requests the lock of the permit that the call has reserved, once, and records the result in the client's
-    /// `PermitQueue`.
-    ///
-    /// - Returns: the permit, or nil if it is taken.
-    mutating func request(_ claim: PermitQueue.Claim, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
-        do throws(RedlockError) {
-            if let permit = try await attempt(claim.slot, waitingForNodes: waitingForNodes) {
+            if let permit = try await attempt(claim.slot) {
                 track(permit)
                 return permit
             }
         } catch {
             queue.recordNotGranted(claim, to: waiter, wasRefused: false)
-            throw error
+            try recover(from: error)
+            return nil
         }
         queue.recordNotGranted(claim, to: waiter, wasRefused: true)
         refusals += 1
         surveyCutoff = queue.advanceClock()
-        ignoresReportedOutageUntil = redlock.now + attemptTimeout
+        ignoresOutageUntil = redlock.now + attemptTimeout
         return nil
     }
 
     /// Tries once to acquire the lock of a permit. Returns nil if the permit is taken.
-    private func attempt(_ slot: Int, waitingForNodes: Nanoseconds?) async throws(RedlockError) -> Permit? {
+    private func attempt(_ slot: Int) async throws(RedlockError) -> Permit? {
         do {
-            let part = limits.part(
-                try lockRequest(for: slot), waiting: redlock.postponementLimit(within: limits), waitingForNodes: waitingForNodes)
+            let part = call.part(try lockRequest(for: slot), waiting: redlock.postponementLimit(within: call))
             return try await redlock.tryAcquire(part).map { Permit(slot: slot, lease: $0) }
         } catch {
             throw error.naming(semaphore.name, insteadOf: lockName(of: slot))
@@ -89,7 +73,7 @@ extension PermitSearch {
     /// instead of throwing.
     func attemptAsBranch(_ slot: Int) async -> BranchResult {
         do {
-            guard let permit = try await attempt(slot, waitingForNodes: limits.ordinaryWaitingForNodes) else { return .refused }
+            guard let permit = try await attempt(slot) else { return .refused }
             return .granted(permit)
         } catch {
             return .failed(error)

@@ -46,7 +46,7 @@ extension PermitSearch {
     /// other calls' requests, and makes its own.
     private mutating func beginVerifying() -> Instant {
         queue.beginVerifying(waiter)
-        let deadline = min(redlock.now, limits.giveUpAt) + attemptTimeout
+        let deadline = min(redlock.now, call.budget.giveUpAt) + attemptTimeout
         verificationDeadline = deadline
         surveyCutoff = waiter.joinedAt
         refusals = 0

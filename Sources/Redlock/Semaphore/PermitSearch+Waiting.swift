@@ -37,7 +37,7 @@ extension PermitSearch {
         hasWaited = true
         refusals = 0
         do throws(RedlockError) {
-            return try await waitAtNodes(until: min(limits.giveUpAt, redlock.now + Self.nodeQueueTimeout))
+            return try await waitAtNodes(until: redlock.now + min(call.budget.waiting(at: redlock.now), Self.nodeQueueTimeout))
         } catch {
             // During a graceful shutdown, the call still takes a free permit, so it goes on to the verifying step.
             if error.code == .cancelled, redlock.mustStopWaiting { return nil }
@@ -49,8 +49,9 @@ extension PermitSearch {
     /// Sleeps behind older calls until the queue wakes this one, its deadline passes, or an outage check is due.
     private mutating func waitForTurn() async {
         hasWaited = true
-        let nextOutageCheck = limits.outageBudget == nil ? .distantFuture : redlock.now + Self.outageCheckInterval
-        await sleepUnlessShuttingDown(until: min(limits.giveUpAt, nextOutageCheck))
+        let waiting = call.budget.waiting(at: redlock.now)
+        let checksForOutage = call.budget.waitingForNodes != nil
+        await sleepUnlessShuttingDown(until: redlock.now + (checksForOutage ? min(waiting, Self.outageCheckInterval) : waiting))
     }
 
     /// Joins the nodes' wait queues for a few permits, and meanwhile watches for any other permit to become free.
@@ -70,13 +71,12 @@ extension PermitSearch {
     /// Waits for the lock of one permit, as `Redlock.acquire` does for any lock.
     private func waitInNodeQueue(for slot: Int, waiting: Nanoseconds) async -> BranchResult {
         do throws(RedlockError) {
-            let part = limits.part(try lockRequest(for: slot), waiting: waiting, waitingForNodes: limits.ordinaryWaitingForNodes)
+            let part = call.part(try lockRequest(for: slot), waiting: waiting)
             return .granted(Permit(slot: slot, lease: try await redlock.acquire(part)))
         } catch {
             // An enclosing call holds this permit, but another permit may become free.
             if error.code == .nested { return .refused }
-            let isOutageWithOwnLimit = error.code == .unreachable && limits.outageBudget != nil
-            if error.isRetryable, !isOutageWithOwnLimit { return .refused }
+            guard call.isEnded(by: error) else { return .refused }
             return .failed(error.naming(semaphore.name, insteadOf: lockName(of: slot)))
         }
     }

@@ -38,7 +38,7 @@ struct PermitSearch {
     let waitsForHolders: Bool
     /// The call's entry in the client's `PermitQueue`.
     let waiter: PermitWaiter
-    var limits: CallLimits
+    let call: CompositeCall
 
     /// Whether the call has waited behind another call or at the nodes. The metrics count such a call as contended.
     var hasWaited = false
@@ -51,10 +51,8 @@ struct PermitSearch {
     /// When a call that checks whether every permit is taken stops waiting for other calls' requests, and makes its
     /// own. Nil until that check begins.
     var verificationDeadline: Instant?
-    /// Whether the call's last lock request threw `unreachable`.
-    var lastRequestMetOutage = false
-    /// The call ignores `Redlock.outage` until this instant, because a quorum has just voted on one of its requests.
-    var ignoresReportedOutageUntil = Instant.distantPast
+    /// The call ignores signs of an outage until this instant, because a quorum has just voted on one of its requests.
+    var ignoresOutageUntil = Instant.distantPast
 
     var redlock: Redlock { semaphore.redlock }
     var queue: PermitQueue { semaphore.line }
@@ -62,7 +60,7 @@ struct PermitSearch {
 
     /// Whether the semaphore call is one that waits while all permits are taken, and its `waiting` limit has not
     /// run out.
-    var hasTimeToWait: Bool { waitsForHolders && redlock.now < limits.giveUpAt }
+    var hasTimeToWait: Bool { waitsForHolders && call.budget.waiting(at: redlock.now) > .zero }
 
     /// Acquires a permit of `semaphore`.
     ///
@@ -73,7 +71,7 @@ struct PermitSearch {
     static func acquire(
         from semaphore: RedlockSemaphore, ttl: Duration?, waiting: Duration?, options: LeaseOptions, waitsForHolders: Bool
     ) async throws(RedlockError) -> Permit {
-        let limits = try CallLimits(of: semaphore.redlock, waiting: waiting, options: options)
+        let call = try CompositeCall(of: semaphore.redlock, waiting: waiting, options: options)
         guard validPermitCounts.contains(semaphore.permits) else {
             throw RedlockError(
                 .invalidConfiguration, "a semaphore cannot have \(semaphore.permits) permits; use 1 to 1000", resource: semaphore.name)
@@ -81,7 +79,7 @@ struct PermitSearch {
         let waiter = semaphore.line.join()
         defer { semaphore.line.leave(waiter) }
         var search = PermitSearch(
-            semaphore: semaphore, ttl: ttl, options: options, waitsForHolders: waitsForHolders, waiter: waiter, limits: limits)
+            semaphore: semaphore, ttl: ttl, options: options, waitsForHolders: waitsForHolders, waiter: waiter, call: call)
         return try await search.run()
     }
 
@@ -96,10 +94,10 @@ struct PermitSearch {
         }
         do {
             let permit = try await stepUntilGranted()
-            redlock.recordEnd(of: limits.startedAt, wasTaken: hasWaited)
+            redlock.recordEnd(of: call.startedAt, wasTaken: hasWaited)
             return permit
         } catch {
-            redlock.recordEnd(of: limits.startedAt, error, wasTaken: hasWaited || error.code == .contended)
+            redlock.recordEnd(of: call.startedAt, error, wasTaken: hasWaited || error.code == .contended)
             guard waitsForHolders, error.code == .contended, try enclosingCallsHoldAllPermits() else { throw error }
             throw self.error(
                 .nested,
@@ -112,7 +110,6 @@ struct PermitSearch {
         while true {
             if Task.isCancelled { throw error(.cancelled) }
             if queue.isClosed || redlock.isClosed { throw error(.shutDown) }
-            if !lastRequestMetOutage, redlock.outage == nil { limits.endOutage() }
             let permit: Permit?
             if mustWaitOutOutage {
                 permit = try await outageStep()
@@ -123,6 +120,13 @@ struct PermitSearch {
             }
             if let permit { return permit }
         }
+    }
+
+    /// Prepares a retry after a lock request has failed, or rethrows `error` if the call's limits allow none.
+    mutating func recover(from error: RedlockError) throws(RedlockError) {
+        guard hasTimeToWait, !call.isEnded(by: error), !redlock.mustStopWaiting else { throw error }
+        // Skip the race for free permits and wait at the nodes, where retries have a backoff.
+        refusals = Self.maxConsecutiveRefusals
     }
 
     // MARK: Sleeping
@@ -153,7 +157,7 @@ struct PermitSearch {
     func error(_ code: RedlockError.Code, _ message: String? = nil) -> RedlockError {
         RedlockError(
             code, message ?? code.sentence(about: semaphore.name), resource: semaphore.name,
-            elapsed: (redlock.now - limits.startedAt).duration)
+            elapsed: (redlock.now - call.startedAt).duration)
     }
 
     /// The error after verifying that all permits are taken: `contended`, or `cancelled` if a graceful shutdown has cut

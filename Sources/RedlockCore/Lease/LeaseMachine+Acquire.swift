@@ -78,6 +78,8 @@ extension LeaseMachine {
     /// Grants the lease to the caller, and plans its first extension.
     mutating func hold(_ attempt: Attempt, _ step: inout Step) {
         lastTally = attempt.round
+        // The call may go on to other requests with the same budget.
+        endOutage(at: step.now)
         var holding = Holding(
             token: attempt.token,
             fence: parameters.fencing ? attempt.round.fence : 0,

@@ -28,7 +28,7 @@ extension LeaseMachine {
     /// When a lease that waits behind other calls of its client must be woken: at the call's deadline and, with a
     /// `waitingForNodes` limit, periodically before that to check whether enough nodes can vote.
     var wakeAtInLocalQueue: Instant? {
-        guard parameters.waitingForNodes != nil else { return parameters.giveUpAt }
+        guard limitsOutages else { return parameters.giveUpAt }
         return min(parameters.giveUpAt ?? .distantFuture, nextHealthReview)
     }
 

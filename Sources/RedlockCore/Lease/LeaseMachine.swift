@@ -12,7 +12,7 @@
 /// - `+WaitQueue`: waiting at the nodes for a handover
 /// - `+Extend`, `+LostKeys`, `+Release`: the life of a held lease
 package struct LeaseMachine: Hashable, Sendable {
-    package private(set) var parameters: LeaseParameters
+    package internal(set) var parameters: LeaseParameters
     package internal(set) var state: State = .idle
     package internal(set) var attempts = 0
     /// The votes that decided the last attempt or extension, for error messages.
@@ -22,8 +22,6 @@ package struct LeaseMachine: Hashable, Sendable {
 
     /// Whether this lease is the first of its client's leases that wait for the lock. Only that one enqueues at the nodes.
     var isHeadOfLocalQueue = false
-    /// The current outage, during which too few nodes can vote. Tracked only if the call has a `waitingForNodes` limit.
-    package internal(set) var outage: Outage?
     /// The ID of the lease's next request to the nodes. A later lease that reuses this lease's ID continues
     /// numbering from here, so that it never takes a late reply for its own.
     package private(set) var nextRoundID: RoundID
@@ -181,11 +179,7 @@ package struct LeaseMachine: Hashable, Sendable {
     // MARK: The call's deadline
 
     /// Postpones the call's deadline to `instant`, unless the deadline is later already.
-    mutating func giveUp(notBefore instant: Instant) {
-        parameters.giveUpAt = parameters.giveUpAt.map { max($0, instant) }
-    }
-
-    mutating func giveUp(at instant: Instant) { parameters.giveUpAt = instant }
+    mutating func giveUp(notBefore instant: Instant) { parameters.budget?.giveUp(notBefore: instant) }
 
     /// Stops a call's wait for the lock's holder, and gives the call one more attempt timeout to retry in case
     /// competing clients have split the votes and nobody holds the lock.
@@ -193,6 +187,6 @@ package struct LeaseMachine: Hashable, Sendable {
         parameters.waits = false
         parameters.queues = false
         isHeadOfLocalQueue = false
-        parameters.giveUpAt = parameters.giveUpAt.map { $0 + parameters.attemptTimeout }
+        if let giveUpAt = parameters.giveUpAt { giveUp(notBefore: giveUpAt + parameters.attemptTimeout) }
     }
 }

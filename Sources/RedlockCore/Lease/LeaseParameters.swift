@@ -12,10 +12,8 @@ package struct LeaseParameters: Hashable, Sendable {
     package var safetyMargin = Nanoseconds.zero
     /// The base interval for renewing a queue entry, from which the nodes know that its client is alive.
     package var renewal = Nanoseconds.milliseconds(500)
-    /// The call's deadline, after which no attempt begins; nil for a single attempt.
-    package var giveUpAt: Instant?
-    /// How long the call tolerates an outage, which then does not count as waiting; nil if outages use up the waiting time.
-    package var waitingForNodes: Nanoseconds?
+    /// How long the call may wait; nil for a single attempt.
+    package var budget: CallBudget?
     /// Whether the call waits while another client holds the lock. If not, it retries only after a broken
     /// connection, or if competing clients have split the votes so that nobody got the lock.
     package var waits = true
@@ -33,6 +31,9 @@ package struct LeaseParameters: Hashable, Sendable {
         self.ttl = ttl
         self.attemptTimeout = attemptTimeout
     }
+
+    /// The call's deadline, after which no attempt begins; nil for a single attempt.
+    package var giveUpAt: Instant? { budget?.giveUpAt }
 
     /// When the call's deadline ends an attempt; nil if only the attempt timeout does.
     ///

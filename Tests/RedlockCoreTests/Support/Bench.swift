@@ -66,7 +66,7 @@ extension LeaseParameters {
     ) -> LeaseParameters {
         var parameters = LeaseParameters(quorum: Quorum(nodes: nodes), ttl: ttl, attemptTimeout: timeout)
         parameters.drift.allowsForSlew = slewed
-        parameters.giveUpAt = giveUpAt
+        parameters.budget = giveUpAt.map { CallBudget(giveUpAt: $0) }
         parameters.queues = queues
         parameters.retry = retry
         parameters.safetyMargin = margin

@@ -172,8 +172,10 @@ struct Scenario {
             case "ttl": parameters.ttl = try span(value, line: line)
             case "timeout": parameters.attemptTimeout = try span(value, line: line)
             case "margin": parameters.safetyMargin = try span(value, line: line)
-            case "give-up-at": parameters.giveUpAt = Instant.ms(0) + (try span(value, line: line))
-            case "wait-for-nodes": parameters.waitingForNodes = try span(value, line: line)
+            case "give-up-at": parameters.budget = CallBudget(giveUpAt: Instant.ms(0) + (try span(value, line: line)))
+            case "wait-for-nodes":
+                guard let giveUpAt = parameters.giveUpAt else { throw mistake(line, "give-up-at before wait-for-nodes") }
+                parameters.budget = CallBudget(giveUpAt: giveUpAt, waitingForNodes: try span(value, line: line))
             case "once": parameters.waits = false
             case "retry":
                 let bounds = try value.split(separator: ".").map { try span($0, line: line) }

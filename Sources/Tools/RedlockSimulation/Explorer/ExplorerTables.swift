@@ -89,7 +89,7 @@ struct ExplorerTables {
         let ttl = Nanoseconds.seconds(Int64(scope.ttl))
         var parameters = LeaseParameters(quorum: Quorum(nodes: scope.nodes), ttl: ttl, attemptTimeout: ttl)
         parameters.drift = drift
-        parameters.giveUpAt = scope.queues ? Explorer.instant(1_000) : nil
+        parameters.budget = scope.queues ? CallBudget(giveUpAt: Explorer.instant(1_000)) : nil
         parameters.queues = scope.queues
         parameters.fencing = scope.fencing
         // Allow a client to renew its queue entry at any time.

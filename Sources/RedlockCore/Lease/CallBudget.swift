@@ -1,0 +1,96 @@
+/// How long a call may wait: for a lock's holder, and for the end of an outage.
+///
+/// By default, there is one limit, and an outage uses it up like any other wait. With `waitingForNodes`, there are two:
+/// the wait for the holder is suspended during an outage, and each outage may last for `waitingForNodes`. `giveUpAt` is
+/// always the end of whichever limit is running.
+///
+/// For example, with `waiting` 10 s and `waitingForNodes` 3 s, an outage from 4 s to 6 s moves `giveUpAt` to 7 s, and
+/// then to 12 s. A second outage may again last 3 s.
+///
+/// Only `LeaseMachine` waits for a quorum. A call that makes several lock requests lends its budget to each of them
+/// and takes it back afterwards, so that an outage which spans several requests counts as one.
+package struct CallBudget: Hashable, Sendable {
+    /// An outage, as one call has seen it.
+    package struct Outage: Hashable, Sendable {
+        package let since: Instant
+        fileprivate var giveUpAt: Instant
+    }
+
+    /// The end of the wait for the holder, if the current outage took no time.
+    private var waitEndsAt: Instant
+    /// The total length of the outages that are over.
+    private var timeInOutages = Nanoseconds.zero
+    /// How long each outage may last; nil if outages use up the wait for the holder.
+    package private(set) var waitingForNodes: Nanoseconds?
+    /// The current outage. Always nil without `waitingForNodes`.
+    package private(set) var outage: Outage?
+
+    package init(giveUpAt: Instant, waitingForNodes: Nanoseconds? = nil) {
+        waitEndsAt = giveUpAt
+        self.waitingForNodes = waitingForNodes
+    }
+
+    /// The call's deadline, unless an outage begins or ends before it.
+    package var giveUpAt: Instant { outage?.giveUpAt ?? waitEndsAt }
+
+    /// How much longer the call may wait for the holder.
+    package func waiting(at now: Instant) -> Nanoseconds { max(waitEndsAt - (outage?.since ?? now), .zero) }
+
+    /// Postpones the call's deadline to `instant`, unless it is later already.
+    package mutating func giveUp(notBefore instant: Instant) {
+        guard instant > giveUpAt else { return }
+        if outage == nil {
+            waitEndsAt = instant
+        } else {
+            outage?.giveUpAt = instant
+        }
+    }
+
+    // MARK: Outages
+
+    /// Suspends the wait for the holder, and starts the limit for the outage. An outage that is known already keeps its
+    /// start. Does nothing without `waitingForNodes`.
+    ///
+    /// - Parameter minimum: the least time that the outage gets, whatever the limit.
+    package mutating func beginOutage(since: Instant, allowing minimum: Nanoseconds = .zero) {
+        guard let waitingForNodes else { return }
+        let since = outage?.since ?? since
+        outage = Outage(since: since, giveUpAt: since + max(waitingForNodes, minimum))
+    }
+
+    /// Resumes the wait for the holder. Does nothing outside an outage.
+    ///
+    /// - Parameter minimum: the least time that is left for that wait.
+    package mutating func endOutage(at now: Instant, leaving minimum: Nanoseconds = .zero) {
+        guard let since = outage.take()?.since else { return }
+        timeInOutages = timeInOutages + (now - since)
+        waitEndsAt = max(waitEndsAt + (now - since), now + minimum)
+    }
+
+    /// Drops the separate limit for outages, because the caller's service is shutting down.
+    package mutating func stopWaitingForNodes(at now: Instant) {
+        endOutage(at: now)
+        waitingForNodes = nil
+    }
+
+    // MARK: Calls with several requests
+
+    /// The budget of one of the call's lock requests, which begins `now`, may wait `waiting` for a holder, and goes on
+    /// with the call's outage.
+    package func lend(waiting: Nanoseconds, at now: Instant) -> CallBudget {
+        var loan = self
+        loan.waitEndsAt = (outage?.since ?? now) + waiting
+        // The outage may be over, so the request gets its attempt even if the limit is used up.
+        loan.giveUp(notBefore: now)
+        return loan
+    }
+
+    /// Adopts the outages that a lock request has seen. Of concurrent requests, the one that has spent the most time in
+    /// outages counts, so that no time counts twice.
+    package mutating func takeBack(_ loan: CallBudget) {
+        guard loan.timeInOutages >= timeInOutages else { return }
+        waitEndsAt = waitEndsAt + (loan.timeInOutages - timeInOutages)
+        timeInOutages = loan.timeInOutages
+        outage = loan.outage
+    }
+}
