@@ -50,6 +50,32 @@ struct OutageBudgetTests {
         #expect(bench.machine.outage?.since == .ms(0))
     }
 
+    @Test("A call whose time for the nodes ends just after their return goes on waiting for the holder")
+    func nodesReturnAtLimit() {
+        var bench = Bench(Self.parameters())
+        bench.availability.outageSince = .ms(0)
+        bench.start()
+        bench.votes([1, 2], .failed, at: .ms(1))
+        bench.wakeOnTime()
+        bench.vote(0, .refused, at: .ms(3))
+        bench.vote(1, .failed, at: .ms(3))
+        bench.availability = .everyone
+        #expect(bench.wake(at: .ms(8_000)).isEmpty)
+        #expect(bench.machine.outage == nil && bench.machine.parameters.waits)
+        #expect(bench.wakeOnTime().requests.count == 1)
+    }
+
+    @Test("A grant ends the outage, so that the call's next request does not take it over")
+    func grantEndsOutage() {
+        var bench = Bench(Self.parameters())
+        bench.start()
+        bench.votes([1, 2], .failed, at: .ms(1))
+        bench.wakeOnTime()
+        #expect(bench.machine.outage != nil)
+        #expect(bench.votes([0, 1], at: .ms(5)) == [.granted])
+        #expect(bench.machine.outage == nil)
+    }
+
     @Test("A locally queued call outlasts a reconnection at its deadline")
     func queuedDuringReconnection() {
         var bench = Bench(Self.parameters(queues: true))

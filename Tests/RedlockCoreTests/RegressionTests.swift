@@ -121,4 +121,17 @@ struct RegressionTests {
         bench.wakeOnTime()
         #expect(bench.machine.isExtending, "told to stop after \(Instant.ms(2898).text) without having tried to extend")
     }
+
+    @Test("A call that does not wait asks the nodes that were too busy, if one of the others fails")
+    func busyNodesAreAsked() {
+        var parameters = LeaseParameters.usual(nodes: 5, giveUpAt: .ms(1_000))
+        parameters.waits = false
+        var bench = Bench(parameters)
+        bench.availability.canAttempt = .all(3)
+        bench.start()
+        bench.vote(0, .failed, at: .ms(1))
+        bench.availability = .everyone
+        #expect(bench.wakeOnTime().requests.count == 1)
+        #expect(bench.votes([1, 2, 3], at: .ms(5)) == [.granted])
+    }
 }
