@@ -23,7 +23,7 @@ struct AccessTests {
             #expect(try await server.cli("EXISTS", "k") == "1")
         }
         try await withServerAndNode(.init(password: Self.password, username: "locker")) { _, node async throws in
-            #expect(try await node.client.command(["ACL", "WHOAMI"], timeout: .seconds(30)) == .bulk(Array("locker".utf8)))
+            #expect(try await node.client.link.command(["ACL", "WHOAMI"], timeout: .seconds(30)) == .bulk(Array("locker".utf8)))
         }
     }
 

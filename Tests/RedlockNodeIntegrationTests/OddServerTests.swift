@@ -69,7 +69,7 @@ struct OddServerTests {
     func silence() async throws {
         try await FakeServer.with(.silence) { server async throws in
             try await withNode(server.url, options: Self.impatient) { node async throws in
-                let fault = await #expect(throws: NodeFault.self) { try await node.client.waitUntilUp() }
+                let fault = await #expect(throws: NodeFault.self) { try await node.client.link.waitUntilUp() }
                 #expect(
                     fault
                         == NodeFault(
@@ -83,7 +83,7 @@ struct OddServerTests {
     func closes() async throws {
         try await FakeServer.with(.close) { server async throws in
             try await withNode(server.url) { node async throws in
-                let fault = await #expect(throws: NodeFault.self) { try await node.client.waitUntilUp() }
+                let fault = await #expect(throws: NodeFault.self) { try await node.client.link.waitUntilUp() }
                 #expect(fault?.kind == .notConnected)
                 #expect(fault?.detail.hasPrefix("closed the connection") == true, "\(fault?.detail ?? "")")
                 try await eventually("another attempt") { server.accepted > 2 }

@@ -69,9 +69,9 @@ struct OrderTests {
         try await withRedisFleet(2) { fleet async throws in
             let loop = MultiThreadedEventLoopGroup.singleton.next()
             let nodes = try (0..<2).map { try TestNode(fleet[$0].url, id: NodeID($0), on: loop) }
-            defer { for node in nodes { node.client.close() } }
+            defer { for node in nodes { node.client.link.close() } }
             for node in nodes {
-                node.client.start()
+                node.client.link.start()
                 try await node.waitUntilUp()
             }
             // Who is sent which key, in the order of writing.
@@ -103,7 +103,7 @@ struct OrderTests {
             try await withThrowingTaskGroup { group in
                 for number in 0..<100 {
                     group.addTask {
-                        let reply = try await node.client.command(["ECHO", "\(number)"], timeout: .seconds(30))
+                        let reply = try await node.client.link.command(["ECHO", "\(number)"], timeout: .seconds(30))
                         #expect(reply == .bulk(Array("\(number)".utf8)))
                     }
                     group.addTask { _ = try await node.write([.acquire("k\(number)", .random())]) }

@@ -44,7 +44,7 @@ struct RestartTests {
             #expect(answers.map(\.vote) == [.unknown, .unknown, .unknown])
             try await server.restart()
             try await node.waitUntilUp()
-            #expect(try await node.client.command(["PING"], timeout: .seconds(30)) == .status("PONG"))
+            #expect(try await node.client.link.command(["PING"], timeout: .seconds(30)) == .status("PONG"))
             #expect(node.answers.count == 3)
             #expect(try await server.cli("DBSIZE") == "0")
         }
@@ -55,7 +55,7 @@ struct RestartTests {
         try await withRedisServer { server async throws in
             await server.kill()
             try await withNode(server.url) { node async throws in
-                let fault = await #expect(throws: NodeFault.self) { try await node.client.waitUntilUp() }
+                let fault = await #expect(throws: NodeFault.self) { try await node.client.link.waitUntilUp() }
                 #expect(fault?.kind == .notConnected)
                 #expect(node.changes.first == false)
                 try await server.restart()

@@ -14,9 +14,9 @@ struct ScriptStoryTests {
                 // The model's clock does not advance.
                 let now = Instant(nanoseconds: 1_763_700_000_000_000_000)
                 var model = SimulatedNode(startedAt: now)
-                _ = try await node.client.command(["FLUSHALL"], timeout: .seconds(10))
+                _ = try await node.client.link.command(["FLUSHALL"], timeout: .seconds(10))
                 for (number, (command, expected)) in steps.enumerated() {
-                    let reply = try await node.client.command(command.arguments { $0.withEntryLifetime() }, timeout: .seconds(10)).printed
+                    let reply = try await node.client.link.command(command.arguments { $0.withEntryLifetime() }, timeout: .seconds(10)).printed
                     #expect(expected.matches(reply), "\(name), step \(number + 1): \(command): the server says \(reply)")
                     let modelled = model.apply(command, at: now).text
                     #expect(expected.matches(modelled), "\(name), step \(number + 1): \(command): the model says \(modelled)")

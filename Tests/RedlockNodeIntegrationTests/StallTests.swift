@@ -53,7 +53,7 @@ struct StallTests {
                 .release("k", token),
             ]
             let tickets = try await node.write(requests)
-            let command = Task { try await node.client.command(["PING"], timeout: .seconds(60)) }
+            let command = Task { try await node.client.link.command(["PING"], timeout: .seconds(60)) }
             try await eventually("the connection to be dropped") {
                 try await node.sweep()
                 return node.answers.count > 1
@@ -81,7 +81,7 @@ struct StallTests {
     func idle() async throws {
         try await withServerAndNode(options: Self.impatient) { server, node async throws in
             // A client that has just connected asks for the server's clock.
-            try await eventually("all answers") { try await node.onLoop { $0.unanswered == 0 } }
+            try await eventually("all answers") { try await node.onLoop { $0.link.unanswered == 0 } }
             let before = node.changes
             server.pause()
             for _ in 0..<40 {
@@ -90,7 +90,7 @@ struct StallTests {
             }
             #expect(node.changes == before)
             server.resume()
-            #expect(try await node.client.command(["PING"], timeout: .seconds(30)) == .status("PONG"))
+            #expect(try await node.client.link.command(["PING"], timeout: .seconds(30)) == .status("PONG"))
         }
     }
 

@@ -166,7 +166,7 @@ struct TLSTests {
             let good = try await authority.clientCertificate()
             try await withNode("\(server.url)&cert=\(good.certificatePath)&key=\(good.keyPath)") { node async throws in
                 try await node.waitUntilUp()
-                #expect(try await node.client.command(["PING"], timeout: .seconds(10)) == .status("PONG"))
+                #expect(try await node.client.link.command(["PING"], timeout: .seconds(10)) == .status("PONG"))
             }
             try await expectTLSFault(server.url, "it wants a client certificate (?cert=FILE&key=FILE)")
             let strange = try await other.clientCertificate()

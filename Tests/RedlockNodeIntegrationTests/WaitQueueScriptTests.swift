@@ -146,23 +146,21 @@ struct WaitQueueScriptTests {
     }
 
     /// Records the latest handover message of a subscription.
-    private final class Listener: NodeClientDelegate, Sendable {
+    private final class Listener: HandoverSubscriberDelegate, Sendable {
         private let latest = Mutex<Handover?>(nil)
         var handover: Handover? { latest.withLock(\.self) }
 
-        func node(_ id: NodeID, handed handovers: [Handover]) { latest.withLock { $0 = handovers.last } }
-        func node(_ id: NodeID, answered answers: [NodeAnswer]) {}
-        func nodeChanged(_ id: NodeID, isUp: Bool) {}
+        func node(_ id: NodeID, handed handovers: [Handover], runID: String?) { latest.withLock { $0 = handovers.last } }
+        func subscription(to id: NodeID, changed fault: NodeFault?) {}
     }
 
     @Test("a handover message proves that it counts, unless the server was a replica since the handshake")
     func proof() async throws {
         try await withServerAndNode { server, node async throws in
             let listener = Listener()
-            let subscription = NodeClient(listeningTo: 7, beside: node.client)
-            subscription.delegate = listener
-            subscription.start()
-            defer { subscription.close() }
+            let subscription = node.client.makeSubscriber(to: 7, delegate: listener)
+            subscription.link.start()
+            defer { withExtendedLifetime(listener) { subscription.link.close() } }
             try await eventually("a subscriber") { try await server.cli("PUBSUB", "CHANNELS").contains("redlock.inbox:") }
 
             func handOver(kind: String) async throws -> Handover {

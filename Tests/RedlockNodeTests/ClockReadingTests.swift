@@ -33,7 +33,7 @@ struct ClockReadingTests {
                 in: ClientEnvironment(now: { self.now }, wallClock: real.wallClock, entropy: real.entropy, transport: self))
             made = client
             client.delegate = self
-            client.start()
+            client.link.start()
             loop.run()
             let info = "run_id:a\r\nmaster_replid:a\r\nuptime_in_seconds:\(uptime)\r\n"
             answer("+OK\r\n$\(info.utf8.count)\r\n\(info)\r\n-ERR This instance has cluster support disabled\r\n")
@@ -332,13 +332,13 @@ struct ClockReadingTests {
     @Test("a node votes and has no fault when its quarantine ends, even if it got no request meanwhile")
     func idle() throws {
         let server = try Server(uptime: 0)
-        #expect(try !server.client.givesVotes && server.client.fault?.kind == .quarantined)
+        #expect(try server.client.quarantineEnd(at: server.now) != nil && server.client.fault?.kind == .quarantined)
         try server.request(Self.acquire)
         server.answer("+OK\r\n")
         server.answerChecks()
         #expect(server.answers == [.ignored])
         server.now = server.now + .seconds(63)
-        #expect(try server.client.givesVotes && server.client.fault == nil)
+        #expect(try server.client.quarantineEnd(at: server.now) == nil && server.client.fault == nil)
     }
 
     @Test("the proof in a handover counts if it shows no clock step and the same replication id")

@@ -66,7 +66,7 @@ struct HandshakeTests {
 
     @Test("a subscription reads only the server's section of INFO, and a missing permission is still named")
     func subscription() throws {
-        var handshake = Handshake(credentials: nil, database: 0, clientName: "test", handshakeKind: .listening(to: 7))
+        var handshake = Handshake(credentials: nil, database: 0, clientName: "test", kind: .listening(to: 7))
         #expect(handshake.commands.dropFirst() == [["INFO", "server"], ["SUBSCRIBE", "redlock.inbox:0000000000000007"]])
         let now = Instant(nanoseconds: 0)
         _ = try handshake.receive(.status("OK"), at: now)
@@ -241,7 +241,7 @@ struct HandshakeTests {
     func withoutScripts() throws {
         func answer(_ reply: RESPValue) throws -> ServerIdentity? {
             var handshake = Handshake(
-                credentials: nil, database: 0, clientName: "test", handshakeKind: .withoutScripts(prefix: "locks:"))
+                credentials: nil, database: 0, clientName: "test", kind: .withoutScripts(prefix: "locks:"))
             let texts = handshake.commands.map { $0.joined(separator: " ") }
             #expect(texts[3...] == ["SET locks:redlock.probe probe IFEQ probe PXAT 1", "GET redlock.admitted"])
             var identity: ServerIdentity?

@@ -34,6 +34,7 @@ struct ImpatienceTests {
         let loop = EmbeddedEventLoop()
         var now = Instant(nanoseconds: 1_000_000_000_000)
         var accepts = true
+        private var owner: CommandClient?
         /// Every connection that the client has attempted, in order.
         private(set) var connections: [NodeConnection] = []
         /// The accepted connections that neither side has closed.
@@ -53,17 +54,17 @@ struct ImpatienceTests {
         /// The index of the last connection that got a reply.
         var answered = -1
 
-        func client(reconnect: RetrySchedule = RetrySchedule(base: .milliseconds(1), cap: .milliseconds(1))) throws -> NodeClient {
+        func client(reconnect: RetrySchedule = RetrySchedule(base: .milliseconds(1), cap: .milliseconds(1))) throws -> NodeLink {
             let real = ClientEnvironment.real
             var options = NodeClientOptions()
-            options.handshakeKind = .bare
             options.reconnect = reconnect
-            let client = try NodeClient(
-                try NodeEndpoint("redis://127.0.0.1"), options: options, on: loop,
+            let client = try CommandClient(
+                inspecting: try NodeEndpoint("redis://127.0.0.1"), options: options, on: loop,
                 in: ClientEnvironment(now: { self.now }, wallClock: real.wallClock, entropy: real.entropy, transport: self))
-            client.start()
+            owner = client
+            client.link.start()
             loop.run()
-            return client
+            return client.link
         }
 
         /// Advances virtual time by `span`, in steps of 5 ms.
@@ -118,7 +119,7 @@ struct ImpatienceTests {
         node.advance(.milliseconds(875), late: .milliseconds(450))
         #expect(node.connections.count == 1)
         #expect(client.fault?.kind == .tooBusy)
-        #expect(client.lateness(at: node.now) >= .milliseconds(400))
+        #expect(client.access.lateness.recentLateness(at: node.now) >= .milliseconds(400))
         node.answer(on: 0)
         #expect(client.isUp)
         client.close()
@@ -201,8 +202,6 @@ struct ImpatienceTests {
     func stallChecks() throws {
         let node = SlowNode()
         let client = try node.client()
-        node.answer(on: 0)
-        // The client reads the clock directly after the handshake.
         node.answer(on: 0)
         func ping() { client.send(["PING"]) }
         ping()

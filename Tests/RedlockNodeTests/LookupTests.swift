@@ -29,13 +29,13 @@ import Testing
     }
 
     @Test func `only a Sentinel id that comes back shows a name for several Sentinels`() {
-        var watch = LookupWatch()
+        var watch = SentinelWatch()
         let warnings = ["a", "a", "b", "c", "b", "a"].map { watch.recordSentinel($0, at: .host("s", port: 1)) }
         #expect(warnings.map { $0 != nil } == [false, false, false, false, true, false])
     }
 
     @Test func `a marker that keeps getting another epoch shows a client with another URL`() {
-        var watch = LookupWatch()
+        var watch = RivalWatch()
         let own = Term(runID: "a", replicationID: "x", epoch: 3)
         let other = Term(runID: "a", replicationID: "x", epoch: 0)
         let warnings = [other, own, other, other, other].map { watch.recordLookup(of: own, marked: $0) }

@@ -41,11 +41,11 @@ struct NodeChannelHandlerTests {
         let client = try NodeClient(
             try NodeEndpoint("redis://127.0.0.1"), on: loop,
             in: ClientEnvironment(now: real.now, wallClock: real.wallClock, entropy: real.entropy, transport: network))
-        client.start()
+        client.link.start()
         loop.run()
         #expect(network.wasReadDuringFlush == false)
         #expect(network.connection?.fault?.kind == .protocolViolation)
-        client.close()
+        client.link.close()
         loop.run()
     }
 }

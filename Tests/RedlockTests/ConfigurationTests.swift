@@ -44,7 +44,7 @@ import Testing
         configuration.fencing = false
         configuration.keyPrefix = "locks:"
         let validated = try ValidatedConfiguration(configuration)
-        #expect(validated.client.handshakeKind == .withoutScripts(prefix: "locks:"))
+        #expect(!validated.client.usesScripts && validated.client.keyPrefix == "locks:")
 
         func parameters(_ mode: LockMode = .exclusive, _ options: LeaseOptions = .extending) throws(RedlockError) -> LeaseParameters {
             let request = LockRequest(resource: "a", key: LockKey("locks:a"), mode: mode, ttl: .seconds(10), options: options)

@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockNode
 import RedlockTesting
 import Testing
 
@@ -54,12 +55,12 @@ struct LossReasonTests {
     @Test("a pause explains a loss only if the lease had to be extended in it")
     func watch() {
         func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
-        var watch = PauseDetector()
-        for time in [0, 500, 1_000, 10_000, 10_001] { watch.recordTick(at: at(Int64(time))) }
+        let watch = LatenessMonitor()
+        for time in [0, 500, 1_000, 10_000, 10_001] { watch.recordRun(at: at(Int64(time))) }
         let ttl = Nanoseconds.seconds(5)
-        #expect(watch.pause(over: at(4_000), ttl: ttl, at: at(10_001)) == .seconds(9))
-        #expect(watch.pause(over: at(9_900), ttl: ttl, at: at(10_001)) == nil, "the timer was a little late")
-        #expect(watch.pause(over: at(900), ttl: ttl, at: at(10_001)) == nil)
-        #expect(watch.pause(over: at(10_500), ttl: ttl, at: at(20_001)) == .seconds(10), "just now")
+        #expect(watch.standstill(over: at(4_000), ttl: ttl, at: at(10_001)) == .seconds(9))
+        #expect(watch.standstill(over: at(9_900), ttl: ttl, at: at(10_001)) == nil, "the timer was a little late")
+        #expect(watch.standstill(over: at(900), ttl: ttl, at: at(10_001)) == nil)
+        #expect(watch.standstill(over: at(10_500), ttl: ttl, at: at(20_001)) == .seconds(10), "just now")
     }
 }

@@ -43,7 +43,7 @@ final class NodePoll: Sendable {
             // An unstructured task, because a command cannot be cancelled, and a task group would wait for the slowest
             // node.
             Task(executorPreference: coordinator.environment.taskExecutor) { [self] in
-                let replies = try? await node.commands(commands, timeout: timeout)
+                let replies = try? await node.link.commands(commands, timeout: timeout)
                 backlog.withLock { $0[node.id.index] -= 1 }
                 continuation.yield(replies)
             }
@@ -63,9 +63,8 @@ final class NodePoll: Sendable {
         await withUnsafeContinuation { (continuation: UnsafeContinuation<[NodeClient], Never>) in
             let call = SuspendedCall(continuation, waitingFor: coordinator)
             coordinator.eventLoop.execute {
-                let voters = self.coordinator.withState { $0.nodeGroup.readableNodes(at: $0.environment.now()) } ?? .empty
-                let responsive = self.coordinator.nodes.filter { voters.contains($0.id) && self.isKeepingUp($0) }
-                call.resume(returning: responsive)
+                let readable = self.coordinator.withState { $0.nodeGroup.health.nodes(where: \.isReadable, at: $0.environment.now()) }
+                call.resume(returning: readable?.filter(self.isKeepingUp) ?? [])
             }
         }
     }

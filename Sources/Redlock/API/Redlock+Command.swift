@@ -28,7 +28,7 @@ extension Redlock {
         let reading = coordinator.eventLoop.submit { () -> [VotingDelay] in
             let delays = coordinator.withState { state -> [VotingDelay] in
                 let now = state.environment.now()
-                return state.nodeGroup.nodes.filter(state.nodeGroup.serves).compactMap { $0.votingDelay(at: now) }
+                return state.nodeGroup.health.nodes(where: \.serves, at: now).compactMap { $0.votingDelay(at: now) }
             }
             return delays ?? []
         }

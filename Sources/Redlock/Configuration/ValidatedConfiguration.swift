@@ -106,7 +106,7 @@ struct ValidatedConfiguration: Sendable {
         client.longestLock = settings.longestLock
         client.quarantine = settings.quarantine
         client.drift = settings.drift
-        client.handshakeKind = settings.handshakeKind
+        client.usesScripts = settings.usesScripts
         client.keyPrefix = settings.keyPrefix
         client.isOnlyNode = settings.nodes.count == 1
         return client
@@ -269,9 +269,6 @@ extension RedlockConfiguration {
     package var clockTolerance: Nanoseconds {
         quarantinesRestartedNodes ? fences.clockTolerance : fences.timeToLive - fences.hintClamp * 2
     }
-
-    /// The handshake for new connections, which depends on whether the client may use scripts.
-    package var handshakeKind: NodeClientOptions.HandshakeKind { usesScripts ? .full : .withoutScripts(prefix: keyPrefix) }
 
     /// The `SharedSettings` of a client with these nodes.
     package func sharedSettings(of nodes: [NodeEndpoint]) -> SharedSettings {

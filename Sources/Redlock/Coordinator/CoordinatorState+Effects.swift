@@ -96,10 +96,9 @@ extension CoordinatorState {
     /// Notifies the lease's observers of the loss, which cancels the body of a `withLock`.
     private func tellHolderToStop(_ record: LeaseRecord, at now: Instant) {
         if record.phase == .held { record.end(.mustStop) }
-        let pause = pauses.pause(over: record.stopAt, ttl: record.ttl, at: now)
-        let loss = shutdown.hasBegun ? .shutDown : nodeGroup.loss(of: record, after: pause, at: now)
+        let loss = shutdown.hasBegun ? .shutDown : nodeGroup.errors.loss(of: record, at: now)
         metrics?.note(.lost(loss))
-        let error = shutdown.hasBegun ? record.shutDownError : nodeGroup.error(.lost, record, at: now).adding("\(loss)")
+        let error = shutdown.hasBegun ? record.shutDownError : nodeGroup.errors.error(.lost, record, at: now).adding("\(loss)")
         record.notifyObservers(of: loss, error: error)
         if record.wasRefusedExtension { noteLoss(of: record) }
     }
@@ -117,7 +116,7 @@ extension CoordinatorState {
 
     private func error(_ failure: AcquireFailure, _ record: LeaseRecord, at now: Instant) -> RedlockError {
         if shutdown.hasBegun { return record.shutDownError }
-        guard failure == .contended else { return nodeGroup.error(failure.code, record, at: now) }
+        guard failure == .contended else { return nodeGroup.errors.error(failure.code, record, at: now) }
         // A locally queued lease has asked no node, so its error uses what the head of its queue has learned.
         let head = leases.waitQueues.head(of: record.key)?.runtime
         let nodesWithForeignKey = record.runtime.nodesWithForeignKey.union(head?.nodesWithForeignKey ?? .empty)
@@ -126,16 +125,16 @@ extension CoordinatorState {
         if let cooldown = value.flatMap(Cooldown.init(value:)) {
             let remaining = Nanoseconds.milliseconds(cooldown.endsAtMs - nodeTimeMs(of: now, at: now))
             let summary = cooldown.summary(remaining: remaining > .zero ? remaining : nil, escape: NodeFault.safe)
-            return nodeGroup.error(.contended, record, message: "\"\(NodeFault.safe(record.resource))\" \(summary)", at: now)
+            return nodeGroup.errors.error(.contended, record, message: "\"\(NodeFault.safe(record.resource))\" \(summary)", at: now)
         }
         let holder = value.flatMap { LockValue($0).name }
         let message = RedlockError.Code.contended.sentence(about: record.resource, heldBy: holder, forEver: isForeignKey)
-        return nodeGroup.error(.contended, record, message: message, at: now)
+        return nodeGroup.errors.error(.contended, record, message: message, at: now)
     }
 
     private func error(_ failure: ExtensionFailure, _ record: LeaseRecord, at now: Instant) -> RedlockError {
         if shutdown.hasBegun { return record.shutDownError }
-        let error = nodeGroup.error(failure.code, record, at: now)
-        return failure == .refused ? error.adding("\(nodeGroup.refusedLoss(of: record, at: now))") : error
+        let error = nodeGroup.errors.error(failure.code, record, at: now)
+        return failure == .refused ? error.adding("\(nodeGroup.errors.refusedLoss(of: record, at: now))") : error
     }
 }

@@ -1,4 +1,3 @@
-import Logging
 import RedlockCore
 import RedlockNode
 
@@ -95,7 +94,7 @@ extension CoordinatorState {
         let now = environment.now()
         let node = nodeGroup.nodes[id.index]
         // A handover is a vote, so it counts only if it comes from the connected server process, and that process may vote (L5).
-        guard node.isUp, node.refusal == nil, node.identity?.runID == runID, node.quarantineEnd(at: now) == nil else { return }
+        guard nodeGroup.health.status(of: node, at: now).isWorthAsking, node.identity?.runID == runID else { return }
         tick { state in
             for handover in handovers {
                 guard let record = state.leases[handover.lease] else { continue }
@@ -145,7 +144,7 @@ extension CoordinatorState {
     }
 
     mutating func clockStepped(on id: NodeID, by step: Nanoseconds) {
-        nodeGroup.warnOfClockStep(on: id, by: step)
+        nodeGroup.log.warnOfClockStep(on: id, by: step)
         // A step forward may have expired keys early. Extending every lease now tells each holder whether it still has its lock.
         guard step > .zero else { return }
         coordinator.onLoop { $0.tick { state in state.restoreHeldKeys(at: state.environment.now()) } }
@@ -153,18 +152,9 @@ extension CoordinatorState {
 
     /// Logs and counts a failover. Every coordinator of a client sees it, and only the first reports it.
     func reportFailover(of id: NodeID, _ status: FailoverStatus) {
-        guard nodeGroup.reporter != nil else { return }
+        guard nodeGroup.log.isReporting else { return }
         metrics?.note(.failedOver(id))
-        let pause = max(status.votesFrom - environment.now(), .zero)
-        logger.log(
-            .warning, "a node has failed over, and grants no locks until those of its former primary are over",
-            node: nodeGroup.nodes[id.index].endpoint, reason: "the primary is \(status.location.address.text); \(pause.rounded) left")
-    }
-
-    /// Logs what lookups have shown to be wrong with a node. Only the first coordinator of a client reports it.
-    func reportMisconfiguration(of id: NodeID, _ warning: String) {
-        guard nodeGroup.reporter != nil else { return }
-        logger.log(.warning, "a node is not safe to lock on", node: nodeGroup.nodes[id.index].endpoint, reason: warning)
+        nodeGroup.log.reportFailover(of: id, status, at: environment.now())
     }
 
     /// Sends a reconnected node all releases that it has not confirmed.

@@ -60,7 +60,7 @@ extension CoordinatorState {
     /// Admits a call: it makes an attempt at once, unless it must wait behind earlier calls for the same lock.
     private mutating func acquire(_ record: LeaseRecord, _ call: SuspendedCall<Result<Void, RedlockError>>, at now: Instant) {
         guard !shutdown.hasBegun else { return call.resume(returning: .failure(record.shutDownError)) }
-        guard !record.runtime.isCancelled else { return call.resume(returning: .failure(nodeGroup.error(.cancelled, record, at: now))) }
+        guard !record.runtime.isCancelled else { return call.resume(returning: .failure(nodeGroup.errors.error(.cancelled, record, at: now))) }
         record.runtime.acquireCall = call
         leases.insert(record)
         metrics?.asked()
@@ -80,7 +80,7 @@ extension CoordinatorState {
         _ event: LeaseEvent, of record: LeaseRecord, _ call: SuspendedCall<Result<Void, RedlockError>>, at now: Instant
     ) {
         guard record.isOpen, !shutdown.hasBegun else {
-            let reason = shutdown.hasBegun ? record.shutDownError : nodeGroup.error(.lost, record, at: now)
+            let reason = shutdown.hasBegun ? record.shutDownError : nodeGroup.errors.error(.lost, record, at: now)
             return call.resume(returning: .failure(reason))
         }
         record.runtime.changeRequests.append((event, call))

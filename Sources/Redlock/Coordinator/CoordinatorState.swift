@@ -31,7 +31,6 @@ struct CoordinatorState {
     /// The effects that a lease's state machine has returned for the current event. Kept here so that the array's
     /// storage is reused.
     var effects: [LeaseEffect] = []
-    var pauses = PauseDetector()
     var shutdown = ShutdownProgress()
     private var timer = CoordinatorTimer()
 
@@ -53,7 +52,7 @@ struct CoordinatorState {
 
     mutating func start() {
         nodeGroup.connectionGate.begin(at: environment.now(), timeout: configuration.client.connectTimeout, quorum: configuration.quorum)
-        nodeGroup.planHealthReport(at: environment.now())
+        nodeGroup.log.planReport(afterChangeAt: environment.now())
         heartbeat()
         reportMetrics()
     }
@@ -87,7 +86,7 @@ struct CoordinatorState {
         setTimer(at: now)
         nodeGroup.capacity = 0
         tokens.endTick()
-        pauses.recordTick(at: now)
+        nodeGroup.health.lateness.recordRun(at: now)
     }
 
     // MARK: The timer
@@ -112,10 +111,7 @@ struct CoordinatorState {
         timer.didFire()
         tick { state in
             let now = state.environment.now()
-            state.nodeGroup.connectionGate.check(at: now)
-            state.nodeGroup.detectSilence(at: now)
-            state.nodeGroup.reviewHealth(at: now)
-            state.nodeGroup.logHealthIfDue(at: now)
+            state.nodeGroup.checkHealth(at: now)
             for id in state.leases.takeDue(at: now) {
                 if let record = state.leases[id] { state.wake(record, at: now) }
             }
@@ -147,11 +143,11 @@ struct CoordinatorState {
         guard let metrics else { return }
         let now = environment.now()
         for node in nodeGroup.nodes {
-            if let roundTrip = node.roundTrip.take() { metrics.note(.answered(node.id, after: roundTrip)) }
+            if let roundTrip = node.takeRoundTrip() { metrics.note(.answered(node.id, after: roundTrip)) }
             // Measures the round trip for the next report.
             node.verify()
         }
-        metrics.report(nodeGroup.metrics(at: now))
+        metrics.report(nodeGroup.health.metrics(at: now))
         coordinator.onLoop(in: Self.metricsInterval) { $0.reportMetrics() }
         tick()
     }

@@ -25,7 +25,8 @@ final class QuorumCoordinator: Sendable {
     let logger: LogQueue
     let statistics = Mutex(RedlockStatistics())
     let nodes: [NodeClient]
-    /// Why no lock can be taken at the moment; nil if a quorum can vote. A copy of `NodeGroupHealth` for other threads.
+    let lateness: LatenessMonitor
+    /// Why no lock can be taken at the moment; nil if a quorum can vote. A copy of `NodeHealth` for other threads.
     let outage = Mutex<RedlockError?>(
         RedlockError(.unreachable, "no lock can be taken yet, because the client is connecting to the nodes"))
     let mailbox = Mailbox()
@@ -51,10 +52,14 @@ final class QuorumCoordinator: Sendable {
         self.environment = environment
         jitter = Jitter(seed: environment.seed())
         id = environment.seed()
+        let lateness = LatenessMonitor()
+        self.lateness = lateness
         var nodes: [NodeClient] = []
         for (index, endpoint) in configuration.endpoints.enumerated() {
             do {
-                nodes.append(try NodeClient(endpoint, id: NodeID(index), options: configuration.client, on: eventLoop, in: environment))
+                let node = try NodeClient(
+                    endpoint, id: NodeID(index), options: configuration.client, on: eventLoop, in: environment, lateness: lateness)
+                nodes.append(node)
             } catch {
                 throw RedlockError(.invalidConfiguration, "node \(index + 1), \(endpoint), \(error)")
             }
@@ -73,7 +78,7 @@ final class QuorumCoordinator: Sendable {
             self.state.value = CoordinatorState(self, metrics: observer, isFirst: isFirst)
             self.enter { $0.start() }
         }
-        for node in nodes { node.start() }
+        for node in nodes { node.link.start() }
     }
 
     /// Posts a caller's request from any thread. Requests are handled in the order in which they were posted.
@@ -145,10 +150,10 @@ extension QuorumCoordinator: NodeClientDelegate {
     }
 
     func node(_ id: NodeID, isMisconfigured warning: String) {
-        enter { $0.reportMisconfiguration(of: id, warning) }
+        enter { $0.nodeGroup.log.reportMisconfiguration(of: id, warning) }
     }
 
     func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) {
-        enter { $0.nodeGroup.warnOfDifferentSettings(among: clients, at: id) }
+        enter { $0.nodeGroup.log.warnOfDifferentSettings(among: clients, at: id) }
     }
 }

@@ -6,7 +6,7 @@ import RedlockNode
 ///
 /// The connection closes with its last reference, so replacing it does not disturb a command that is still unanswered.
 final class GuardedConnection: Sendable {
-    let client: NodeClient
+    let client: CommandClient
     /// The hash slots that the server owned when the connection was opened; all slots unless the URL names a Cluster.
     let slots: [ClosedRange<Int>]
     /// When the lookup that found this server began.
@@ -14,44 +14,40 @@ final class GuardedConnection: Sendable {
 
     /// Finds the primary of `endpoint`, in a Cluster the owner of `slot`, connects to it, and checks its settings.
     init(to endpoint: NodeEndpoint, slot: Int) async throws(RedlockError) {
-        var options = NodeClientOptions()
-        options.tracksTerm = false
-        options.clusterSlot = slot
-        let client: NodeClient
+        let client: CommandClient
         do {
-            client = try NodeClient(endpoint, options: options, on: MultiThreadedEventLoopGroup.singleton.next())
+            client = try CommandClient(endpoint, slot: slot, on: MultiThreadedEventLoopGroup.singleton.next())
         } catch {
             throw RedlockError(.invalidConfiguration, "the guarded server cannot be used: \(error)")
         }
-        let startedAt = BootClock.now()
         do {
-            slots = try await Self.connectAndCheck(client, slot: slot)
+            slots = try await Self.connectAndCheck(client.link, slot: slot)
         } catch {
-            client.close()
+            client.link.close()
             throw error
         }
-        lookedUpAt = min(startedAt, await client.lookupStart())
+        lookedUpAt = await client.lookupStart()
         self.client = client
     }
 
-    deinit { client.close() }
+    deinit { client.link.close() }
 
     /// Sends a command once, and returns its reply, which may be an error.
     func send(_ command: [String]) async throws(NodeFault) -> RESPValue {
         defer { withExtendedLifetime(self) {} }
-        return try await client.command(command)
+        return try await client.link.command(command)
     }
 
-    /// Connects `client`, and returns the slots of its server if that server can keep the fences of `slot`.
-    private static func connectAndCheck(_ client: NodeClient, slot: Int) async throws(RedlockError) -> [ClosedRange<Int>] {
-        let endpoint = client.endpoint
+    /// Connects `link`, and returns the slots of its server if that server can keep the fences of `slot`.
+    private static func connectAndCheck(_ link: NodeLink, slot: Int) async throws(RedlockError) -> [ClosedRange<Int>] {
+        let endpoint = link.endpoint
         let memory: ServerInfo
         var slots = [0...ClusterSlots.count - 1]
         do throws(NodeFault) {
-            try await client.waitUntilUp()
-            memory = ServerInfo(try await client.command(["INFO", "memory"]).text ?? "")
+            try await link.waitUntilUp()
+            memory = ServerInfo(try await link.command(["INFO", "memory"]).text ?? "")
             if endpoint.isCluster {
-                slots = ClusterView(try await client.command(["CLUSTER", "NODES"]).text ?? "").myself?.slots ?? []
+                slots = ClusterView(try await link.command(["CLUSTER", "NODES"]).text ?? "").myself?.slots ?? []
                 guard slots.contains(where: { $0.contains(slot) }) else {
                     throw NodeFault(.notServing, "has no known owner of hash slot \(slot), because its nodes disagree")
                 }

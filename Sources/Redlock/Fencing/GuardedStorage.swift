@@ -78,7 +78,7 @@ actor GuardedStorage {
         }
         do {
             // A lost connection is noticed before sending, because a failure afterwards has an unknown outcome.
-            if failsOver { try await connection.client.waitUntilUp() }
+            if failsOver { try await connection.client.link.waitUntilUp() }
         } catch {
             return .notRun("the guarded server \(endpoint) \(error)")
         }

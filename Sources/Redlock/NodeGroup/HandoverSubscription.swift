@@ -9,68 +9,64 @@ import RedlockNode
 /// hiredis before 1.0 does not read RESP3, which could carry messages and replies together.
 ///
 /// The subscription only saves time. A lease that misses a message learns of the handover when it renews its queue entry.
-final class HandoverSubscription: NodeClientDelegate {
-    /// How often the Pub/Sub connections to the nodes are pinged while a lease waits for its lock. Without pings, a
-    /// dead connection would look like an idle one.
+final class HandoverSubscription: HandoverSubscriberDelegate {
+    /// How often the connections are pinged while a lease waits. Without pings, a dead one would look like an idle one.
     private static let pingInterval = Nanoseconds.seconds(5)
 
     /// The ID that names the Pub/Sub channel.
     let id: UInt64
     /// The nodes on which the subscription is established.
     private(set) var subscribed = NodeSet.empty
-    private var subscriptions: [NodeClient] = []
+    private var subscribers: [HandoverSubscriber] = []
     private weak var coordinator: QuorumCoordinator?
     private var pingedAt = Instant.distantPast
     private var hasWarned = false
 
     init(id: UInt64) { self.id = id }
 
-    /// Opens a Pub/Sub connection to every node, on which the node announces the locks that it hands to this
-    /// client. Does nothing if they were opened before.
+    /// Subscribes on every node, unless that was done before.
     func open(on coordinator: QuorumCoordinator) {
-        guard subscriptions.isEmpty else { return }
+        guard subscribers.isEmpty else { return }
         self.coordinator = coordinator
         for node in coordinator.nodes {
-            let subscription = NodeClient(listeningTo: id, beside: node)
-            subscription.delegate = self
-            subscriptions.append(subscription)
-            subscription.start()
+            let subscriber = node.makeSubscriber(to: id, delegate: self)
+            subscribers.append(subscriber)
+            subscriber.link.start()
         }
     }
 
     func close() {
-        for subscription in subscriptions { subscription.close() }
+        for subscriber in subscribers { subscriber.link.close() }
     }
 
     /// When a Pub/Sub connection that has left a request unanswered must next be checked, to replace it if it is
     /// dead.
-    var checkAt: Instant { subscriptions.reduce(.distantFuture) { min($0, $1.checkAt ?? .distantFuture) } }
+    var checkAt: Instant { subscribers.reduce(.distantFuture) { min($0, $1.link.checkAt ?? .distantFuture) } }
 
     /// Replaces dead Pub/Sub connections to the nodes. While `isNeeded`, which means that a lease waits for its
     /// lock, also pings the connections periodically.
     func check(at now: Instant, isNeeded: Bool) {
-        for subscription in subscriptions { subscription.check(at: now) }
+        for subscriber in subscribers { subscriber.link.check(at: now) }
         guard isNeeded, now - pingedAt > Self.pingInterval else { return }
         pingedAt = now
-        for subscription in subscriptions { subscription.send(["PING"]) }
+        for subscriber in subscribers { subscriber.link.send(["PING"]) }
         // The nodes' clocks order the wait queue, and a reply that was read late gives a wrong offset, so they are read again.
         for node in coordinator?.nodes ?? [] { node.verify() }
     }
 
-    func nodeChanged(_ id: NodeID, isUp: Bool) {
-        if isUp {
+    func subscription(to id: NodeID, changed fault: NodeFault?) {
+        if let fault {
+            subscribed.remove(id)
+            warnIfForbidden(on: id, by: fault)
+        } else {
             subscribed.insert(id)
             if subscribed.count == coordinator?.configuration.quorum.needed { coordinator?.enter { $0.renewQueueEntries() } }
-        } else {
-            subscribed.remove(id)
-            warnIfForbidden(on: id)
         }
     }
 
     /// Logs once that a node's ACL does not allow the subscription.
-    private func warnIfForbidden(on id: NodeID) {
-        guard !hasWarned, let node = subscriptions.first(where: { $0.id == id }) else { return }
-        guard let fault = node.fault, fault.kind == .cannotSubscribe else { return }
+    private func warnIfForbidden(on id: NodeID, by fault: NodeFault) {
+        guard !hasWarned, fault.kind == .cannotSubscribe, let node = coordinator?.nodes[id.index] else { return }
         hasWarned = true
         coordinator?.logger.log(
             .warning,
@@ -78,9 +74,8 @@ final class HandoverSubscription: NodeClientDelegate {
             node: node.endpoint, reason: fault.detail)
     }
 
-    func node(_ id: NodeID, handed handovers: [Handover]) {
+    func node(_ id: NodeID, handed handovers: [Handover], runID: String?) {
         guard let coordinator else { return }
-        let runID = subscriptions.first { $0.id == id }?.identity?.runID
         let node = coordinator.nodes[id.index]
         guard node.endpoint.failover == nil else { return coordinator.enter { $0.claim(handovers) } }
         // A handover is a vote, so the node's clock and role must be verified: by the message's own proof, or else by a
@@ -91,7 +86,4 @@ final class HandoverSubscription: NodeClientDelegate {
             node.verify { [weak coordinator] in coordinator?.enter { $0.receive(handovers, from: id, runID: runID) } }
         }
     }
-
-    /// Does nothing, because no lock request is sent on a subscription.
-    func node(_ id: NodeID, answered answers: [NodeAnswer]) {}
 }

@@ -1,11 +1,13 @@
 import NIOCore
 import RedlockCore
 import RedlockNode
+import Synchronization
 
 /// The N node clients of a coordinator, seen as one: which nodes accept requests, and the batch that goes to them next.
+///
+/// `NodeHealth` judges the nodes, `NodeErrors` explains their faults to callers, and `NodeLog` to operators.
 struct NodeGroup {
-    /// The most requests that are added to a batch of commands before the coordinator checks again which nodes can
-    /// accept more.
+    /// The most requests that are added to a batch before `availability` is computed again.
     private static let largestBatch = 256
     private static let shortestReplacementTimeout = Nanoseconds.milliseconds(20)
 
@@ -14,26 +16,24 @@ struct NodeGroup {
     let nodes: [NodeClient]
     let handovers: HandoverSubscription
     let configuration: ValidatedConfiguration
-    let logger: LogQueue
 
-    /// The commands that the coordinator has collected for the nodes since its last write. They go out together,
-    /// with one write to each node.
+    /// The commands since the last write. They go out together, with one write to each node.
     var batch: CommandBatch
     /// Which nodes accept which requests, as of the last `updateAvailability`.
     private(set) var availability = NodeAvailability.nobody
     /// Whether a quorum can vote, but no quorum would answer a new attempt promptly because of its backlog.
     private(set) var isOverloaded = false
-    /// How many more requests may be added to the batch of commands before the coordinator must check again which
-    /// nodes can accept more.
+    /// How many more requests may be added to the batch before `availability` must be computed again.
     var capacity = 0
-    var health = NodeGroupHealth()
+    var health: NodeHealth
+    var log: NodeLog
+    /// Whether changes are published to `Redlock.outage`. False once the client is shutting down, which `outage` then reports.
+    private var publishesOutage = true
     var connectionGate = ConnectionGate()
     /// When to read the nodes' clocks next, if a lease is held then.
     private(set) var nextClockReading = Instant.distantPast
     /// Whether the settings of the nodes' other clients still have to be compared with ours. Only the first coordinator does that, once.
     var comparesClients: Bool
-    /// What the log has said about the nodes' health. Only the first coordinator has a reporter, and logs for all.
-    var reporter: HealthReporter?
 
     /// Creates the node group of a coordinator.
     ///
@@ -42,9 +42,9 @@ struct NodeGroup {
         self.coordinator = coordinator
         nodes = coordinator.nodes
         configuration = coordinator.configuration
-        logger = coordinator.logger
+        health = NodeHealth(of: nodes, configuration, lateness: coordinator.lateness)
+        log = NodeLog(of: nodes, configuration, to: coordinator.logger, isFirst: isFirst)
         comparesClients = isFirst
-        reporter = isFirst ? HealthReporter() : nil
         let settings = configuration.settings
         batch = CommandBatch(allocator: ByteBufferAllocator(), holder: settings.holderName?.text, usesScripts: settings.usesScripts)
         handovers = HandoverSubscription(id: coordinator.id)
@@ -53,12 +53,12 @@ struct NodeGroup {
     /// Stops waiting for connections and reporting the nodes' health, because the client is shutting down.
     mutating func beginShutdown() {
         connectionGate.end()
-        reporter = nil
-        health.isPublished = false
+        log.stopReporting()
+        publishesOutage = false
     }
 
     func close() {
-        for node in nodes { node.close() }
+        for node in nodes { node.link.close() }
         handovers.close()
     }
 
@@ -81,6 +81,36 @@ struct NodeGroup {
         batch.clear()
     }
 
+    // MARK: Health
+
+    var errors: NodeErrors { NodeErrors(health: health, isOverloaded: isOverloaded) }
+
+    /// Recounts the voters, and updates `Redlock.outage` if they have changed, before any caller can learn of the change
+    /// from an error.
+    mutating func reviewHealth(at now: Instant) {
+        if now >= health.nextQuarantineEnd { log.planReport(by: now) }
+        guard health.review(at: now, isGateOpen: connectionGate.isOpen) else { return }
+        publishOutage(at: now)
+        log.planReport(afterChangeAt: now)
+    }
+
+    /// Does what is due for the nodes' health when the coordinator's timer fires.
+    mutating func checkHealth(at now: Instant) {
+        connectionGate.check(at: now)
+        health.detectSilence(at: now)
+        reviewHealth(at: now)
+        guard now >= log.dueAt else { return }
+        let errors = errors
+        log.reportHealth(errors, at: now)
+    }
+
+    /// Updates `Redlock.outage`, which any thread can read. While the client waits for connections, the previous value stands.
+    func publishOutage(at now: Instant) {
+        guard publishesOutage, health.outageSince != nil || health.voters.count >= configuration.quorum.needed else { return }
+        let error = errors.outage(at: now)
+        coordinator.outage.withLock { $0 = error }
+    }
+
     // MARK: Flow control
 
     /// Recomputes which nodes accept requests, and how many more requests may be sent. Does nothing until the
@@ -94,13 +124,14 @@ struct NodeGroup {
         availability = .nobody
         availability.subscribed = handovers.subscribed
         availability.outageSince = health.outageSince
-        let skipped = skippedNodes(at: now)
+        let skipped = health.skippedNodes(at: now)
         var voters = 0
         var promptVoters = 0
         for node in nodes {
             let isSkipped = skipped.contains(node.id)
-            let isVoter = node.givesVotes && !isSkipped && !health.silent.contains(node.id)
-            let isPrompt = addToAvailability(node, isSkipped: isSkipped, at: now)
+            let status = health.status(of: node, at: now)
+            let isVoter = status.isAnsweringWithVotes && !isSkipped
+            let isPrompt = addToAvailability(node, status, isSkipped: isSkipped, at: now)
             if isVoter { voters += 1 }
             if isVoter, isPrompt { promptVoters += 1 }
         }
@@ -111,12 +142,12 @@ struct NodeGroup {
     /// requests that the node can still take.
     ///
     /// - Returns: whether the node would answer a new attempt within half of the attempt timeout.
-    private mutating func addToAvailability(_ node: NodeClient, isSkipped: Bool, at now: Instant) -> Bool {
+    private mutating func addToAvailability(_ node: NodeClient, _ status: NodeStatus, isSkipped: Bool, at now: Instant) -> Bool {
         guard node.acceptsLeaseRequests else { return false }
         // A holder's extensions go to every node, because one that lags may still be needed to keep the lock.
         availability.reachable.insert(node.id)
         if isSkipped { return false }
-        if node.quarantineEnd(at: now) == nil {
+        if status.isWorthAsking {
             availability.voters.insert(node.id)
             if node.allowsEnqueue(at: now) { availability.canEnqueue.insert(node.id) }
         }
@@ -143,8 +174,8 @@ struct NodeGroup {
     ///
     /// The next heartbeat resets the timeout, because most leases may be longer.
     func shortenReplacementTimeout(to timeout: Nanoseconds) {
-        guard let node = nodes.first, timeout < node.replacementTimeout else { return }
-        for node in nodes { node.replacementTimeout = max(timeout, Self.shortestReplacementTimeout) }
+        guard let node = nodes.first, timeout < node.link.replacementTimeout else { return }
+        for node in nodes { node.link.replaceSilentConnection(after: max(timeout, Self.shortestReplacementTimeout)) }
     }
 
     mutating func readClocks(at now: Instant) {
@@ -154,9 +185,9 @@ struct NodeGroup {
 
     /// When the next check of a connection or of the nodes' health is due, if no reply comes first.
     var checkAt: Instant {
-        var next = min(handovers.checkAt, silenceDueAt, health.nextQuarantineEnd, reporter?.dueAt ?? .distantFuture)
+        var next = min(handovers.checkAt, health.silenceDueAt, health.nextQuarantineEnd, log.dueAt)
         if !connectionGate.isOpen, let deadline = connectionGate.deadline { next = min(next, deadline) }
-        for node in nodes { next = min(next, node.checkAt ?? .distantFuture) }
+        for node in nodes { next = min(next, node.link.checkAt ?? .distantFuture) }
         return next
     }
 
@@ -164,7 +195,7 @@ struct NodeGroup {
     ///
     /// - Parameter somebodyWaits: whether a lease waits for a handover, so that the subscriptions must be alive too.
     func checkConnections(at now: Instant, somebodyWaits: Bool) {
-        for node in nodes { node.check(at: now) }
+        for node in nodes { node.link.check(at: now) }
         handovers.check(at: now, isNeeded: somebodyWaits)
     }
 }

@@ -5,6 +5,18 @@ import RedlockCore
 /// All commands are written at once. Their replies identify the server process that the connection's votes belong to
 /// (C8).
 struct Handshake {
+    /// Which commands follow the login.
+    enum Kind: Hashable {
+        /// Identifies the server, loads the scripts, and reads the `AdmissionMark`.
+        case full
+        /// Like `full`, but tests `SET … IFEQ` on a key that begins with `prefix`, instead of loading scripts.
+        case withoutScripts(prefix: String)
+        /// Only sets the client's name, and stays in database 0, so that it succeeds on a server that is unfit for locks.
+        case bare
+        /// Reads the server's run id, and subscribes to the handover channel with this id.
+        case listening(to: UInt64)
+    }
+
     private enum Step {
         case authenticate(NodeEndpoint.Credentials)
         case select(database: Int)
@@ -34,18 +46,18 @@ struct Handshake {
     private let isFullyIdentified: Bool
 
     init(
-        credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, handshakeKind: NodeClientOptions.HandshakeKind = .full,
+        credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, kind: Kind = .full,
         discovery: NodeEndpoint.Discovery? = nil, spelling: URLSpelling = .plain
     ) {
         self.clientName = clientName
         self.discovery = discovery
         self.spelling = spelling
-        isFullyIdentified = !handshakeKind.isListening
+        isFullyIdentified = if case .listening = kind { false } else { true }
         var steps: [Step] = []
         if let credentials { steps.append(.authenticate(credentials)) }
-        if database != 0, handshakeKind != .bare { steps.append(.select(database: database)) }
+        if database != 0, kind != .bare { steps.append(.select(database: database)) }
         steps.append(.setName)
-        switch handshakeKind {
+        switch kind {
         case .full:
             steps += [.info, .clusterSlots]
             steps += LockScripts.all.map { .loadScript($0) }

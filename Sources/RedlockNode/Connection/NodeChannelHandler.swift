@@ -64,7 +64,7 @@ final class NodeChannelHandler: ChannelInboundHandler {
             // No fault is recorded here, because `NodeConnection` explains a hang-up by the stage that it has reached.
             context.close(promise: nil)
         } else {
-            let spelling = connection.client.endpoint.spelling
+            let spelling = connection.link.endpoint.spelling
             let presented = certificate.map {
                 PresentedCertificate(
                     $0, expectedName: serverName, address: context.remoteAddress?.ipAddress, checksName: checksName, spelling: spelling)

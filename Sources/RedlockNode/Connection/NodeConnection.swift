@@ -1,11 +1,12 @@
 import DequeModule
-import RedlockCore
+package import NIOCore
+package import RedlockCore
 
-/// One connection to a node, from the first attempt to connect until it is closed. It is never reused.
+/// One connection of a `NodeLink`, from the first attempt to connect until it is closed. It is never reused.
 ///
-/// A `NodeTransport` moves the bytes and reports the events of the socket. `RequestPipeline` matches replies to
-/// requests, and `VoteVerifier` decides which votes count. Writing and reading have an extension each. All state is
-/// confined to the event loop of the `NodeClient`.
+/// A `NodeTransport` moves the bytes and reports the events of the socket. The connection performs the `Handshake`,
+/// matches replies to requests in its `RequestPipeline`, and passes them to its `ConnectionReader`. All state is confined to
+/// the link's event loop.
 package final class NodeConnection {
     /// How far the connection has been set up.
     enum Stage {
@@ -19,55 +20,45 @@ package final class NodeConnection {
         case ready
     }
 
-    let client: NodeClient
-    let decoder: RESPDecoder
-    var stage = Stage.connecting
+    let link: NodeLink
+    private let decoder: RESPDecoder
+    private var destination: Destination
+    private var stage = Stage.connecting
     /// The handshake that awaits replies; nil in every other stage.
-    var handshake: Handshake?
+    private var handshake: Handshake?
+    /// The server process that has answered the handshake; nil before that, and after a `bare` handshake.
+    private(set) var server: ServerIdentity?
     /// Why the connection was ended from this side; nil if it was not.
     private(set) var fault: NodeFault?
-    /// Cancels the attempt to connect. The transport sets it if it can give up before the connection is accepted.
-    var cancelConnecting: (() -> Void)?
-    private var isClosed = false
-
-    /// The primary of a failover node that this connection was opened to; nil for a node without failover.
-    var location: PrimaryLocation?
-    /// The start of the lookup that found `location`; nil if this client made none.
-    var lookupStart: LookupStart?
     /// When the DNS query began that gave this connection its address; `distantFuture` if it needed none.
-    var dnsQueryStartedAt = Instant.distantFuture
-    /// Tracks when the votes of this connection's failover primary count. It is set once that server is recorded as
-    /// the current primary, and moves to the `NodeClient` when the connection is put into use.
-    var newTracker: TermTracker?
+    private(set) var dnsQueryStartedAt = Instant.distantFuture
+    private var cancelConnecting: (() -> Void)?
+    private var isClosed = false
 
     // Properties that are used for every reply skip the run-time check for overlapping accesses.
 
     /// Where bytes are written; nil before the connection is accepted, and after it is closed.
-    @exclusivity(unchecked) private(set) var wire: (any NodeWire)?
-    @exclusivity(unchecked) var pipeline: RequestPipeline
-    @exclusivity(unchecked) var verifier: VoteVerifier
-    /// The handover messages that were read and not yet delivered.
-    var handovers: [Handover] = []
+    @exclusivity(unchecked) private var wire: (any NodeWire)?
+    @exclusivity(unchecked) private(set) var pipeline: RequestPipeline
+    /// Set from the start of the handshake until the connection is closed, so that the reader may refer to the connection.
+    @exclusivity(unchecked) private(set) var reader: (any ConnectionReader)?
 
-    /// Whether the node is answering lock requests with votes: false while its latest reply to one was an error.
-    /// Replies to releases are disregarded, and an error from joining the wait queue counts as a vote here.
-    @exclusivity(unchecked) var givesVotes = true
-    /// When enqueue requests may be sent again after the server answered one with an error.
-    @exclusivity(unchecked) var allowsEnqueueFrom = Instant.distantPast
-    /// Whether the client may send a harmless `SET` to test that the server accepts writes. False once the server
-    /// has said that this user lacks the ACL permission for it.
-    var mayProbeWrites = true
-
-    init(client: NodeClient) throws(NodeFault) {
+    init(of link: NodeLink, to destination: Destination) throws(NodeFault) {
         guard let decoder = RESPDecoder() else { throw NodeFault(.notConnected, "cannot be connected to: out of memory") }
-        self.client = client
+        self.link = link
         self.decoder = decoder
-        verifier = VoteVerifier(verifiesExtensions: client.tracksTerm)
-        pipeline = RequestPipeline(at: client.environment.now())
+        self.destination = destination
+        pipeline = RequestPipeline(at: link.access.environment.now())
     }
+
+    private var now: Instant { link.access.environment.now() }
 
     /// Whether the server has accepted the connection, so that there is a socket to close.
     var isAccepted: Bool { stage != .connecting }
+    /// Whether bytes can be written.
+    var isOpen: Bool { wire != nil }
+    /// Whether the handshake is done.
+    var isReady: Bool { stage == .ready }
 
     /// When the server's certificate expires, in seconds since 1970; nil without TLS.
     var certificateEnd: Int64? { wire?.certificateEnd }
@@ -86,61 +77,171 @@ package final class NodeConnection {
         }
     }
 
+    /// Takes `span` off the time for which the server has been silent, because this process did not run.
+    func excuseSilence(of span: Nanoseconds) { pipeline.lastProgress = pipeline.lastProgress + span }
+
+    // MARK: The destination
+
+    /// The primary that this connection leads to; nil for a node without failover.
+    var location: PrimaryLocation? { destination.location }
+
+    /// The link's endpoint, with the address that this connection leads to.
+    var target: NodeEndpoint {
+        var target = link.endpoint
+        if let location { target.address = location.address }
+        return target
+    }
+
+    /// The start of the lookup that this connection was opened for, including the connection's own DNS query.
+    var lookupStart: LookupStart? {
+        var start = destination.lookupStart
+        start?.rely(onDNSQueryStartedAt: dnsQueryStartedAt)
+        return start
+    }
+
+    /// Records that a lookup has found the connected server under another address or epoch.
+    func serverWasFound(at location: PrimaryLocation) { destination.location = location }
+
+    // MARK: Writing
+
+    /// Registers lock requests whose bytes are written next.
+    func expectReplies(to tickets: ArraySlice<NodeTicket>, at now: Instant) { pipeline.append(locks: tickets, at: now) }
+
+    /// Registers a request whose bytes are written next.
+    func expectReply(to request: RequestPipeline.Request, at now: Instant) { pipeline.append(request, at: now) }
+
+    /// Queues the bytes of registered requests for the next `flush()`.
+    func write(_ bytes: ByteBuffer) {
+        guard let wire else { return }
+        // Under backpressure the bytes are copied. A slice would retain its whole batch until the server reads it.
+        wire.write(wire.isWritable ? bytes : ByteBuffer(bytes: bytes.readableBytesView))
+    }
+
+    func flush() { wire?.flush() }
+
+    /// Writes and flushes commands, each given as its arguments. Every reply is routed as `request` says.
+    func writeCommands(_ commands: [[[UInt8]]], as request: RequestPipeline.Request) {
+        guard let wire else { return }
+        var buffer = ByteBufferAllocator().buffer(capacity: 256)
+        for arguments in commands {
+            pipeline.append(request, at: now)
+            buffer.writeCommand(arguments)
+        }
+        wire.write(buffer)
+        wire.flush()
+    }
+
     // MARK: Events from the transport
+
+    /// Reports when the DNS query began that gives this connection its address, by the client's clock. A transport calls
+    /// this before `accepted(over:)`.
+    package func reliesOnDNSQuery(startedAt: Instant) { dnsQueryStartedAt = startedAt }
+
+    /// Reports that the transport can give up before the connection is accepted, by calling `cancel`.
+    func canBeCancelled(by cancel: @escaping () -> Void) { cancelConnecting = cancel }
 
     /// Reports that the server has accepted the connection. Nothing is written to `wire` before `ready()`.
     package func accepted(over wire: any NodeWire) {
         self.wire = wire
         stage = .accepted
         cancelConnecting = nil
-        // The client may have abandoned this connection in the meantime.
-        if !client.isUsing(self) { wire.close() }
+        // The link may have abandoned this connection in the meantime.
+        if !link.isUsing(self) { wire.close() }
     }
 
     /// Reports that the transport, including TLS, is ready for the first byte. This starts the Redis handshake.
     package func ready() {
-        let handshake = client.makeHandshake()
+        let handshake = link.makeHandshake()
         self.handshake = handshake
         stage = .handshaking
-        verifier.handshakeBegan(at: client.environment.now())
+        if !isClosed { reader = link.owner?.makeReader(for: self) }
         writeCommands(handshake.commands.map { $0.map { Array($0.utf8) } }, as: .handshake)
     }
 
     /// Reports that the attempt to connect failed before the server accepted it.
     package func couldNotConnect(_ reason: NodeFault) {
-        client.connectionDidEnd(self, because: fault ?? reason)
+        link.connectionDidEnd(self, because: fault ?? reason)
     }
 
-    /// Reports that the socket has closed. Unanswered lock requests and unverified grants are delivered as `unknown`.
+    /// Parses bytes that have arrived from the server, and routes the replies that are now complete.
+    package func received(_ bytes: ByteBuffer) {
+        guard fault == nil else { return }
+        let now = now
+        let reader = reader
+        // Only whole replies are progress: a node that sends fragments is replaced like one that sends nothing.
+        var hadReplies = false
+        let reply = decoder.tape
+        do {
+            try decoder.feed(bytes)
+            while try decoder.next() {
+                pipeline.lastProgress = now
+                hadReplies = true
+                try route(reply, through: reader, at: now)
+            }
+        } catch {
+            end(error)
+        }
+        if hadReplies { link.connectionDidAnswer(self) }
+        reader?.didFinishReading(hadReplies: hadReplies, at: now)
+    }
+
+    /// Passes one reply to the reader, and to the handler of its request.
+    ///
+    /// - Throws: if the connection must be closed.
+    private func route(_ reply: ReplyTape, through reader: (any ConnectionReader)?, at now: Instant) throws(NodeFault) {
+        if stage == .ready, reader?.takeMessage(reply) == true { return }
+        guard let request = pipeline.takeAnswered(at: now) else {
+            throw NodeFault(.protocolViolation, "sent a reply to nothing")
+        }
+        try reader?.read(reply, to: request, at: now)
+        switch request {
+        case .lock, .clockCheck, .roleCheck: break
+        case .plain(let commands): commands.receive(reply.value())
+        case .query(let handleReply): handleReply(reply.value())
+        case .handshake: try receiveHandshakeReply(reply, at: now)
+        }
+    }
+
+    private func receiveHandshakeReply(_ reply: ReplyTape, at now: Instant) throws(NodeFault) {
+        server = try handshake?.receive(reply.value(), at: now)
+        guard handshake?.isComplete == true else { return }
+        handshake = nil
+        stage = .ready
+        link.connectionDidFinishHandshake(self)
+    }
+
+    /// Reports that the socket has closed.
     package func closed() {
         guard !isClosed else { return }
         isClosed = true
         wire = nil
-        failUnansweredRequests()
-        // The node counts as down before its lost requests are delivered, so that nobody writes to this connection.
-        client.connectionDidEnd(self, because: fault ?? hangUpFault)
-        verifier.connectionClosed()
-        deliver(evenIfEmpty: false)
+        let unanswered = abandonRequests()
+        // The link counts as down before the lost requests are reported, so that nobody writes to this connection.
+        link.connectionDidEnd(self, because: fault ?? hangUpFault)
+        reader.take()?.connectionClosed(unanswered: unanswered)
     }
 
-    private func failUnansweredRequests() {
+    /// Fails the commands that tasks await, and returns the lock requests that will not be answered.
+    private func abandonRequests() -> [NodeTicket] {
+        var tickets: [NodeTicket] = []
         for request in pipeline.requests {
             switch request {
-            case .lock(let ticket): verifier.add(NodeAnswer(ticket, .unknown), sentIn: .noQuarantine)
+            case .lock(let ticket): tickets.append(ticket)
             case .plain(let commands): commands.fail(fault ?? NodeFault(.notConnected, "closed the connection before it answered"))
             case .query, .clockCheck, .roleCheck, .handshake: break
             }
         }
         pipeline.removeAll()
+        return tickets
     }
 
     // MARK: Diagnostics
 
     /// The fault to report if the server closes the connection without a message, with the likely cause at this stage.
     private var hangUpFault: NodeFault {
-        let spelling = client.endpoint.spelling
+        let spelling = link.endpoint.spelling
         let proxy = spelling.proxyAdvice.map { "; \($0)" } ?? ""
-        return switch (stage, client.endpoint.tls, client.endpoint.address) {
+        return switch (stage, link.endpoint.tls, link.endpoint.address) {
         case (.connecting, _?, _), (.accepted, _?, _):
             NodeFault(
                 .tls,
@@ -159,10 +260,10 @@ package final class NodeConnection {
 
     /// The end of the error message for a connect timeout: how far the server got. Empty if it accepted no connection.
     var connectTimeoutHint: String {
-        switch (stage, client.endpoint.tls) {
+        switch (stage, link.endpoint.tls) {
         case (.connecting, _): ""
         case (.accepted, _?):
-            "; it accepts connections and does not answer: it is frozen, or \(NodeFault.mayNotSpeakTLS(client.endpoint.spelling))"
+            "; it accepts connections and does not answer: it is frozen, or \(NodeFault.mayNotSpeakTLS(link.endpoint.spelling))"
         default: "; it accepts connections and does not answer"
         }
     }

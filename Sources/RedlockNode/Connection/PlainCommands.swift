@@ -39,7 +39,18 @@ final class PlainCommands: @unchecked Sendable {
     }
 }
 
-extension NodeClient {
+extension NodeLink {
+    /// Sends a command without a timeout of its own.
+    ///
+    /// - Parameter handleReply: receives the reply, which may be an error. Never called if the connection ends first.
+    /// - Returns: false if the link is not up, so nothing was sent.
+    @discardableResult
+    package func send(_ command: [String], then handleReply: @escaping (RESPValue) -> Void = { _ in }) -> Bool {
+        guard let connection, isUp else { return false }
+        connection.writeCommands([command.map { Array($0.utf8) }], as: .query(handleReply))
+        return true
+    }
+
     /// Sends any command and waits for its reply, for tools that inspect a node. May be called from any thread.
     ///
     /// An error reply is returned as a value. The call ignores cancellation, and is bounded by `timeout` instead.
@@ -66,11 +77,11 @@ extension NodeClient {
     }
 
     private func scheduleTimeout(_ timeout: Nanoseconds, for commands: PlainCommands) {
-        let deadline = environment.now() + timeout
+        let deadline = access.environment.now() + timeout
         eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {
             let hasTimedOut = commands.fail(NodeFault(.timedOut, "did not answer within \(timeout)"))
             // The network may have dropped the connection, and a tool has no coordinator that would check for stalls.
-            if hasTimedOut { self.check(at: self.environment.now(), due: deadline) }
+            if hasTimedOut { self.check(at: self.access.environment.now(), due: deadline) }
         }
     }
 

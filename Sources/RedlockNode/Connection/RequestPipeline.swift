@@ -52,13 +52,6 @@ struct RequestPipeline {
         requests.append(contentsOf: tickets.lazy.map { .lock($0) })
     }
 
-    /// Registers the commands that verify grants as unanswered requests: `TIME`, and `INFO replication` if the
-    /// server's role is checked too.
-    mutating func append(checks: VoteVerifier.Checks, at now: Instant) {
-        append(.clockCheck(sentAt: now, endsVerification: checks == .clock), at: now)
-        if checks == .clockAndRole { append(.roleCheck(sentAt: now), at: now) }
-    }
-
     /// Appends one request. `now` is evaluated only if the pipeline is empty.
     mutating func append(_ request: Request, at now: @autoclosure () -> Instant) {
         if isEmpty { lastProgress = now() }

@@ -29,9 +29,3 @@ package struct SharedQueries<Waiter> {
 }
 
 extension SharedQueries: Sendable where Waiter: Sendable {}
-
-extension NodeConnection {
-    /// Reports when the DNS query began that gives this connection its address, by the client's clock. A transport calls
-    /// this before `accepted(over:)`.
-    package func reliesOnDNSQuery(startedAt: Instant) { dnsQueryStartedAt = startedAt }
-}

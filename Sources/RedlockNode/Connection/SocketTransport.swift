@@ -43,9 +43,9 @@ package struct SocketTransport: NodeTransport {
         if let address = try? SocketAddress(ipAddress: host, port: port) { return bootstrap.connect(to: address) }
         let lookup = HostLookup(host: host, port: port, on: eventLoop)
         // The client's clock is read first, so that a delay between the readings makes the query look older.
-        let now = connection.client.environment.now()
+        let now = connection.link.access.environment.now()
         connection.reliesOnDNSQuery(startedAt: now - (BootClock.now() - lookup.queryStartedAt))
-        connection.cancelConnecting = { eventLoop.execute { lookup.cancelQueries() } }
+        connection.canBeCancelled { eventLoop.execute { lookup.cancelQueries() } }
         return bootstrap.resolver(lookup).connect(host: host, port: port)
     }
 }

@@ -53,9 +53,9 @@ struct StallMonitor {
     /// Decides whether to replace or close a connection that is still silent when its check is due, or to wait
     /// longer.
     ///
-    /// - Parameter lateness: how long after its due time this check runs.
-    mutating func check(silentSince: Instant, lateness: Nanoseconds, at now: Instant) -> Action {
-        if adaptiveTimeout.recordTimer(lateBy: lateness, at: now) {
+    /// - Parameter isLate: whether the timer of this check was late, by the `LatenessMonitor`.
+    mutating func check(silentSince: Instant, isLate: Bool, at now: Instant) -> Action {
+        if isLate {
             earliestReplacement = now + replacementTimeout
             return .postpone
         }

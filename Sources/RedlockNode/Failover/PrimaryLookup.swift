@@ -5,7 +5,7 @@ import RedlockCore
 /// server itself.
 ///
 /// Every question goes over a new connection, because an old one may still lead to a server that was cut off.
-/// Confined to the event loop of the `NodeClient`.
+/// Confined to the node's event loop.
 final class PrimaryLookup {
     /// A server that has confirmed that it is the named primary.
     typealias Found = (location: PrimaryLocation, server: ServerIdentity)
@@ -14,17 +14,26 @@ final class PrimaryLookup {
     private static let headStartsPerTimeout: Int64 = 8
 
     private(set) var start: LookupStart
-    private unowned let client: NodeClient
+    private let access: NodeAccess
+    private let check: PrimaryCheck
+    private let recordSentinel: (_ id: String, NodeEndpoint.Address) -> Void
     private let timeout: Nanoseconds
     private var queries: [ServerQuery] = []
     /// The timer that begins to try the primary's next address.
     private var nextProbe: Scheduled<Void>?
 
     /// Prepares a search in which each server may take `timeout` to answer.
-    init(for client: NodeClient, timeout: Nanoseconds) {
-        self.client = client
+    ///
+    /// - Parameter recordSentinel: is told which Sentinel has answered at an address.
+    init(
+        _ access: NodeAccess, check: PrimaryCheck, timeout: Nanoseconds,
+        recordSentinel: @escaping (_ id: String, NodeEndpoint.Address) -> Void
+    ) {
+        self.access = access
+        self.check = check
+        self.recordSentinel = recordSentinel
         self.timeout = timeout
-        start = LookupStart(at: client.environment.now())
+        start = LookupStart(at: access.environment.now())
     }
 
     /// Closes the connections of the search. No completion handler is called afterwards.
@@ -57,8 +66,8 @@ final class PrimaryLookup {
     /// Finds out which server the node's name stands for: the endpoint's own address, or the primary that a majority
     /// of the witnesses names.
     func name(then completion: @escaping (Result<NamedPrimary, NodeFault>) -> Void) {
-        guard client.endpoint.failover?.witnesses.isEmpty == false else {
-            completion(.success(NamedPrimary(epoch: 0, addresses: [client.endpoint.address])))
+        guard access.endpoint.failover?.witnesses.isEmpty == false else {
+            completion(.success(NamedPrimary(epoch: 0, addresses: [access.endpoint.address])))
             return
         }
         askWitnesses { [weak self] tally in
@@ -70,7 +79,7 @@ final class PrimaryLookup {
 
     /// Asks all witnesses at once, and calls `progress` after each answer.
     func askWitnesses(progress: @escaping (WitnessTally) -> Void) {
-        guard let failover = client.endpoint.failover else { return }
+        guard let failover = access.endpoint.failover else { return }
         var tally = WitnessTally(of: failover)
         for (index, witness) in failover.witnesses.enumerated() {
             ask(witness, of: failover.discovery) { result in
@@ -86,14 +95,14 @@ final class PrimaryLookup {
     ) {
         if case .sentinel(_, let name, _) = discovery {
             query(witness, asWitness: true, WitnessReport.sentinelCommands(name: name), then: completion) {
-                [client] replies throws(NodeFault) in
+                [recordSentinel] replies throws(NodeFault) in
                 let report = try WitnessReport(sentinelReplies: replies, name: name)
-                client.warn(client.failover.watch.recordSentinel(report.witnessID, at: witness))
+                recordSentinel(report.witnessID, witness)
                 return report
             }
         } else {
-            query(witness, asWitness: true, WitnessReport.clusterCommands, then: completion) { [client] replies throws(NodeFault) in
-                try client.clusterReport(in: replies, from: witness)
+            query(witness, asWitness: true, WitnessReport.clusterCommands, then: completion) { [check] replies throws(NodeFault) in
+                try check.clusterReport(in: replies, from: witness)
             }
         }
     }
@@ -133,23 +142,23 @@ final class PrimaryLookup {
                 self.probe(probes)
                 guard probes.faults.count == probes.primary.addresses.count else { return }
                 let faults = probes.primary.addresses.compactMap { address in probes.faults[address].map { (address, $0) } }
-                probes.completion(.failure(self.client.endpoint.fault(connectingToPrimary: faults)))
+                probes.completion(.failure(self.access.endpoint.fault(connectingToPrimary: faults)))
             }
         }
         guard !probes.untried.isEmpty else { return }
-        let bound = NIOLoopBound((lookup: self, probes: probes), eventLoop: client.eventLoop)
-        nextProbe = client.eventLoop.scheduleTask(in: .nanoseconds((timeout / Self.headStartsPerTimeout).count)) {
+        let bound = NIOLoopBound((lookup: self, probes: probes), eventLoop: access.eventLoop)
+        nextProbe = access.eventLoop.scheduleTask(in: .nanoseconds((timeout / Self.headStartsPerTimeout).count)) {
             bound.value.lookup.probe(bound.value.probes)
         }
     }
 
     private func readIdentity(at location: PrimaryLocation, then completion: @escaping (Result<Found, NodeFault>) -> Void) {
-        let commands = client.endpoint.isCluster ? [["INFO"], WitnessReport.clusterViewCommand] : [["INFO"]]
-        query(location.address, asWitness: false, commands, then: completion) { [client] replies throws(NodeFault) in
-            if case .error(let text) = replies[0] { throw NodeFault(errorReply: text, of: client.endpoint.spelling) }
-            var server = try ServerIdentity(ServerInfo(replies[0].text ?? ""), readAt: client.environment.now())
+        let commands = access.endpoint.isCluster ? [["INFO"], WitnessReport.clusterViewCommand] : [["INFO"]]
+        query(location.address, asWitness: false, commands, then: completion) { [access, check] replies throws(NodeFault) in
+            if case .error(let text) = replies[0] { throw NodeFault(errorReply: text, of: access.endpoint.spelling) }
+            var server = try ServerIdentity(ServerInfo(replies[0].text ?? ""), readAt: access.environment.now())
             server.clusterNodes = replies.dropFirst().first
-            try client.requirePrimary(server, at: location)
+            try check.requirePrimary(server, at: location)
             return (location, server)
         }
     }
@@ -158,7 +167,7 @@ final class PrimaryLookup {
         _ address: NodeEndpoint.Address, asWitness: Bool, _ commands: [[String]],
         then completion: @escaping (Result<Value, NodeFault>) -> Void, parse: @escaping ([RESPValue]) throws(NodeFault) -> Value
     ) {
-        let server = NodeClient(querying: address, asWitness: asWitness, beside: client)
+        let server = access.forQuery(at: address, asWitness: asWitness)
         let query = ServerQuery(server, commands: commands, timeout: timeout) { [weak self] result in
             let parsed = Result { () throws(NodeFault) in
                 let answer = try result.get()
@@ -169,24 +178,5 @@ final class PrimaryLookup {
             completion(parsed)
         }
         queries.append(query)
-    }
-}
-
-extension NodeClient {
-    /// Asks every listed witness once which primary it names, and returns the answers in the order of the URL. The client
-    /// need not have been started. May be called from any thread.
-    package func askWitnesses() async -> [WitnessAnswer] {
-        guard endpoint.failover?.witnesses.isEmpty == false else { return [] }
-        return await withCheckedContinuation { continuation in
-            eventLoop.execute {
-                let lookup = PrimaryLookup(for: self, timeout: self.options.connectTimeout)
-                // The handler keeps the lookup and its client alive until the last answer.
-                lookup.askWitnesses { [self] tally in
-                    guard tally.isComplete else { return }
-                    withExtendedLifetime(self) { lookup.cancel() }
-                    continuation.resume(returning: tally.answers)
-                }
-            }
-        }
     }
 }

@@ -60,6 +60,9 @@ package struct TermMarker: Hashable, Sendable {
     /// is in the locks' hash slot in a Cluster.
     package static func key(prefix: String) -> String { "\(LockKey.admittedName):\(prefix)" }
 
+    /// The hash slot of the marker, which is that of the locks.
+    static func slot(prefix: String) -> Int { ClusterSlots.slot(of: key(prefix: prefix).utf8) }
+
     /// What a client tells the server after a lookup, besides the term that it has found.
     package struct Evidence {
         /// A time of this server that was received before the lookup began; zero if there is none.

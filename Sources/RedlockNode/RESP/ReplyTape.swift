@@ -83,7 +83,7 @@ final class ReplyTape {
     var time: Nanoseconds? {
         guard tokens.count == 3, tokens[0].kind == .array else { return nil }
         guard let seconds = number(tokens[1]), let microseconds = number(tokens[2]) else { return nil }
-        return .seconds(seconds) + Nanoseconds(1_000) * microseconds
+        return .serverTime(seconds: seconds, microseconds: microseconds)
     }
 
     /// Parses a bulk string of decimal digits without allocating. At most 18 digits are accepted, which cannot

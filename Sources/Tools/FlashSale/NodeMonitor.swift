@@ -21,7 +21,7 @@ struct NodeMonitor: Sendable {
         options.reconnect = RetrySchedule(base: .milliseconds(20), cap: .milliseconds(100))
         options.quarantine = Nanoseconds(Sale.ttl)
         clients = try urls.map { try NodeClient(NodeEndpoint($0), options: options, on: MultiThreadedEventLoopGroup.singleton.next()) }
-        for client in clients { client.start() }
+        for client in clients { client.link.start() }
     }
 
     func states() async throws -> [State] {

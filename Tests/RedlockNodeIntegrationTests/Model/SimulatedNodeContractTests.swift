@@ -42,7 +42,7 @@ struct SimulatedNodeContractTests {
             for step in 0..<500 {
                 let command = Self.command(&random, supportsIfEqual: supportsIfEqual)
                 let printed = try #require(
-                    try await TimedReply(real.client.command(Self.timed(command.arguments()), timeout: .seconds(10))))
+                    try await TimedReply(real.client.link.command(Self.timed(command.arguments()), timeout: .seconds(10))))
                 tolerance = max(tolerance, printed.duration + 2)
                 let reply = node.apply(command, at: printed.start)
                 #expect(
@@ -63,7 +63,7 @@ struct SimulatedNodeContractTests {
     func scripts() async throws {
         try await withServerAndNode { _, real in
             func print(_ arguments: [String]) async throws -> String {
-                try await real.client.command(arguments, timeout: .seconds(10)).printed
+                try await real.client.link.command(arguments, timeout: .seconds(10)).printed
             }
             _ = try await print(["SCRIPT", "FLUSH"])
             var random = PRNG(seed: 4)

@@ -1,3 +1,5 @@
+import NIOCore
+import NIOPosix
 import RedisServers
 import RedlockCore
 import RedlockNode
@@ -167,24 +169,23 @@ struct WitnessContractTests {
     // MARK: Asking
 
     /// Runs `body` with a client that sends only the commands that it is given.
-    private func withInspector(of host: String, _ port: Int, _ body: (NodeClient) async throws -> Void) async throws {
-        var options = NodeClientOptions.test
-        options.handshakeKind = .bare
-        try await withNode("redis://\(host):\(port)", options: options) { node in
-            try await node.waitUntilUp()
-            try await body(node.client)
-        }
+    private func withInspector(of host: String, _ port: Int, _ body: (CommandClient) async throws -> Void) async throws {
+        let endpoint = try NodeEndpoint("redis://\(host):\(port)")
+        let client = try CommandClient(inspecting: endpoint, options: .test, on: MultiThreadedEventLoopGroup.singleton.next())
+        defer { client.link.close() }
+        try await eventually("a connection") { (try? await client.link.waitUntilUp()) != nil }
+        try await body(client)
     }
 
     /// Repeats a command until its reply equals the model's in all that `reduce` keeps.
     private func expectReply(
-        to command: [String], on client: NodeClient, toEqual modelled: RESPValue?, reducedBy reduce: (RESPValue) -> RESPValue
+        to command: [String], on client: CommandClient, toEqual modelled: RESPValue?, reducedBy reduce: (RESPValue) -> RESPValue
     ) async throws {
         let expected = modelled.map(reduce)
         var real: RESPValue?
         do {
             try await eventually("the model's reply to \(command)") {
-                real = reduce(try await client.command(command, timeout: .seconds(30)))
+                real = reduce(try await client.link.command(command, timeout: .seconds(30)))
                 return real == expected
             }
         } catch {

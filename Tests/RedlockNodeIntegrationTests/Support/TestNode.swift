@@ -54,7 +54,7 @@ final class TestNode: NodeClientDelegate, Sendable {
     func node(_ id: NodeID, answered answers: [NodeAnswer]) { state.withLock { $0.answers += answers } }
     func nodeChanged(_ id: NodeID, isUp: Bool) {
         state.withLock { $0.changes.append(isUp) }
-        if isUp, let server = client.identity { client.refusal = Preflight.refusal(of: server) }
+        if isUp, let server = client.identity { client.recordRefusal(Preflight.refusal(of: server)) }
     }
 
     // MARK: What has happened so far
@@ -145,7 +145,7 @@ final class TestNode: NodeClientDelegate, Sendable {
 
     /// Lets the client check its timeouts, as the coordinator does periodically.
     func sweep() async throws {
-        try await onLoop { $0.check(at: BootClock.now()) }
+        try await onLoop { $0.link.check(at: BootClock.now()) }
     }
 }
 

@@ -7,13 +7,13 @@ func withNode<Value>(
     _ url: String, options: NodeClientOptions = .test, _ body: (TestNode) async throws -> Value
 ) async throws -> Value {
     let node = try TestNode(url, options: options)
-    node.client.start()
+    node.client.link.start()
     do {
         let value = try await body(node)
-        node.client.close()
+        node.client.link.close()
         return value
     } catch {
-        node.client.close()
+        node.client.link.close()
         throw error
     }
 }
@@ -37,7 +37,7 @@ func faultOfConnecting(to url: String, options: NodeClientOptions = .test) async
         var repetitionsLeft = 5
         while true {
             do {
-                try await node.client.waitUntilUp()
+                try await node.client.link.waitUntilUp()
             } catch let fault as NodeFault {
                 guard fault.kind == .tooBusy, repetitionsLeft > 0 else { return fault }
                 repetitionsLeft -= 1

@@ -210,7 +210,7 @@ struct Admission: Sendable {
     /// Admits the chosen nodes. Returns an error message for each that could not be admitted.
     func admit() async -> [String] {
         let answers = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
-            let index = node.client.id.index
+            let index = node.id.index
             guard let candidate = candidates[index] else { return }
             // Both commands name the server process that was probed, so they cannot admit a later one.
             if let term = candidate.failover?.marker.term {

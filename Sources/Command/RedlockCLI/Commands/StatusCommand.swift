@@ -148,7 +148,7 @@ struct StatusReport: Report {
                 health.fault = health.fault ?? deployment.latencyFault(best)
             }
             health.clients = await node.connectedClients() ?? []
-            health.warnings = deployment.warnings(about: votingStatus.identity).filter { !node.client.endpoint.accepts($0) }
+            health.warnings = deployment.warnings(about: votingStatus.identity).filter { !node.link.endpoint.accepts($0) }
             return health
         }
         self.init(deployment.nodes, responses)

@@ -106,16 +106,16 @@ struct NodeFactCollector: Sendable {
     /// can do nothing else. The third skips the handshake's checks, so that it can also examine a server that the
     /// library rejects.
     func facts() async -> [NodeFacts] {
-        async let handshakes = NodeConnections(deployment).queryUnchecked { node throws(NodeFault) in
-            try await NodeVotingStatus.read(from: node.client)
+        async let handshakes = NodeConnections(deployment).queryUnchecked { _, client throws(NodeFault) in
+            try await NodeVotingStatus.read(from: client)
         }
         async let witnesses = surveyWitnesses()
-        async let subscriptions = NodeConnections(deployment, handshakeKind: .bare).queryUnchecked {
-            node throws(NodeFault) in
+        async let subscriptions = Connections(inspecting: deployment).queryUnchecked {
+            node, _ throws(NodeFault) in
             try await Self.probeSubscription(on: node)
         }
-        let examinations = await NodeConnections(deployment, handshakeKind: .bare).queryUnchecked {
-            node throws(NodeFault) in await examine(node)
+        let examinations = await Connections(inspecting: deployment).queryUnchecked {
+            node, _ throws(NodeFault) in await examine(node)
         }
         let handshakeResults = await handshakes
         let subscriptionResults = await subscriptions
@@ -131,21 +131,21 @@ struct NodeFactCollector: Sendable {
 
     /// For each node, what its Sentinels or Cluster nodes say. This needs no connection to the primary.
     private func surveyWitnesses() async -> [WitnessSurvey] {
-        let surveys = await NodeConnections(deployment, handshakeKind: .bare).queryUnchecked(connecting: false) { node in
-            await Self.surveyWitnesses(of: node)
+        let surveys = await Connections(inspecting: deployment).queryUnchecked(connecting: false) { node, client in
+            await Self.surveyWitnesses(of: node, through: client)
         }
         return surveys.map { (try? $0.get()) ?? WitnessSurvey() }
     }
 
-    private static func surveyWitnesses(of node: ConnectedNode) async -> WitnessSurvey {
-        let endpoint = node.client.endpoint
+    private static func surveyWitnesses(of node: ConnectedNode, through client: CommandClient) async -> WitnessSurvey {
+        let endpoint = node.link.endpoint
         guard let failover = endpoint.failover, !failover.witnesses.isEmpty else { return WitnessSurvey() }
         // A Cluster's configuration endpoint is meant to lead to any of its nodes. The `failover` value covers that.
         let mayBeShared = endpoint.isCluster && failover.delay != nil
         let end = BootClock.now() + node.timeout
         var rounds: [[WitnessAnswer]] = []
         repeat {
-            rounds.append(await node.client.askWitnesses())
+            rounds.append(await client.askWitnesses())
         } while !mayBeShared && rounds.count < witnessRounds && BootClock.now() < end
         return WitnessSurvey(rounds: rounds)
     }
@@ -189,11 +189,11 @@ struct NodeFactCollector: Sendable {
     }
 
     private func examine(_ node: ConnectedNode) async -> NodeFacts {
-        let endpoint = node.client.endpoint
+        let endpoint = node.link.endpoint
         let end = BootClock.now() + node.timeout
         var facts = NodeFacts(of: endpoint)
         facts.user = endpoint.credentials.map { $0.user ?? "default" }
-        facts.certificateEnd = await node.client.certificateEnd()
+        facts.certificateEnd = await node.link.certificateEnd()
         do throws(NodeFault) {
             try await readServer(node, &facts)
             let probe = ACLProbe(
@@ -214,7 +214,7 @@ struct NodeFactCollector: Sendable {
         if let text = replies[0].text {
             let info = ServerInfo(text)
             facts.server = try ServerIdentity(info, readAt: BootClock.now())
-            facts.server?.spelling = node.client.endpoint.spelling
+            facts.server?.spelling = node.link.endpoint.spelling
             if let used = info["used_memory"].flatMap({ Int64($0) }) {
                 facts.memory = (used, info["maxmemory"].flatMap { Int64($0) } ?? 0)
             }
@@ -231,7 +231,7 @@ struct NodeFactCollector: Sendable {
             to: [["CONFIG", "GET", "repl-backlog-ttl"], ["CLUSTER", "NODES"], ["CONFIG", "GET", "cluster-require-full-coverage"]]
                 .map(\.asBytes))
         facts.failover?.backlogTTL = replies[0].items?.last?.number
-        guard node.client.endpoint.isCluster else { return }
+        guard node.link.endpoint.isCluster else { return }
         facts.server?.clusterNodes = replies[1]
         facts.failover?.requiresFullCoverage = replies[2].items?.last?.text.map { $0 == "yes" }
     }

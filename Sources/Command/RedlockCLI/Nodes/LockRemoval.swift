@@ -55,10 +55,10 @@ enum LockRemoval {
         _ key: LockKey, _ deployment: Deployment, _ command: @escaping @Sendable (Int, LockSnapshot) -> [[UInt8]]
     ) async -> [Outcome] {
         // The deletion needs scripts, even if the clients are configured not to use them.
-        let connections = NodeConnections(deployment, handshakeKind: .full)
+        let connections = NodeConnections(deployment, usesScripts: true)
         let responses = await connections.query { node, _ throws(NodeFault) -> Outcome in
             let seen = try await LockSnapshot.read([key.name].asBytes, .clients, from: node)[0]
-            switch try await node.replies(to: [command(node.client.id.index, seen)])[0] {
+            switch try await node.replies(to: [command(node.id.index, seen)])[0] {
             case .integer(1): return Outcome(state: seen.state, isReleased: true)
             case .error(let text): throw NodeFault(errorReply: text)
             default:

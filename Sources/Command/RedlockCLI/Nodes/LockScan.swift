@@ -69,7 +69,7 @@ struct LockScan {
     private mutating func read(_ keys: [[UInt8]]) async -> [[LockSnapshot]] {
         let faults = outcomes.map(\.fault)
         let responses = await nodes.query { node, _ throws(NodeFault) in
-            if let fault = faults[node.client.id.index] { throw fault }
+            if let fault = faults[node.id.index] { throw fault }
             return try await LockSnapshot.read(keys, .holder, from: node)
         }
         for (index, response) in responses.enumerated() where faults[index] == nil {

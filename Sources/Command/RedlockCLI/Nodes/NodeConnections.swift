@@ -5,18 +5,24 @@ import RedlockCore
 import RedlockNode
 import Synchronization
 
+/// Connections that count each node's votes as the library does.
+typealias NodeConnections = Connections<NodeClient>
+
 /// Connections to all nodes of a deployment, on which subcommands run queries concurrently. They close on deinit.
-final class NodeConnections: Sendable {
+final class Connections<Client: Sendable>: Sendable {
     let deployment: Deployment
-    private let clients: [Result<NodeClient, NodeFault>]
+    private let clients: [Result<(client: Client, link: NodeLink), NodeFault>]
     /// Whether no query has run yet. Only the first query waits for connections. Later ones fail at once for a
     /// disconnected node, so that it delays nothing.
     private let isFirst = Atomic(true)
 
     /// The time after which a progress line names the nodes that the first query is waiting for.
-    private static let progressDelay = Duration.milliseconds(700)
+    private static var progressDelay: Duration { .milliseconds(700) }
 
-    init(_ deployment: Deployment, handshakeKind: NodeClientOptions.HandshakeKind? = nil) {
+    private init(
+        _ deployment: Deployment, link: (Client) -> NodeLink,
+        makeClient: (NodeEndpoint, NodeID, NodeClientOptions, any EventLoop) throws(NodeFault) -> Client
+    ) {
         self.deployment = deployment
         var options = NodeClientOptions()
         options.connectTimeout = deployment.queryTimeout
@@ -27,48 +33,22 @@ final class NodeConnections: Sendable {
         options.drift = deployment.drift
         options.longestLock = deployment.longestLock
         options.keyPrefix = deployment.prefix
-        options.handshakeKind = handshakeKind ?? deployment.handshakeKind
         clients = deployment.endpoints.enumerated().map { index, endpoint in
             Result { () throws(NodeFault) in
-                try NodeClient(
-                    endpoint, id: NodeID(index), options: options, on: MultiThreadedEventLoopGroup.singleton.next())
+                let client = try makeClient(endpoint, NodeID(index), options, MultiThreadedEventLoopGroup.singleton.next())
+                return (client, link(client))
             }
         }
     }
 
-    deinit { for case .success(let client) in clients { client.close() } }
-
-    /// Runs `body` on all nodes concurrently, and checks whether each node may vote. The responses are in node order.
-    ///
-    /// - Parameter includingUnfit: whether `body` also runs on servers that cannot vote. It must then write nothing to
-    ///   them.
-    func query<Value: Sendable>(
-        includingUnfit: Bool = false,
-        _ body: @escaping @Sendable (ConnectedNode, NodeVotingStatus) async throws(NodeFault) -> Value
-    ) async -> [NodeResponse<Value>] {
-        let answers = await queryUnchecked { node throws(NodeFault) in
-            let votingStatus = try await NodeVotingStatus.read(from: node.client)
-            if !includingUnfit, let refusal = Preflight.refusal(of: votingStatus.identity) {
-                return (votingStatus, Result<Value, _>.failure(refusal))
-            }
-            do throws(NodeFault) {
-                return (votingStatus, .success(try await body(node, votingStatus)))
-            } catch {
-                return (votingStatus, .failure(error))
-            }
-        }
-        let refusals = NodeVotingStatus.refusals(answers.map { try? $0.get().0 }, named: deployment.nodes)
-        return zip(answers, refusals).map { answer, refusal in
-            NodeResponse(votingStatus: try? answer.get().0, refusal: refusal, answer: answer.flatMap(\.1))
-        }
-    }
+    deinit { for case .success(let node) in clients { node.link.close() } }
 
     /// Runs `body` on all nodes concurrently, without checking what kind of server each is. The results are in node
     /// order.
     ///
     /// - Parameter connecting: whether `body` needs a connection to the node's server.
     func queryUnchecked<Value: Sendable>(
-        connecting: Bool = true, _ body: @escaping @Sendable (ConnectedNode) async throws(NodeFault) -> Value
+        connecting: Bool = true, _ body: @escaping @Sendable (ConnectedNode, Client) async throws(NodeFault) -> Value
     ) async -> [Result<Value, NodeFault>] {
         let isFirst = connecting && self.isFirst.exchange(false, ordering: .relaxed)
         let progress = ProgressLine()
@@ -77,10 +57,10 @@ final class NodeConnections: Sendable {
             for (index, client) in clients.enumerated() {
                 group.addTask {
                     do throws(NodeFault) {
-                        let client = try client.get()
-                        if isFirst { try await self.connect(client) }
-                        let node = ConnectedNode(client: client, timeout: self.deployment.queryTimeout)
-                        return (index, .success(try await body(node)))
+                        let (client, link) = try client.get()
+                        if isFirst { try await self.connect(link) }
+                        let node = ConnectedNode(id: NodeID(index), link: link, timeout: self.deployment.queryTimeout)
+                        return (index, .success(try await body(node, client)))
                     } catch { return (index, .failure(error)) }
                 }
             }
@@ -106,10 +86,10 @@ final class NodeConnections: Sendable {
     }
 
     /// Waits until the client is connected. A slow DNS lookup is retried, and a timeout is reported with its remedy.
-    private func connect(_ client: NodeClient) async throws(NodeFault) {
+    private func connect(_ link: NodeLink) async throws(NodeFault) {
         let began = BootClock.now()
         while true {
-            do throws(NodeFault) { return try await client.waitUntilUp() } catch {
+            do throws(NodeFault) { return try await link.waitUntilUp() } catch {
                 let spent = BootClock.now() - began
                 // `redlock run` would also wait for a slow DNS lookup.
                 // The name may be that of a witness or of its primary, whose fault is quoted in the node's.
@@ -122,6 +102,51 @@ final class NodeConnections: Sendable {
                     ? NodeFault(error.kind, "\(error.detail)\(ConnectedNode.remedy(after: deployment.queryTimeout))")
                     : error
             }
+        }
+    }
+}
+
+extension Connections where Client == NodeClient {
+    /// - Parameter usesScripts: whether the handshake loads the scripts; by default, as the deployment's clients do.
+    convenience init(_ deployment: Deployment, usesScripts: Bool? = nil) {
+        self.init(deployment, link: \.link) { endpoint, id, options, eventLoop throws(NodeFault) in
+            var options = options
+            options.usesScripts = usesScripts ?? deployment.usesScripts
+            return try NodeClient(endpoint, id: id, options: options, on: eventLoop)
+        }
+    }
+
+    /// Runs `body` on all nodes concurrently, and checks whether each node may vote. The responses are in node order.
+    ///
+    /// - Parameter includingUnfit: whether `body` also runs on servers that cannot vote. It must then write nothing to
+    ///   them.
+    func query<Value: Sendable>(
+        includingUnfit: Bool = false,
+        _ body: @escaping @Sendable (ConnectedNode, NodeVotingStatus) async throws(NodeFault) -> Value
+    ) async -> [NodeResponse<Value>] {
+        let answers = await queryUnchecked { node, client throws(NodeFault) in
+            let votingStatus = try await NodeVotingStatus.read(from: client)
+            if !includingUnfit, let refusal = Preflight.refusal(of: votingStatus.identity) {
+                return (votingStatus, Result<Value, _>.failure(refusal))
+            }
+            do throws(NodeFault) {
+                return (votingStatus, .success(try await body(node, votingStatus)))
+            } catch {
+                return (votingStatus, .failure(error))
+            }
+        }
+        let refusals = NodeVotingStatus.refusals(answers.map { try? $0.get().0 }, named: deployment.nodes)
+        return zip(answers, refusals).map { answer, refusal in
+            NodeResponse(votingStatus: try? answer.get().0, refusal: refusal, answer: answer.flatMap(\.1))
+        }
+    }
+}
+
+extension Connections where Client == CommandClient {
+    /// Makes connections that only log in, so that they reach a server that the library refuses, too.
+    convenience init(inspecting deployment: Deployment) {
+        self.init(deployment, link: \.link) { endpoint, _, options, eventLoop throws(NodeFault) in
+            try CommandClient(inspecting: endpoint, options: options, on: eventLoop)
         }
     }
 }

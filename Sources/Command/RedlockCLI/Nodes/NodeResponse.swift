@@ -24,13 +24,14 @@ struct NodeResponse<Value: Sendable>: Sendable {
 
 /// One node during a query, with methods to send it commands.
 struct ConnectedNode: Sendable {
-    let client: NodeClient
+    let id: NodeID
+    let link: NodeLink
     /// The timeout for each request.
     let timeout: Nanoseconds
 
     /// Sends the commands in one pipeline. Error replies are returned, not thrown.
     func replies(to commands: [[[UInt8]]]) async throws(NodeFault) -> [RESPValue] {
-        do { return try await client.commands(commands, timeout: timeout) } catch  where error.kind == .timedOut {
+        do { return try await link.commands(commands, timeout: timeout) } catch  where error.kind == .timedOut {
             throw NodeFault(.timedOut, "did not answer within \(timeout.duration.text)\(Self.remedy(after: timeout))")
         }
     }
@@ -51,7 +52,7 @@ struct ConnectedNode: Sendable {
             throw NodeFault(
                 .denied, "does not know \(command[0]); remove its rename-command from redis.conf, and restart it")
         }
-        throw NodeFault(errorReply: text, of: client.endpoint.spelling)
+        throw NodeFault(errorReply: text, of: link.endpoint.spelling)
     }
 
     /// Measures one round trip. It sends TIME instead of PING, because the library's ACL must allow TIME anyway.

@@ -37,9 +37,12 @@ struct NodeVotingStatus: Sendable, Hashable {
     }
 
     /// Reads the status with a fresh INFO, because a server's role can change while the connection stays open.
-    static func read(again node: ConnectedNode, _ deployment: Deployment) async throws(NodeFault) -> NodeVotingStatus {
+    ///
+    /// - Parameter known: the status that the node's client has just reported.
+    static func read(again node: ConnectedNode, after known: NodeVotingStatus, _ deployment: Deployment)
+        async throws(NodeFault) -> NodeVotingStatus
+    {
         let info = try await node.send(["INFO"])
-        let known = try await read(from: node.client)
         // The client of a node that fails over checks the server's role itself, with every lookup.
         guard known.failover == nil else { return known }
         var identity = try ServerIdentity(ServerInfo(info.text ?? ""), readAt: BootClock.now())

@@ -26,7 +26,6 @@ struct Deployment: Sendable {
     var quarantine: Nanoseconds? { configuration.quarantine }
     var fences: FencingParameters { configuration.fences }
     var clockTolerance: Nanoseconds { configuration.clockTolerance }
-    var handshakeKind: NodeClientOptions.HandshakeKind { configuration.handshakeKind }
     var sharedSettings: SharedSettings { configuration.sharedSettings(of: endpoints) }
     /// The timeout of a diagnostic query, for connecting and then for each reply.
     ///

@@ -68,8 +68,8 @@ struct WatchSampler {
         let knewAllLocks = searches.count(where: \.knowsAll) > searches.count - nodes.deployment.quorum
         let unseen = await findKeys()
         let keys = Array(tracked.keys)
-        let responses = await nodes.query { [nodes] node, _ throws(NodeFault) in
-            try await Self.read(keys, from: node, nodes.deployment)
+        let responses = await nodes.query { [nodes] node, known throws(NodeFault) in
+            try await Self.read(keys, from: node, after: known, nodes.deployment)
         }
         let now = BootClock.now()
         var locks: [[UInt8]: [LockSnapshot]] = [:]
@@ -112,11 +112,11 @@ struct WatchSampler {
         var snapshots: [LockSnapshot]?
     }
 
-    private static func read(_ keys: [[UInt8]], from node: ConnectedNode, _ deployment: Deployment)
+    private static func read(_ keys: [[UInt8]], from node: ConnectedNode, after known: NodeVotingStatus, _ deployment: Deployment)
         async throws(NodeFault) -> NodeSample
     {
         let asked = BootClock.now()
-        let votingStatus = try await NodeVotingStatus.read(again: node, deployment)
+        let votingStatus = try await NodeVotingStatus.read(again: node, after: known, deployment)
         var seen = NodeSample(roundTrip: BootClock.now() - asked, votingStatus: votingStatus)
         if let refusal = Preflight.refusal(of: votingStatus.identity) { throw refusal }
         if let reason = votingStatus.endlessQuarantineReason { throw NodeFault(.unfit, reason) }
@@ -135,7 +135,7 @@ struct WatchSampler {
         let scans = searches.map(\.scan)
         let span = min(interval / 4, .milliseconds(250))
         let responses = await nodes.query { node, _ throws(NodeFault) in
-            var scan = scans[node.client.id.index]
+            var scan = scans[node.id.index]
             var keys: [[UInt8]] = []
             var calls = 0
             let deadline = BootClock.now() + span

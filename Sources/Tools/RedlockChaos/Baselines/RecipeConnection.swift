@@ -5,7 +5,7 @@ import RedlockNode
 
 /// One recipe client's connection to its server, with the hook that interrupts the client between two commands.
 struct RecipeConnection: Sendable {
-    private let node: NodeClient
+    private let node: CommandClient
     let betweenSteps: @Sendable () async throws -> Void
 
     init(to url: String, _ conduct: Conduct) async throws {
@@ -13,12 +13,12 @@ struct RecipeConnection: Sendable {
         options.clientName = "baseline"
         // Connecting takes long on a busy machine.
         options.connectTimeout = .seconds(10)
-        node = try NodeClient(try NodeEndpoint(url), options: options, on: MultiThreadedEventLoopGroup.singleton.next())
+        node = try CommandClient(try NodeEndpoint(url), options: options, on: MultiThreadedEventLoopGroup.singleton.next())
         betweenSteps = conduct.betweenSteps
         do {
-            try await node.waitUntilUp()
+            try await node.link.waitUntilUp()
         } catch {
-            node.close()
+            node.link.close()
             throw error
         }
     }
@@ -26,8 +26,8 @@ struct RecipeConnection: Sendable {
     /// Sends a command, and reconnects first if the connection was lost.
     @discardableResult
     func run(_ arguments: String...) async throws -> RESPValue {
-        try await node.waitUntilUp()
-        let reply = try await node.command(arguments, timeout: .seconds(30))
+        try await node.link.waitUntilUp()
+        let reply = try await node.link.command(arguments, timeout: .seconds(30))
         if case .error(let text) = reply { throw ToolFailure("\(arguments[0]) was answered with \(NodeFault.safe(text))") }
         return reply
     }
@@ -38,5 +38,5 @@ struct RecipeConnection: Sendable {
         return try await run("SET", key, token, "NX", "PX", ttl) == .status("OK") ? token : nil
     }
 
-    func close() { node.close() }
+    func close() { node.link.close() }
 }

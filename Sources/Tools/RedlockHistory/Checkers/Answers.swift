@@ -114,7 +114,7 @@ extension Call {
     /// How long the call may have lasted.
     fileprivate func longestDuration(_ settings: RunSettings, _ view: Availability.View) -> Nanoseconds {
         let turn = view.doubts.overlaps(interval) ? settings.waiting : .zero
-        // Each of the last requests of such a call may run into its own timeout (Guarantees.md).
+        // Each of the last requests of such a call may run into its own timeout (Protocol.md#several-locks).
         let hasSlowRequests = (wantsPermit || resources.count > 1) && view.doubts.overlaps(interval)
         let overtime = hasSlowRequests ? settings.attemptTimeout * 17 + settings.slack : settings.overtime
         let limit = (waiting ?? turn) + overtime

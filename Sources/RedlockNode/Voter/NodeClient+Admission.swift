@@ -1,14 +1,10 @@
 import NIOCore
 package import RedlockCore
 
-/// The part of `NodeClient` that deals with a server whose votes do not count: it reports the quarantine, and
-/// watches for the events that can end it while the client is connected.
+/// A server whose votes do not count: the report of its quarantine, and the watch for events that can end it early.
 extension NodeClient {
-    /// The shortest interval between two reads of the admission marker, the key that can end a server's quarantine
-    /// early.
     private static let shortestMarkPollInterval = Nanoseconds.seconds(1)
-    /// How often a client rewrites the key that tells other clients that it has seen the server run for a whole
-    /// quarantine (a `watched` admission marker).
+    /// How often a client rewrites a `watched` marker.
     private static let markRenewalInterval = Nanoseconds.seconds(3600)
 
     /// When the server's votes begin to count; nil if they count already, and `distantFuture` for a former replica.
@@ -29,6 +25,21 @@ extension NodeClient {
         return delay
     }
 
+    /// Why the server's votes do not count, and for how much longer; nil if they count.
+    var quarantineFault: NodeFault? {
+        guard let fault = quarantine.fault(at: environment.now()) else { return nil }
+        guard termKeeper?.suspectsRival == true else { return fault }
+        return NodeFault(
+            fault.kind,
+            "\(fault.detail); or another client reaches the same server through another URL, so give all with this prefix the same one")
+    }
+
+    /// Why the node's pause will not end by waiting; nil if it will.
+    package var endlessPauseCause: String? { termKeeper?.hasRival == true ? RivalWatch.warning : nil }
+
+    /// The connected primary, and when its votes begin to count; nil for a plain node, and while the node is down.
+    package var failoverStatus: FailoverStatus? { session.flatMap { termKeeper?.status(in: $0) } }
+
     /// Whether this client has seen another server process at this address, so the server cannot be a new node.
     package var hasRestarted: Bool { quarantine.hasRestarted }
 
@@ -39,25 +50,22 @@ extension NodeClient {
     /// How long a grant that arrives at `now` must wait before it counts, because the server's clock was stepped (C4).
     package func grantDelay(at now: Instant) -> Nanoseconds { quarantine.forwardSteps.grantDelay(at: now) }
 
-    /// Polls the admission marker, the key that can end a server's quarantine early, until the quarantine ends or
-    /// there is a new handshake.
+    /// Polls the `AdmissionMark` until the quarantine ends or there is a new handshake.
     ///
     /// The interval is a tenth of the time since the handshake, and at least a second. That makes some thirty small
     /// commands in a quarantine of a minute.
     func pollAdmissionMark(of server: ServerIdentity) {
         let now = environment.now()
-        // A subscribed connection allows no other commands.
-        guard quarantineEnd(at: now) != nil, !options.handshakeKind.isListening else { return }
+        guard quarantineEnd(at: now) != nil else { return }
         let interval = max((now - server.readAt) / 10, Self.shortestMarkPollInterval)
         eventLoop.scheduleTask(in: .nanoseconds(interval.count)) {
             guard self.isLatestHandshake(server) else { return }
-            let wasSent = self.send(AdmissionMark.query, then: self.receiveAdmissionMark)
+            let wasSent = self.link.send(AdmissionMark.query, then: self.receiveAdmissionMark)
             if wasSent { self.pollAdmissionMark(of: server) }
         }
     }
 
-    /// Updates the server's quarantine from the reply to a read of the admission marker, the key that can shorten
-    /// or prolong it. An error reply changes nothing.
+    /// Updates the quarantine from a newly read `AdmissionMark`. An error reply changes nothing.
     private func receiveAdmissionMark(_ reply: RESPValue) {
         guard let identity else { return }
         if let text = reply.text {
@@ -67,17 +75,16 @@ extension NodeClient {
         }
     }
 
-    /// Stores a key on the server that tells clients that connect later whether to quarantine it (the admission
-    /// marker), if the server's uptime would mislead them.
+    /// Stores an `AdmissionMark` if the server's uptime would mislead clients that connect later.
     package func publishAdmissionMark() {
         let now = environment.now()
-        guard isUp, endpoint.failover == nil, !options.handshakeKind.isListening, let identity else { return }
+        guard isUp, termKeeper == nil, let identity else { return }
         guard let (mark, lifetime) = quarantine.markToPublish(at: now) else {
-            if let sighting = quarantine.takeSightingToPublish(at: now) { send(sighting.command(for: identity)) }
+            if let sighting = quarantine.takeSightingToPublish(at: now) { link.send(sighting.command(for: identity)) }
             return
         }
         guard mark == .young || now - markPublishedAt > Self.markRenewalInterval else { return }
-        let wasSent = send(mark.command(for: identity, lasting: lifetime))
+        let wasSent = link.send(mark.command(for: identity, lasting: lifetime))
         if wasSent { markPublishedAt = now }
     }
 
@@ -87,7 +94,7 @@ extension NodeClient {
         guard refusal != nil, let server = identity else { return }
         eventLoop.scheduleTask(in: .nanoseconds(options.stallTimeout.count)) { [weak self] in
             guard let self, self.isUp, self.isLatestHandshake(server) else { return }
-            self.openReplacement()
+            self.link.openReplacement()
             self.repeatHandshakeWhileRefused()
         }
     }

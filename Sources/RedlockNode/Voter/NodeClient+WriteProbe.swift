@@ -7,21 +7,21 @@ extension NodeClient {
     ///
     /// - Parameter key: a key that the user may write, and that does not exist.
     package func probeWrites(on key: String) {
-        guard refusal == nil, let connection else { return }
-        guard connection.mayProbeWrites else {
+        guard refusal == nil, let session else { return }
+        guard session.mayProbeWrites else {
             // Without the ACL permission, only the next lock request can show whether the fault persists.
-            writeFault = nil
+            recordWriteFault(nil)
             return
         }
-        send(["SET", key, "probe", "XX"]) { [weak connection] reply in
+        link.send(["SET", key, "probe", "XX"]) { reply in
             guard case .error(let text) = reply else {
-                self.writeFault = nil
+                self.recordWriteFault(nil)
                 return
             }
-            if text.hasPrefix("NOPERM") { connection?.mayProbeWrites = false }
+            if text.hasPrefix("NOPERM") { session.stopProbingWrites() }
             let refusal = NodeFault(errorReply: text, of: self.endpoint.spelling)
-            let fault = self.endpoint.fault(refusal, ofPrimaryAt: connection?.location?.address)
-            self.writeFault = NodeFault.stopsAllWrites(text) ? fault : nil
+            let fault = self.endpoint.fault(refusal, ofPrimaryAt: session.connection.location?.address)
+            self.recordWriteFault(NodeFault.stopsAllWrites(text) ? fault : nil)
         }
     }
 }

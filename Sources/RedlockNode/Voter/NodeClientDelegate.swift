@@ -10,14 +10,12 @@ package protocol NodeClientDelegate: AnyObject {
     /// Reports that a lock was refused because another program has a key of that name, which never expires or is not a
     /// string. Called before the refusal is delivered.
     func node(_ id: NodeID, hasForeignKey ticket: NodeTicket)
-    /// Delivers locks that the node handed over to entries of its wait queues. Only a subscribed client gets this call.
-    func node(_ id: NodeID, handed handovers: [Handover])
     /// Reports that a new connection takes requests, or that the node has none. `NodeClient.fault` then says why.
     func nodeChanged(_ id: NodeID, isUp: Bool)
     /// Reports that the node's wall clock was stepped: forward if `step` is positive, back if it is negative.
     func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds)
     /// Reports that a failover node's primary has changed or restarted since this client last saw it, so that the
-    /// node is quarantined for a while.
+    /// node is paused.
     func node(_ id: NodeID, didFailOver status: FailoverStatus)
     /// Reports a set-up that lookups have shown to be wrong. `warning` is the rest of a sentence that begins with the node's name.
     func node(_ id: NodeID, isMisconfigured warning: String)
@@ -28,7 +26,6 @@ package protocol NodeClientDelegate: AnyObject {
 extension NodeClientDelegate {
     package func node(_ id: NodeID, isLockedWith value: [UInt8], _ ticket: NodeTicket) {}
     package func node(_ id: NodeID, hasForeignKey ticket: NodeTicket) {}
-    package func node(_ id: NodeID, handed handovers: [Handover]) {}
     package func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds) {}
     package func node(_ id: NodeID, didFailOver status: FailoverStatus) {}
     package func node(_ id: NodeID, isMisconfigured warning: String) {}

@@ -2,9 +2,6 @@ package import RedlockCore
 
 /// How much more work the node can take. `FlowControl` has the rules.
 extension NodeClient {
-    /// How many replies the node owes, including those to the client's own checks and queries.
-    package var unanswered: Int { connection?.pipeline.count ?? 0 }
-
     /// How many new attempts to acquire a lock the node can take. If that is 0, `fault` says why.
     package var capacity: Int {
         guard let connection, acceptsLeaseRequests else { return 0 }
@@ -25,7 +22,7 @@ extension NodeClient {
     /// Whether the node can take more extensions, and requests that raise a fencing counter. These have a higher
     /// limit on unanswered requests than new attempts, so a flood of attempts cannot cost a lease.
     package var acceptsLeaseRequests: Bool {
-        guard let connection, isUp, refusal == nil else { return false }
+        guard let connection, refusal == nil else { return false }
         return flowControl.acceptsLeaseRequests(load: connection.pipeline.load)
     }
 
@@ -35,5 +32,6 @@ extension NodeClient {
         return NodeFault(.overloaded, "has \(flowControl.limit) requests unanswered and gets no more until it answers")
     }
 
-    private var flowControl: FlowControl { FlowControl(limit: options.inFlightLimit) }
+    private var connection: NodeConnection? { session?.connection }
+    private var flowControl: FlowControl { FlowControl(limit: link.access.options.inFlightLimit) }
 }

@@ -6,12 +6,7 @@ import RedlockNode
 /// A node's reply to an extension says that the key was gone, but not why. So a node that may evict is asked for its
 /// count of evicted keys just ahead of an extension. Replies come in order, so the count is known when the loss is, and
 /// no holder is told to stop any later for it.
-extension NodeGroup {
-    /// Requests the counts of evicted keys. Call this before an extension is added to the batch.
-    func readEvictionCounts(at now: Instant) {
-        for node in nodes { node.readEvictionCount(at: now) }
-    }
-
+extension NodeErrors {
     /// The loss of a lease whose extension the nodes refused, with eviction as its cause as far as there is evidence.
     func refusedLoss(of record: LeaseRecord, at now: Instant) -> LeaseLoss {
         if let eviction = likelyEviction(of: record, at: now) {

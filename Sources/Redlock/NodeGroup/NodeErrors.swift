@@ -2,7 +2,14 @@ import RedlockCore
 import RedlockNode
 
 /// Builds the errors that explain why a lock was not acquired, not extended, or lost.
-extension NodeGroup {
+struct NodeErrors {
+    let health: NodeHealth
+    /// See `NodeGroup.isOverloaded`.
+    let isOverloaded: Bool
+
+    var nodes: [NodeClient] { health.nodes }
+    var configuration: ValidatedConfiguration { health.configuration }
+
     /// The error for a lease's call, with each node's last answer and current fault.
     ///
     /// - Parameter message: replaces the standard message for `code`.
@@ -14,7 +21,7 @@ extension NodeGroup {
             ?? (code == .unreachable
                 ? unreachableMessage(for: "\"\(NodeFault.safe(record.resource))\"", at: now) : code.sentence(about: record.resource))
         let listsNodes = attempts > 0 || code == .unreachable
-        let reports = listsNodes ? nodes.map { NodeReport($0, fault: fault(of: $0), in: tally) } : []
+        let reports = listsNodes ? nodes.map { NodeReport($0, fault: health.fault(of: $0), in: tally) } : []
         return RedlockError(
             code, message, resource: record.resource, nodes: reports, attempts: attempts, elapsed: (now - record.startedAt).duration)
     }
@@ -27,7 +34,7 @@ extension NodeGroup {
     /// An `unreachable` error with this message that lists each node's current fault.
     func nodeReport(_ message: String) -> RedlockError {
         let nobody = VotingRound(id: RoundID(0), quorum: configuration.quorum, asked: .empty)
-        return RedlockError(.unreachable, message, nodes: nodes.map { NodeReport($0, fault: fault(of: $0), in: nobody) })
+        return RedlockError(.unreachable, message, nodes: nodes.map { NodeReport($0, fault: health.fault(of: $0), in: nobody) })
     }
 
     /// The message of an `unreachable` error. It names the cause if that is only an overload, a busy client machine or a quarantine.
@@ -35,7 +42,7 @@ extension NodeGroup {
     /// - Parameter name: the quoted name of the lock, or "anything".
     private func unreachableMessage(for name: String, at now: Instant) -> String {
         let general = "too few nodes can vote to lock \(name); `redlock status` shows why"
-        let serving = nodes.filter(serves)
+        let serving = health.nodes(where: \.serves, at: now)
         let quarantineEnds = serving.compactMap { $0.quarantineEnd(at: now) }.sorted()
         // The quarantine of a former replica does not end by waiting.
         guard quarantineEnds.last != .distantFuture else { return general }
@@ -44,7 +51,7 @@ extension NodeGroup {
             return "\(name) was not asked for in time, because too many requests wait for the nodes' answers; ask for fewer locks at once, "
                 + "or wait longer for them"
         }
-        let lateness = nodes.reduce(Nanoseconds.zero) { max($0, $1.lateness(at: now)) }
+        let lateness = health.lateness.recentLateness(at: now)
         if lateness > .zero, missingVotes <= nodes.count(where: { $0.fault?.kind == .tooBusy }) {
             return
                 "this machine is too busy: this process ran up to \(lateness.rounded) late, so the nodes' answers for \(name) could not be read "
@@ -58,7 +65,7 @@ extension NodeGroup {
     /// The message for an outage that ends by itself after `timeLeft`, when enough quarantines are over.
     private func quarantineMessage(for name: String, timeLeft: Nanoseconds, at now: Instant) -> String {
         let secondsLeft = timeLeft.count / 1_000_000_000 + 1
-        let quarantined = nodes.filter { serves($0) && $0.quarantineEnd(at: now) != nil }
+        let quarantined = health.nodes(where: { $0.serves && !$0.canVote }, at: now)
         let stepped = quarantined.count { !$0.mayHaveForgottenLocks(at: now) }
         if stepped > 0 {
             return
@@ -87,13 +94,13 @@ extension NodeGroup {
     }
 
     /// The reason to report when a holder is told to stop.
-    ///
-    /// - Parameter pause: how long this process did not run when the lease had to be extended.
-    func loss(of record: LeaseRecord, after pause: Nanoseconds?, at now: Instant) -> LeaseLoss {
+    func loss(of record: LeaseRecord, at now: Instant) -> LeaseLoss {
         let loss = record.lossByOwnState(at: now)
         if loss == .refused { return refusedLoss(of: record, at: now) }
         guard loss == .unreachable || loss == .notExtended else { return loss }
-        if let pause { return .paused.saying("this process did not run for \(pause.rounded)") }
+        if let standstill = health.lateness.standstill(over: record.stopAt, ttl: record.ttl, at: now) {
+            return .paused.saying("this process did not run for \(standstill.rounded)")
+        }
         let failed = record.runtime.machine.lastTally?.failed ?? .empty
         let faults = nodes.filter { failed.contains($0.id) }.compactMap { node in
             (node.fault ?? node.lastLockError).map { "\(node.endpoint) \($0.detail)" }
@@ -112,7 +119,7 @@ extension Nanoseconds {
 
 extension LeaseRecord {
     /// Why a lease was lost, judged only by its last extension and its own settings, without regard to the nodes'
-    /// faults or a pause of the process.
+    /// faults or a standstill of the process.
     fileprivate func lossByOwnState(at now: Instant) -> LeaseLoss {
         switch runtime.lastExtensionFailure {
         case .refused: return .refused

@@ -9,7 +9,7 @@ extension NodeClient {
     /// reply.
     package func readEvictionCount(at now: Instant) {
         guard evictions.takeRequestIfDue(at: now), evictionRisk != nil else { return }
-        send(["INFO", "stats"]) { reply in
+        link.send(["INFO", "stats"]) { reply in
             guard let server = self.identity, let count = ServerInfo(reply.text ?? "").evictedKeys else { return }
             self.evictions.record(count, of: server, at: self.environment.now())
         }

@@ -1,0 +1,66 @@
+import NIOCore
+import RedlockCore
+
+/// All that it takes to connect to a node's servers: address, credentials, TLS, timeouts and the event loop.
+struct NodeAccess {
+    let endpoint: NodeEndpoint
+    let options: NodeClientOptions
+    let eventLoop: any EventLoop
+    let environment: ClientEnvironment
+    let lateness: LatenessMonitor
+    let credentialsProvider: CredentialsProvider?
+    private let tlsContexts: TLSContexts
+
+    /// Reads the endpoint's certificate files, so do not call this initializer on an event loop.
+    ///
+    /// - Throws: if such a file cannot be used.
+    init(
+        _ endpoint: NodeEndpoint, options: NodeClientOptions, on eventLoop: any EventLoop, in environment: ClientEnvironment,
+        lateness: LatenessMonitor
+    ) throws(NodeFault) {
+        let tls = try TLSContexts(of: endpoint)
+        self.init(endpoint, options: options, on: eventLoop, in: environment, lateness: lateness, tls: tls)
+    }
+
+    private init(
+        _ endpoint: NodeEndpoint, options: NodeClientOptions, on eventLoop: any EventLoop, in environment: ClientEnvironment,
+        lateness: LatenessMonitor, tls: TLSContexts
+    ) {
+        self.endpoint = endpoint
+        self.options = options
+        self.eventLoop = eventLoop
+        self.environment = environment
+        self.lateness = lateness
+        tlsContexts = tls
+        if case .provider(let provide)? = endpoint.login {
+            credentialsProvider = CredentialsProvider(provide, on: eventLoop, runUserCode: environment.runUserCode)
+        } else {
+            credentialsProvider = nil
+        }
+    }
+
+    /// The TLS context for a new connection; nil without TLS.
+    var tlsContext: TLSContext? { tlsContexts.servers }
+
+    /// The credentials for a new connection.
+    var credentials: NodeEndpoint.Credentials? { credentialsProvider?.latest ?? endpoint.credentials }
+
+    /// The access for a second link to the same node. That link asks the user for credentials by itself.
+    func forSecondLink() -> NodeAccess {
+        NodeAccess(endpoint, options: options, on: eventLoop, in: environment, lateness: lateness, tls: tlsContexts)
+    }
+
+    /// The access for one question of a lookup.
+    ///
+    /// - Parameter asWitness: whether `address` is a witness, rather than the presumed primary.
+    func forQuery(at address: NodeEndpoint.Address, asWitness: Bool) -> NodeAccess {
+        var server = endpoint.server(at: address, asWitness: asWitness)
+        let isSentinel = asWitness && endpoint.sentinelAccess != nil
+        // The servers' provider has just been asked, and is not asked again.
+        if !isSentinel { server.login = credentials.map { .credentials($0) } }
+        var options = options
+        options.clientName = "redlock-lookup"
+        let tls = TLSContexts(servers: asWitness ? tlsContexts.witnesses : tlsContext)
+        return NodeAccess(server, options: options, on: eventLoop, in: environment, lateness: lateness, tls: tls)
+    }
+}

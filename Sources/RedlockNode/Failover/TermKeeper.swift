@@ -1,0 +1,281 @@
+import NIOCore
+import RedlockCore
+
+/// Keeps the `TermMarker` and a voter's `VotingWindow` up to date, on a node that fails over. `TermTracker` has the rules.
+///
+/// A new connection takes requests once its server is recorded in the marker. From then on, the keeper polls the marker,
+/// and lets its `PrimaryFollower` repeat the lookup unless another client just has. If a lookup finds another server, or
+/// none succeeds in time, the keeper ends the connection, and the link's reconnection finds the new primary. Confined to
+/// the node's event loop.
+final class TermKeeper {
+    let follower: PrimaryFollower
+    private weak var voter: NodeClient?
+    private let link: NodeLink
+    /// The term of the connected primary. While there is no connection, that of the last one.
+    private var tracker: TermTracker?
+    private var rivals = RivalWatch()
+    /// Whether the current connection owes the reply to a poll of the marker.
+    private var isReadingMarker = false
+    /// Whether the last repeated lookup failed, perhaps because the credentials from the user's provider have expired.
+    private var didLookupFail = false
+
+    /// Makes the keeper of a voter; nil for a plain node.
+    init?(for voter: NodeClient) {
+        let slot = TermMarker.slot(prefix: voter.options.keyPrefix)
+        let follower = PrimaryFollower(voter.link.access, slot: slot) { [weak voter] warning in
+            guard let voter else { return }
+            voter.delegate?.node(voter.id, isMisconfigured: warning)
+        }
+        guard let follower else { return nil }
+        self.follower = follower
+        self.voter = voter
+        link = voter.link
+    }
+
+    private var timing: FailoverTiming { follower.timing }
+    private var prefix: String { link.access.options.keyPrefix }
+    private var now: Instant { link.access.environment.now() }
+
+    // MARK: Status
+
+    /// See `RivalWatch.hasRival`.
+    var hasRival: Bool { rivals.hasRival }
+
+    /// See `RivalWatch.suspectsRival(marked:)`.
+    var suspectsRival: Bool { tracker.map { rivals.suspectsRival(marked: $0.marker.term) } ?? false }
+
+    /// The primary of the current session, and when its votes begin to count.
+    func status(in session: VotingSession) -> FailoverStatus? {
+        guard let tracker, let location = session.connection.location else { return nil }
+        // Sentinels begin with epoch 0, whereas a new Cluster numbers its primaries. A marker may not have been replicated.
+        let hasFailedOver = session.connection.server?.wasReplica == true || (!link.endpoint.isCluster && location.epoch > 0)
+        return FailoverStatus(
+            location: location, marker: tracker.marker, votesFrom: tracker.window.votesFrom,
+            isFirstTerm: tracker.marker.isFirst && !tracker.isPauseRepeated && !hasFailedOver)
+    }
+
+    func recordClockStep(at now: Instant) { tracker?.recordClockStep(at: now) }
+
+    // MARK: A new connection
+
+    /// Records a new connection's server in the marker (F2), and then calls `activate`.
+    func establishTerm(in session: VotingSession, then activate: @escaping () -> Void) {
+        let connection = session.connection
+        guard let server = connection.server, let location = connection.location, let start = connection.lookupStart else { return }
+        do {
+            try follower.completeLookup(withHandshakeOf: connection)
+        } catch {
+            connection.end(error)
+            return
+        }
+        let term = Term(server, at: location)
+        _ = rivals.recordLookup(of: term, marked: term)
+        let begin = { (reading: TermReading) in
+            session.termWasEstablished(TermTracker(self.timing, reading: reading, lookupStartedAt: start.instant, after: self.tracker))
+            activate()
+        }
+        var evidence = evidence(for: term, of: server)
+        recordTerm(term, evidence, onNew: connection) { reading in
+            guard self.tracker?.outdates(reading) == true else {
+                begin(reading)
+                return
+            }
+            evidence.earliestSince = reading.serverTime
+            self.recordTerm(term, evidence, onNew: connection, then: begin)
+        }
+    }
+
+    /// Writes the marker over a connection that is not in use yet, and ends the connection if that fails.
+    private func recordTerm(
+        _ term: Term, _ evidence: TermMarker.Evidence, onNew connection: NodeConnection, then completion: @escaping (TermReading) -> Void
+    ) {
+        readMarker(with: TermMarker.command(recording: term, evidence, prefix: prefix), on: connection) { result in
+            switch result {
+            case .success(let reading) where reading.marker.term == term: completion(reading)
+            case .success: connection.end(NodeFault(.protocolViolation, "returns another term marker than the one that it stored"))
+            case .failure(let fault): connection.end(fault)
+            }
+        }
+    }
+
+    /// Makes the term of a session that has just been put into use the current one, and begins to poll the marker.
+    func adoptTerm(of session: VotingSession) {
+        guard let next = session.takeEstablishedTerm() else { return }
+        let previous = tracker?.marker
+        follower.stopLookingAgain()
+        isReadingMarker = false
+        tracker = next
+        session.follow(next, isNewPause: false)
+        publishWindow(after: previous, in: session)
+        schedulePoll(in: session)
+    }
+
+    // MARK: Polling the marker
+
+    private func schedulePoll(in session: VotingSession) {
+        let bound = NIOLoopBound((keeper: self, session: session), eventLoop: link.eventLoop)
+        link.eventLoop.scheduleTask(in: .nanoseconds(timing.pollInterval.count)) {
+            let (keeper, session) = bound.value
+            guard keeper.link.isCurrent(session.connection) else { return }
+            keeper.pollMarker(in: session)
+            keeper.voter?.keepSubscriberOnPrimary()
+            keeper.schedulePoll(in: session)
+        }
+    }
+
+    /// Reads the marker, and repeats the lookup unless the marker shows a recent one.
+    private func pollMarker(in session: VotingSession) {
+        guard !isReadingMarker else {
+            // The server is silent, perhaps because it was cut off and has been replaced.
+            repeatLookup(for: session)
+            return
+        }
+        isReadingMarker = true
+        readMarker(with: ["GET", TermMarker.key(prefix: prefix)], on: session.connection) { result in
+            guard self.link.isCurrent(session.connection) else { return }
+            self.isReadingMarker = false
+            if case .success(let reading) = result, self.tracker?.describesServer(reading.marker) == true {
+                self.record(reading, in: session)
+                guard self.tracker?.needsLookup(at: self.now) == true else { return }
+            }
+            self.repeatLookup(for: session)
+        }
+    }
+
+    /// Sends a command that returns the marker, followed by `TIME`, and passes both results to `completion`.
+    private func readMarker(
+        with command: [String], on connection: NodeConnection, then completion: @escaping (Result<TermReading, NodeFault>) -> Void
+    ) {
+        let askedAt = now
+        var markerReply: RESPValue?
+        let handleReply = { [environment = link.access.environment, endpoint = link.endpoint] (reply: RESPValue) in
+            guard let marker = markerReply else {
+                markerReply = reply
+                return
+            }
+            completion(
+                Result { () throws(NodeFault) in
+                    try TermReading(marker, time: reply, of: endpoint.spelling, askedAt: askedAt, answeredAt: environment.now())
+                })
+        }
+        connection.writeCommands([command, ["TIME"]].map { $0.map { Array($0.utf8) } }, as: .query(handleReply))
+    }
+
+    /// Updates the `VotingWindow` from a newly read marker. A new epoch or start time discards outstanding votes.
+    private func record(_ reading: TermReading, in session: VotingSession) {
+        // The clock comes first, so that a step cannot shorten the pause.
+        voter?.recordClock(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt)
+        let previous = tracker?.marker
+        let isNewPause = tracker?.record(reading) == true
+        if let tracker { session.follow(tracker, isNewPause: isNewPause) }
+        publishWindow(after: previous, in: session)
+    }
+
+    /// Gives the `VotingWindow` to the voter, and notifies its delegate if the node has failed over.
+    private func publishWindow(after previous: TermMarker?, in session: VotingSession) {
+        guard let voter, let tracker, let status = status(in: session) else { return }
+        if now >= tracker.window.votesFrom { rivals.pauseIsOver() }
+        voter.recordWindow(tracker.window, isFirstTerm: status.isFirstTerm)
+        guard let previous, previous.term != tracker.marker.term, previous.since != tracker.marker.since else { return }
+        voter.delegate?.node(voter.id, didFailOver: status)
+    }
+
+    // MARK: Repeating the lookup
+
+    /// Checks again which server is the primary, unless such a lookup is already under way.
+    private func repeatLookup(for session: VotingSession) {
+        guard !follower.isLookingAgain, let serverTime = tracker?.serverTime, let current = session.connection.location else { return }
+        if didLookupFail, !link.isReplacing {
+            link.access.credentialsProvider?.refresh(within: link.access.options.connectTimeout) { _ in }
+        }
+        follower.lookAgain(from: current) { [weak self] finding in
+            guard let self else { return }
+            switch finding {
+            case .primary(let server, let location, let start):
+                self.didLookupFail = false
+                self.lookupFound(server, at: location, since: start, after: serverTime, for: session)
+            case .moved(let address):
+                self.leave(session, for: address)
+            case .failed(let fault):
+                self.didLookupFail = true
+                self.closeIfExpired(session, because: fault)
+            }
+        }
+    }
+
+    /// Extends the `VotingWindow` if a lookup has found the connected server, and ends the connection otherwise.
+    ///
+    /// - Parameter serverTime: a time of the connected server that was received before the lookup began.
+    private func lookupFound(
+        _ server: ServerIdentity, at location: PrimaryLocation, since start: LookupStart, after serverTime: Nanoseconds,
+        for session: VotingSession
+    ) {
+        let connection = session.connection
+        guard link.isCurrent(connection), let known = tracker?.marker.term else { return }
+        let term = Term(server, at: location)
+        let wasReplica = term.replicationID != known.replicationID && server.hasFormerData
+        guard term.runID == known.runID, !wasReplica else {
+            leave(session, for: location.address)
+            return
+        }
+        connection.serverWasFound(at: location)
+        // This needs no marker, which is unreadable while its hash slot migrates.
+        extendWindow(byLookupOf: term, startedAt: start.instant, in: session)
+        if let warning = rivals.recordLookup(of: term, marked: known), let voter {
+            voter.delegate?.node(voter.id, isMisconfigured: warning)
+        }
+        var evidence = evidence(for: term, of: server)
+        evidence.lookedUp = start.sharedTime(after: serverTime)
+        readMarker(with: TermMarker.command(recording: term, evidence, prefix: prefix), on: connection) { result in
+            guard self.link.isCurrent(connection) else { return }
+            switch result {
+            case .success(let reading):
+                guard reading.marker.term == term else { return }
+                self.record(reading, in: session)
+                self.extendWindow(byLookupOf: term, startedAt: start.instant, in: session)
+            case .failure(let fault):
+                self.closeIfExpired(session, because: self.link.endpoint.fault(fault, ofPrimaryAt: location.address))
+            }
+        }
+    }
+
+    private func extendWindow(byLookupOf term: Term, startedAt: Instant, in session: VotingSession) {
+        tracker?.recordLookup(of: term, startedAt: startedAt)
+        publishWindow(after: nil, in: session)
+    }
+
+    /// Ends the connection if its `VotingWindow` is over. The node is then reported as down, with `fault` as the cause.
+    private func closeIfExpired(_ session: VotingSession, because fault: NodeFault) {
+        guard link.isCurrent(session.connection), let window = tracker?.window, now >= window.countsUntil else { return }
+        session.connection.end(fault)
+    }
+
+    private func leave(_ session: VotingSession, for address: NodeEndpoint.Address) {
+        session.connection.end(NodeFault(.notServing, "has failed over; connecting to the new primary at \(address.text)"))
+    }
+
+    private func evidence(for term: Term, of server: ServerIdentity) -> TermMarker.Evidence {
+        var evidence = TermMarker.Evidence()
+        evidence.renameWindow = server.hasFormerData ? .zero : timing.renameWindow
+        evidence.knowsEarlierMarker = tracker?.provesEarlierUse(before: term) == true
+        return evidence
+    }
+}
+
+extension Term {
+    fileprivate init(_ server: ServerIdentity, at location: PrimaryLocation) {
+        self.init(runID: server.runID, replicationID: server.replicationID ?? "none", epoch: location.epoch)
+    }
+}
+
+extension TermReading {
+    /// Parses two replies: the value of the `TermMarker`, and the `TIME` that was requested directly after it.
+    fileprivate init(_ marker: RESPValue, time: RESPValue, of spelling: URLSpelling, askedAt: Instant, answeredAt: Instant)
+        throws(NodeFault)
+    {
+        for case .error(let text) in [marker, time] { throw NodeFault(errorReply: text, of: spelling) }
+        guard let marker = marker.text.flatMap(TermMarker.init) else { throw NodeFault(.notServing, "has lost its term marker") }
+        guard let serverTime = time.serverTime else { throw NodeFault(.protocolViolation, "does not answer TIME as Redis does") }
+        self.init(marker: marker, serverTime: serverTime, askedAt: askedAt, answeredAt: answeredAt)
+    }
+}

@@ -1,0 +1,259 @@
+import NIOCore
+import RedlockCore
+
+/// The lock requests and votes of one connection. It writes a batch with the checks that `VoteVerifier` asks for, and
+/// delivers the answers that the verifier releases.
+///
+/// A session lasts as long as its connection, so nothing that one server process has proved is ever credited to another
+/// (C8).
+final class VotingSession: ConnectionReader {
+    /// How long a node gets no enqueue requests after it answered one with an error.
+    private static let enqueueBackoff = Nanoseconds.seconds(1)
+    private static let clockCheck = ByteBuffer(bytes: CommandBatch.clock)
+    private static let clockAndRoleChecks = ByteBuffer(bytes: CommandBatch.clock + CommandBatch.mastership)
+
+    let connection: NodeConnection
+    private let voter: NodeClient
+    private let spelling: URLSpelling
+
+    // Properties that are used for every reply skip the run-time check for overlapping accesses.
+
+    @exclusivity(unchecked) private var verifier: VoteVerifier
+    @exclusivity(unchecked) private var waiters = VerificationWaiters()
+    /// False while the latest reply to a lock request was an error. Replies to releases are disregarded, and an error from
+    /// joining the wait queue counts as a vote here.
+    @exclusivity(unchecked) private(set) var givesVotes = true
+    /// When enqueue requests may be sent again after the server answered one with an error.
+    @exclusivity(unchecked) private(set) var allowsEnqueueFrom = Instant.distantPast
+    /// False once the server has said that this user lacks the ACL permission for the write probe.
+    private(set) var mayProbeWrites = true
+    /// The term that was established on this connection, from then until the connection is put into use.
+    private var newTerm: TermTracker?
+
+    /// Begins the session, just before the connection's handshake is written.
+    init(of voter: NodeClient, over connection: NodeConnection) {
+        self.voter = voter
+        self.connection = connection
+        spelling = voter.endpoint.spelling
+        verifier = VoteVerifier(verifiesExtensions: voter.termKeeper != nil)
+        verifier.handshakeBegan(at: voter.environment.now())
+    }
+
+    func stopProbingWrites() { mayProbeWrites = false }
+
+    // MARK: Terms
+
+    func termWasEstablished(_ tracker: TermTracker) { newTerm = tracker }
+
+    func takeEstablishedTerm() -> TermTracker? { newTerm.take() }
+
+    /// Applies what the `TermTracker` has concluded from a `TermMarker`.
+    ///
+    /// - Parameter isNewPause: whether a pause has begun, so that the votes requested so far must not count.
+    func follow(_ tracker: TermTracker, isNewPause: Bool) {
+        verifier.isPauseRepeated = tracker.isPauseRepeated
+        if isNewPause { verifier.discardOutstandingVotes(unanswered: connection.pipeline.count) }
+    }
+
+    // MARK: Writing
+
+    /// Writes and flushes those lock requests of a batch that are addressed to this node.
+    func write(_ batch: borrowing CommandBatch) {
+        let now = voter.environment.now()
+        for run in batch.runs where run.nodes.contains(voter.id) {
+            connection.expectReplies(to: batch.tickets[run.tickets], at: now)
+            guard connection.isOpen else { continue }
+            let start = run.bytes.lowerBound
+            let end = addChecks(behind: run, at: now)
+            guard let bytes = batch.buffer.getSlice(at: start, length: end - start) else { continue }
+            connection.write(bytes)
+            if run.isFull { connection.flush() }
+        }
+        verifier.batchWasWritten(
+            at: now, unanswered: connection.pipeline.count, restartQuarantineEnd: voter.quarantine.restartQuarantineEnd,
+            extensionsFrom: voter.quarantine.extensionsFrom)
+        connection.flush()
+    }
+
+    /// Chooses which of the checks that follow `run` in its batch are sent to this node, and registers them.
+    ///
+    /// - Returns: the offset in the batch's buffer at which the bytes for this node end.
+    private func addChecks(behind run: CommandBatch.Run, at now: Instant) -> Int {
+        let hasEncodedChecks = run.timeCommandEnd > 0
+        guard hasEncodedChecks, verifier.wantsChecksBehindRequests else {
+            if run.hasAcquisitions { verifier.checksWereSkipped() }
+            return run.bytes.upperBound
+        }
+        return beginVerification(at: now) == .clockAndRole ? run.roleCommandEnd : run.timeCommandEnd
+    }
+
+    /// See `NodeClient.verify(then:)`.
+    func verify(then body: (() -> Void)?) {
+        let now = voter.environment.now()
+        if let body { waiters.append(body, at: now) }
+        writeVerification(at: now)
+    }
+
+    /// Writes the checks that verify all votes requested so far.
+    private func writeVerification(at now: Instant) {
+        guard connection.isOpen else { return }
+        let checks = beginVerification(at: now)
+        connection.write(checks == .clockAndRole ? Self.clockAndRoleChecks : Self.clockCheck)
+        connection.flush()
+    }
+
+    /// Registers the checks of a new verification, and returns which ones the caller must write.
+    private func beginVerification(at now: Instant) -> VoteVerifier.Checks {
+        let checks = verifier.beginVerification(at: now)
+        connection.expectReply(to: .clockCheck(sentAt: now, endsVerification: checks == .clock), at: now)
+        if checks == .clockAndRole { connection.expectReply(to: .roleCheck(sentAt: now), at: now) }
+        return checks
+    }
+
+    /// Writes `TIME` only to monitor the server's clock. Its reply does not verify any grant.
+    func writeClockCheck(at now: Instant) {
+        guard connection.isOpen else { return }
+        connection.expectReply(to: .clockCheck(sentAt: now, endsVerification: false), at: now)
+        connection.write(Self.clockCheck)
+        connection.flush()
+    }
+
+    // MARK: Reading
+
+    func takeMessage(_ reply: ReplyTape) -> Bool { false }
+
+    func read(_ reply: ReplyTape, to request: RequestPipeline.Request, at now: Instant) throws(NodeFault) {
+        let phase = verifier.countReply()
+        switch request {
+        case .lock(let ticket):
+            try receiveLockReply(reply, to: ticket, sentIn: phase, at: now)
+        case .clockCheck(let sentAt, let endsVerification):
+            receiveClock(reply, sentAt: sentAt, endsVerification: endsVerification, at: now)
+        case .roleCheck(let sentAt):
+            try receiveRole(reply, sentAt: sentAt, at: now)
+        case .plain, .query, .handshake:
+            break
+        }
+    }
+
+    func didFinishReading(hadReplies: Bool, at now: Instant) {
+        // A grant whose request had no checks behind it needs a verification of its own.
+        if verifier.isHoldingGrants, connection.pipeline.checkCount == 0 { writeVerification(at: now) }
+        while let body = waiters.popVerified() { body() }
+        // Any reply frees capacity that an attempt may be waiting for, so the delegate is called even without a vote.
+        deliver(evenIfEmpty: hadReplies && connection.isReady)
+    }
+
+    /// Delivers the unanswered lock requests and the unverified grants as `unknown`.
+    func connectionClosed(unanswered: [NodeTicket]) {
+        for ticket in unanswered { verifier.add(NodeAnswer(ticket, .unknown), sentIn: .noQuarantine) }
+        verifier.connectionClosed()
+        deliver(evenIfEmpty: false)
+    }
+
+    /// Passes the answers that need no further verification to the voter's delegate.
+    ///
+    /// - Parameter evenIfEmpty: whether to call the delegate even if there are no answers. Such a call is skipped
+    ///   while grants await verification.
+    private func deliver(evenIfEmpty: Bool) {
+        let count = verifier.deliverableCount
+        guard count > 0 || (evenIfEmpty && !verifier.isHoldingGrants) else { return }
+        voter.delegate?.node(voter.id, answered: verifier.deliverable)
+        verifier.removeDelivered(count)
+    }
+
+    // MARK: Replies to lock requests
+
+    private func receiveLockReply(_ reply: ReplyTape, to ticket: NodeTicket, sentIn phase: VoteVerifier.Phase, at now: Instant)
+        throws(NodeFault)
+    {
+        var error: NodeFault?
+        let answer = NodeAnswer(ticket, reply: reply, of: spelling, fault: &error)
+        if ticket.kind == .probeHolder { reportHolder(in: reply, to: ticket) }
+        updateAvailability(after: answer, isError: error != nil, at: now)
+        if isRefusedByForeignKey(answer, reply) { voter.delegate?.node(voter.id, hasForeignKey: ticket) }
+        if ticket.kind.takesLock, case .granted = answer.vote { voter.recordWriteFault(nil) }
+        verifier.add(answer, sentIn: phase)
+        if let error { try recordLockError(error, in: reply) }
+    }
+
+    /// Tells the delegate who holds a lock, from the reply to a GET of the lock's key. Does nothing if the lock is
+    /// free.
+    private func reportHolder(in reply: ReplyTape, to ticket: NodeTicket) {
+        guard let value = NodeAnswer.value(reply), !value.isEmpty else { return }
+        voter.delegate?.node(voter.id, isLockedWith: value, ticket)
+    }
+
+    /// Records whether the node is worth sending further attempts and enqueue requests to.
+    private func updateAvailability(after answer: NodeAnswer, isError: Bool, at now: Instant) {
+        let kind = answer.ticket.kind
+        // A node whose wait queue fails can still vote.
+        if answer.vote != nil, !kind.isRelease { givesVotes = !isError || kind.isEnqueue }
+        if isError, kind.isEnqueue { allowsEnqueueFrom = now + Self.enqueueBackoff }
+    }
+
+    /// Whether a script refused the lock because of another program's key, which never expires or is not a string. The
+    /// scripts return 0 for such a key, and a negative number for an ordinary holder.
+    private func isRefusedByForeignKey(_ answer: NodeAnswer, _ reply: ReplyTape) -> Bool {
+        let kind = answer.ticket.kind
+        guard kind == .fencedAcquire || kind.isEnqueue else { return false }
+        return reply.head?.value == 0 && answer.vote == .refused
+    }
+
+    /// Records an error reply to a lock request.
+    ///
+    /// - Throws: `error`, if the server has stopped being a primary. It may lose locks before it is one again, so it
+    ///   must go through a new handshake before it votes.
+    private func recordLockError(_ error: NodeFault, in reply: ReplyTape) throws(NodeFault) {
+        let fault = voter.endpoint.fault(error, ofPrimaryAt: connection.location?.address)
+        voter.recordLockError(fault)
+        guard let head = reply.head else { return }
+        let text = reply.text(head)
+        if NodeFault.stopsAllWrites(text) { voter.recordWriteFault(fault) }
+        if NodeFault.indicatesDemotion(text) { throw fault }
+        if voter.endpoint.isCluster, NodeFault.indicatesMovedSlot(text) { throw fault }
+    }
+
+    // MARK: Replies to checks
+
+    private func receiveClock(_ reply: ReplyTape, sentAt: Instant, endsVerification: Bool, at now: Instant) {
+        // The reading comes first, because a clock step may start the quarantine that the held grants are judged by.
+        voter.recordClock(reply.time, askedAt: sentAt, answeredAt: now)
+        guard endsVerification else { return }
+        let isVerified = verifier.finishClockCheck(
+            sentAt: sentAt, at: now, votesFrom: voter.quarantine.votesFrom, countsUntil: voter.quarantine.countsUntil)
+        if isVerified {
+            waiters.verifiedUntil = sentAt
+        } else {
+            writeVerification(at: now)
+        }
+    }
+
+    private func receiveRole(_ reply: ReplyTape, sentAt: Instant, at now: Instant) throws(NodeFault) {
+        let isVerified = try verifier.finishRoleCheck(
+            reply, sentAt: sentAt, at: now, votesFrom: voter.quarantine.votesFrom, countsUntil: voter.quarantine.countsUntil,
+            replicationID: voter.identity?.replicationID)
+        if isVerified {
+            waiters.verifiedUntil = sentAt
+        } else {
+            voter.recordLockError(reply.head.map { NodeFault(errorReply: reply.text($0), of: spelling) })
+        }
+    }
+}
+
+/// The closures that wait for a verification of the server's clock and role, oldest first.
+private struct VerificationWaiters {
+    /// Clock and role are verified for all votes that the server cast before this instant.
+    var verifiedUntil = Instant.distantPast
+    private var waiters: [(since: Instant, body: () -> Void)] = []
+
+    mutating func append(_ body: @escaping () -> Void, at now: Instant) {
+        waiters.append((since: now, body: body))
+    }
+
+    /// Removes and returns the oldest closure, if a verification that began no earlier than its wait is complete.
+    mutating func popVerified() -> (() -> Void)? {
+        guard let oldest = waiters.first, oldest.since <= verifiedUntil else { return nil }
+        return waiters.removeFirst().body
+    }
+}
