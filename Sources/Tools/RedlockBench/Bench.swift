@@ -59,6 +59,13 @@ final class Bench {
         clients = []
     }
 
+    /// Runs `body` with a new server as the only node. Shuts down all clients before that server stops.
+    func withOneNode(_ body: (RedisFleet) async throws -> Void) async throws {
+        try await withRedisFleet(1) { fleet in
+            try await ending(with: shutdownClients) { try await body(fleet) }
+        }
+    }
+
     func meter(_ fleet: RedisFleet, countsAllocations: Bool = false) -> Meter {
         Meter(servers: fleet.servers, countsAllocations: countsAllocations)
     }

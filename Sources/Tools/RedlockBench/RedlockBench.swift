@@ -8,7 +8,7 @@ import RedisServers
 struct RedlockBench: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "redlock-bench",
-        abstract: "Measures Redlock beside a bare hiredis client, on five redis-servers of its own.",
+        abstract: "Measures Redlock beside a bare hiredis client, on redis-servers of its own.",
         discussion: """
             Every figure is taken in turns with its reference, so that what else the machine does meets both. \
             Ratios are the result; absolute values are for information. Measure on a machine that is otherwise idle. A target that \
@@ -38,7 +38,7 @@ struct RedlockBench: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Add another library to PEERS. Can be repeated.",
+            "Add another library to PEERS, on five nodes and on one. Can be repeated.",
             discussion: """
                 The program gets the arguments CALLERS 0.0 SECONDS PORT..., and lets each caller acquire and release a lock of its own \
                 in a loop. Its last line is JSON: cycles, seconds, clientCPU (µs), holds ([]), and samples, each with acquire and cycle (ns).

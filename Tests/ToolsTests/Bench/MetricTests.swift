@@ -24,7 +24,8 @@ struct MetricTests {
 
     @Test("The default withLock comes first among workloads and targets, and every target belongs to a workload")
     func order() {
-        #expect(Workload.all.first?.name == "W0" && Target.all.first?.workload == "W0")
+        #expect(Workload.all.prefix(2).map(\.name) == ["W0", "ONE"])
+        #expect(Target.all.first?.workload == "W0")
         #expect(Set(Target.all.map(\.workload)).isSubset(of: Workload.all.map(\.name)))
     }
 

@@ -1,12 +1,12 @@
 import RedisServers
 
 extension Bench {
-    /// Compares 64 contenders on this library's wait queue with random retries, PostgreSQL's advisory locks and
-    /// redis-py.
+    /// Compares 64 contenders on this library's wait queue, on five nodes and on one, with random retries,
+    /// PostgreSQL's advisory locks and redis-py.
     ///
     /// Each contender has its own client, because the tasks of one client are served in order even without a wait
     /// queue.
-    func compareOtherLocks(on fleet: RedisFleet) async throws {
+    func compareOtherLocks(on fleet: RedisFleet, oneNode: RedisFleet) async throws {
         // An ACL user without ZADD cannot enqueue. Its clients retry after random delays, like other Redlock libraries.
         for server in fleet.servers {
             _ = try await server.command(["ACL", "SETUSER", "impatient", "on", ">x", "~*", "&*", "+@all", "-zadd"])
@@ -21,8 +21,11 @@ extension Bench {
             return PeerContestant(name: library, concurrency: 64, hold: Self.hold / .seconds(1), command: command, servers: [server])
         }
         let possible: [(any Contestant)?] = [
-            try contestant("Redlock, in line", fleet, clients: 64), threads("PostgreSQL", postgres?.directory),
-            threads("redis-py", "\(fleet[0].port)"), try contestant("Redlock, random retries", fleet, clients: 64, as: "impatient:x@"),
+            try contestant("Redlock, in line", fleet, clients: 64),
+            try contestant("Redlock, in line, one node", oneNode, clients: 64),
+            threads("PostgreSQL", postgres?.directory),
+            threads("redis-py", "\(fleet[0].port)"),
+            try contestant("Redlock, random retries", fleet, clients: 64, as: "impatient:x@"),
         ]
         let contestants = possible.compactMap(\.self)
 

@@ -25,7 +25,7 @@ extension Bench {
                 try await compare("one node dead, one back and empty", degraded, healthy: fleet)
             }
         }
-        try await compareOtherLocks(on: fleet)
+        try await withOneNode { try await compareOtherLocks(on: fleet, oneNode: $0) }
     }
 
     /// Makes a contestant whose tasks acquire one lock, hold it briefly, and request it again immediately.

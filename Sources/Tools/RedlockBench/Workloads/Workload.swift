@@ -7,7 +7,10 @@ struct Workload: Sendable {
     let run: @Sendable (Bench, RedisFleet) async throws -> Void
 
     static let all = [
-        Workload(name: "W0", title: "withLock with the default settings, beside acquire") { try await $0.defaultCall(on: $1) },
+        Workload(name: "W0", title: "five nodes: the default withLock, beside acquire") { try await $0.defaultCall(on: $1) },
+        Workload(
+            name: "ONE", title: "one node: the default withLock, beside acquire",
+            run: { bench, _ in try await bench.withOneNode { try await bench.defaultCall(on: $0) } }),
         Workload(name: "W1", title: "uncontended acquire and release") { try await $0.uncontended(on: $1) },
         Workload(name: "W2", title: "fencing on and off, TLS on and off") { try await $0.fencingAndTLS(on: $1) },
         Workload(name: "W3", title: "one node paused, one dead, two dead") { try await $0.outages(on: $1) },
