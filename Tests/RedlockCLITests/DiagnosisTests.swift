@@ -177,7 +177,9 @@ struct DiagnosisTests {
             },
             Mistake(check: .budget, level: .warning, nodes: [], says: "--ttl 40ms", settings: { $0.ttl = .milliseconds(10) }),
             Mistake(check: .budget, level: .error, nodes: [], says: "longer ttl", settings: { $0.ttl = .milliseconds(2) }),
-            Mistake(check: .writes, level: .error, nodes: [0], says: "disk") { $0[0].writeFault = NodeFault(errorReply: "MISCONF x") },
+            Mistake(check: .writes, level: .error, nodes: [0], says: "disk") {
+                $0[0].writeFault = NodeFault(errorReply: "MISCONF x", of: .plain)
+            },
             Mistake(check: .tls, level: .warning, nodes: [0], says: "5d") { $0[0].certificateEnd = 1_700_000_000 + 5 * 86_400 },
             Mistake(check: .tls, level: .error, nodes: [0], says: "1h") { $0[0].certificateEnd = 1_700_000_000 + 3600 },
             Mistake(check: .rights, level: .warning, nodes: [0], says: "does not know SCAN") {
@@ -234,11 +236,28 @@ struct DiagnosisTests {
         #expect(replica.map(\.check) == [.quorum, .role] && replica[1].remedy?.contains("REPLICAOF") == false, "\(replica)")
     }
 
+    @Test("the advice for a refused write fits the node's URL", arguments: ["redis://a?failover=20s", "redis+sentinel://a,b,c/locks"])
+    func refusedWrite(url: String) throws {
+        let probe = ACLProbe(prefix: "", database: 0)
+        let fault = probe.read([.error("NOREPLICAS Not enough good replicas to write.")], of: try NodeEndpoint(url).spelling).writeFault
+        let finding = try #require(try diagnosis(of: url) { $0.writeFault = fault }.findings.first { $0.check == .writes })
+        #expect(finding.detail.contains("start a replica"))
+        #expect(finding.remedy?.hasPrefix("start a replica") == true)
+    }
+
+    @Test("a remedy follows from the fault's cause, and not from words in its text")
+    func remedyByCause() {
+        func remedy(_ fault: NodeFault) -> String { Diagnosis.remedy(of: fault, on: Self.healthy(1)) }
+        #expect(remedy(NodeFault(errorReply: "NOAUTH x", of: .plain)).hasPrefix("add the user and the password"))
+        #expect(remedy(NodeFault(errorReply: "ERR the password file is gone", of: .plain)).hasPrefix("fix the error shown above"))
+        #expect(remedy(NodeFault(.notConnected, "has a name that cannot be resolved (password-db)")).hasPrefix("start the server"))
+    }
+
     @Test("a node that fails over cannot vote without the permissions for its marker and its lookups")
     func failoverPermissions() {
         let probe = ACLProbe(prefix: "{a}", database: 0, discovery: .cluster([]))
         func neededForLocks(_ refusal: String) -> Set<String> {
-            let missing = probe.read(probe.attempts.map { _ in RESPValue.error(refusal) }).missing
+            let missing = probe.read(probe.attempts.map { _ in RESPValue.error(refusal) }, of: .plain).missing
             return Set(missing.filter { $0.purposes.contains(.locks) }.map(\.grant))
         }
         #expect(neededForLocks("NOPERM No permissions to access a key").contains("~redlock.admitted:*"))
@@ -344,21 +363,23 @@ struct DiagnosisTests {
     func probe() {
         let probe = ACLProbe(prefix: "a*b:", database: 3)
         let ok = [RESPValue](repeating: .status("OK"), count: probe.attempts.count)
-        #expect(probe.read(ok).missing.isEmpty && probe.read(ok).writeFault == nil)
+        #expect(probe.read(ok, of: .plain).missing.isEmpty && probe.read(ok, of: .plain).writeFault == nil)
         let noKeys = probe.attempts.map { attempt in
             attempt.pattern == nil
                 ? RESPValue.status("OK") : .error("NOPERM this user has no permissions to access one of the keys used as arguments")
         }
         #expect(
-            probe.read(noKeys).missing.map(\.grant) == [
+            probe.read(noKeys, of: .plain).missing.map(\.grant) == [
                 "~a\\*b:*", "~redlock.fence:a\\*b:*", "~redlock.line:a\\*b:*", "~redlock.turn:a\\*b:*", "~redlock.readers:a\\*b:*",
                 "~redlock.broken:a\\*b:*", "~redlock.admitted*", "&redlock.inbox:*",
             ])
         let nothing = probe.attempts.map { _ in RESPValue.error("NOPERM this user has no permissions to run the 'x' command") }
         #expect(
-            Set(probe.read(nothing).missing.map(\.grant)).isSuperset(of: ["+set", "+script|load", "+evalsha", "+select", "+client|setname"])
+            Set(probe.read(nothing, of: .plain).missing.map(\.grant)).isSuperset(of: [
+                "+set", "+script|load", "+evalsha", "+select", "+client|setname",
+            ])
         )
-        let full = probe.read([.status("OK"), .error("OOM command not allowed when used memory > 'maxmemory'.")])
+        let full = probe.read([.status("OK"), .error("OOM command not allowed when used memory > 'maxmemory'.")], of: .plain)
         #expect(full.missing.isEmpty && full.writeFault?.detail.contains("out of memory") == true)
     }
 
@@ -366,16 +387,17 @@ struct DiagnosisTests {
     func probeWithoutScripts() {
         let probe = ACLProbe(prefix: "locks:", database: 0, usesScripts: false)
         let nothing = probe.attempts.map { _ in RESPValue.error("NOPERM this user has no permissions to run the 'x' command") }
-        #expect(probe.read(nothing).missing.map(\.grant) == ["+set", "+time", "+info", "+client|setname", "+scan", "+client|list"])
+        #expect(
+            probe.read(nothing, of: .plain).missing.map(\.grant) == ["+set", "+time", "+info", "+client|setname", "+scan", "+client|list"])
         let old = probe.attempts.map { _ in RESPValue.error("ERR syntax error") }
-        #expect(probe.read(old).writeFault == nil, "the error of the client's handshake is more informative")
+        #expect(probe.read(old, of: .plain).writeFault == nil, "the error of the client's handshake is more informative")
     }
 
     @Test("denied commands, keys and channels are distinguished for every server version")
     func refusals() {
         let probe = ACLProbe(prefix: "", database: 2)
         func lost(_ command: String, _ text: String) -> [ACLPermission] {
-            probe.read(probe.attempts.map { $0.grant == command ? RESPValue.error(text) : .status("OK") }).missing
+            probe.read(probe.attempts.map { $0.grant == command ? RESPValue.error(text) : .status("OK") }, of: .plain).missing
         }
         func missing(_ command: String, _ text: String) -> [String] { lost(command, "NOPERM \(text)").map(\.grant) }
         // Valkey 9.1
@@ -383,8 +405,8 @@ struct DiagnosisTests {
         #expect(lost("+scan", "ERR unknown command 'SCAN'") == [ACLPermission(grant: "+scan", purposes: [.tools], isUnknown: true)])
         for text in [
             "this user has no permissions to access one of the channels used as arguments", "No permissions to access a channel",
-        ] { #expect(ACLProbe.listening.read([.error("NOPERM \(text)")]).missing.map(\.grant) == ["&redlock.inbox:*"]) }
-        let silent = ACLProbe.listening.read([.error("NOPERM this user has no permissions to run the 'subscribe' command")])
+        ] { #expect(ACLProbe.listening.read([.error("NOPERM \(text)")], of: .plain).missing.map(\.grant) == ["&redlock.inbox:*"]) }
+        let silent = ACLProbe.listening.read([.error("NOPERM this user has no permissions to run the 'subscribe' command")], of: .plain)
         #expect(silent.missing.map(\.grant) == ["+subscribe"])
         for text in [
             "this user has no permissions to run the 'zcard' command or its subcommand",

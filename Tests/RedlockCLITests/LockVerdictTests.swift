@@ -88,7 +88,7 @@ struct LockVerdictTests {
     @Test("a node's replies are parsed into a snapshot")
     func replies() throws {
         func snapshot(_ value: RESPValue, ttl: Int64, type: String = "string", fence: RESPValue = .null) throws(NodeFault) -> LockSnapshot {
-            try LockSnapshot([value, .integer(ttl), fence, .status(type), .null, .null, .null], .clients, now: 0)
+            try LockSnapshot([value, .integer(ttl), fence, .status(type), .null, .null, .null], .clients, now: 0, spelling: .plain)
         }
         #expect(try snapshot(.null, ttl: -2, type: "none") == LockSnapshot(state: .free))
         #expect(

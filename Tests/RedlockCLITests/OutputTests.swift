@@ -175,7 +175,7 @@ struct OutputTests {
                 try response("valkey_version:8.1.3\nuptime_in_seconds:3", .milliseconds(58_300)),
                 try response("redis_version:7.0.15\nrole:slave\nuptime_in_seconds:1047600"),
                 NodeResponse(answer: .failure(NodeFault(.notConnected, "refused the connection"))),
-                NodeResponse(answer: .failure(NodeFault(errorReply: "NOAUTH Authentication required."))),
+                NodeResponse(answer: .failure(NodeFault(errorReply: "NOAUTH Authentication required.", of: .plain))),
             ])
         #expect(!status.isAvailable)
         #expect(try Golden.text("status.txt", is: status.lines(width: 80)) == nil)

@@ -72,7 +72,7 @@ struct NodeFaultTests {
             ("NOAUTHX x", .notServing), ("xNOAUTH", .notServing), ("NOAUTH", .denied),
         ])
     func kinds(text: String, kind: NodeFault.Kind) {
-        let fault = NodeFault(errorReply: text)
+        let fault = NodeFault(errorReply: text, of: .plain)
         #expect(fault.kind == kind)
         #expect(fault.detail.contains("(\(text))"))
         #expect("\(fault)" == fault.detail)
@@ -89,14 +89,24 @@ struct NodeFaultTests {
     func insideScript(error: String, words: String) {
         let text =
             "ERR Error running script (call to f_bda16d9ec2409d04fb4a7716757f370d73bc28b0): @user_script:4: @user_script: 4: -\(error) "
-        #expect(NodeFault(errorReply: text).detail.hasPrefix(words))
+        #expect(NodeFault(errorReply: text, of: .plain).detail.hasPrefix(words))
         #expect(NodeFault.indicatesDemotion(text) == error.hasPrefix("READONLY"))
+    }
+
+    @Test("a fault's causes follow from the reply's code, and outlast a quotation")
+    func causes() {
+        let replies: [String: Set<NodeFault.Cause>] = [
+            "NOAUTH x": [.login], "WRONGPASS x": [.login], "DENIED x": [.protectedMode], "NOREPLICAS x": [.tooFewReplicas],
+            "ERR max number of clients reached": [.clientLimit], "ERR no password, protected mode, NOREPLICAS": [],
+        ]
+        for (reply, causes) in replies { #expect(NodeFault(errorReply: reply, of: .plain).reworded("other").causes == causes, "\(reply)") }
+        #expect(NodeFault(.timedOut, "").causes == [.silence] && NodeFault(.stalled, "").causes == [.silence])
     }
 
     @Test("an error reply in a fault is made safe too")
     func safeInside() {
         for code in ["LOADING", "READONLY", "OOM", "MISCONF", "BUSY", "NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "MOVED", "ERR", ""] {
-            let detail = NodeFault(errorReply: "\(code) a\u{1B}b, with args beginning with: 'secret'").detail
+            let detail = NodeFault(errorReply: "\(code) a\u{1B}b, with args beginning with: 'secret'", of: .plain).detail
             #expect(!detail.contains("secret") && !detail.contains("\u{1B}"))
         }
     }

@@ -15,13 +15,14 @@ import Testing
     private func bulk(_ text: String) -> RESPValue { .bulk(Array(text.utf8)) }
 
     private func sentinelReport(_ fields: [String], announcing announced: RESPValue = .null) throws(NodeFault) -> WitnessReport {
-        try WitnessReport(sentinelReplies: [bulk("id"), .array(fields.map(bulk)), announced], name: "locks")
+        try WitnessReport(sentinelReplies: [bulk("id"), .array(fields.map(bulk)), announced], name: "locks", of: .plain)
     }
 
     private func clusterReport(_ text: String, slots: RESPValue = .null, slot: Int, prefersHostnames: Bool = false) throws(NodeFault)
         -> WitnessReport
     {
-        try WitnessReport(clusterReplies: [bulk(text), slots], from: Self.witness, slot: slot, prefersHostnames: prefersHostnames)
+        try WitnessReport(
+            clusterReplies: [bulk(text), slots], from: Self.witness, slot: slot, prefersHostnames: prefersHostnames, of: .plain)
     }
 
     /// Checks that damaged replies give both reports and faults, with valid addresses and printable messages.
@@ -84,7 +85,7 @@ import Testing
     ])
     func `a Sentinel's error names its cause`(text: String, kind: NodeFault.Kind, cause: String) {
         let fault = #expect(throws: NodeFault.self) {
-            try WitnessReport(sentinelReplies: [bulk("id"), .error(text), .null], name: "locks")
+            try WitnessReport(sentinelReplies: [bulk("id"), .error(text), .null], name: "locks", of: .plain)
         }
         #expect(fault?.kind == kind)
         #expect(fault?.detail.contains(cause) == true)
@@ -103,7 +104,7 @@ import Testing
             case 1: replies.removeLast(random.pick([1, 2]))
             default: break
             }
-            results.append(Result { () throws(NodeFault) in try WitnessReport(sentinelReplies: replies, name: "locks") })
+            results.append(Result { () throws(NodeFault) in try WitnessReport(sentinelReplies: replies, name: "locks", of: .plain) })
         }
         expectUsable(results)
     }
@@ -147,7 +148,7 @@ import Testing
     ])
     func `a Cluster node's error names its cause`(text: String, kind: NodeFault.Kind, cause: String) {
         let fault = #expect(throws: NodeFault.self) {
-            try WitnessReport(clusterReplies: [.error(text)], from: Self.witness, slot: 0, prefersHostnames: false)
+            try WitnessReport(clusterReplies: [.error(text)], from: Self.witness, slot: 0, prefersHostnames: false, of: .plain)
         }
         #expect(fault?.kind == kind)
         #expect(fault?.detail.contains(cause) == true)

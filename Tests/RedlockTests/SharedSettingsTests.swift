@@ -45,7 +45,7 @@ import Testing
         func differences(_ settings: SharedSettings) -> [String] { settings.differences(from: usual).map(\.description) }
         #expect(try differences(settings(maxTTL: .seconds(30))) == ["maxTTL is 30 s, not 60 s"])
         #expect(try differences(settings(drift: 20_000)) == ["driftFactor is 0.02, not 0.01"])
-        #expect(try differences(settings(["redis://a"])) == ["it knows 1 nodes, not 3"])
+        #expect(try differences(settings(["redis://a"])) == ["it knows 1 node, not 3"])
         #expect(
             try differences(settings(["redis://a", "redis://b", "redis://d"])) == ["it knows other nodes, or the same ones by other names"])
         #expect(try differences(settings(quarantines: false)) == ["it counts the votes of restarted nodes"])

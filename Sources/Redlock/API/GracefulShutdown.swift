@@ -36,7 +36,6 @@ enum GracefulShutdown {
 
     /// The `cancelled` error of a call whose wait for `resource` was ended by a graceful shutdown.
     static func error(_ resource: String) -> RedlockError {
-        RedlockError(
-            .cancelled, "the service is shutting down, so the call waits no longer for \"\(NodeFault.safe(resource))\"", resource: resource)
+        RedlockError(.cancelled, about: resource, "the service is shutting down, so the call waits no longer for \(.lockName)")
     }
 }

@@ -29,15 +29,17 @@ final class NodePoll: Sendable {
     /// - Parameters:
     ///   - parse: Turns one node's replies into its answer, or returns nil if the replies are errors.
     ///   - isDecided: Whether the answers so far suffice, so that the remaining nodes need not be awaited.
+    ///   - onErrorReply: Gets the fault for each error reply, with the remedy for that node's URL.
     /// - Returns: The answers. They may not satisfy `isDecided` if nodes failed or the task was cancelled. There are
     ///   none if the client is closed, or if fewer than a quorum of the nodes can be polled.
     func ask<Answer>(
-        _ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool
+        _ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool,
+        onErrorReply: (NodeFault) -> Void = { _ in }
     ) async -> [Answer] {
         guard !coordinator.mailbox.isClosed else { return [] }
         let nodes = await responsiveVoters()
         guard nodes.count >= coordinator.configuration.quorum.needed else { return [] }
-        let (arrivals, continuation) = AsyncStream.makeStream(of: [RESPValue]?.self)
+        let (arrivals, continuation) = AsyncStream.makeStream(of: (NodeClient, [RESPValue]?).self)
         for node in nodes {
             backlog.withLock { $0[node.id.index] += 1 }
             // An unstructured task, because a command cannot be cancelled, and a task group would wait for the slowest
@@ -45,12 +47,14 @@ final class NodePoll: Sendable {
             Task(executorPreference: coordinator.environment.taskExecutor) { [self] in
                 let replies = try? await node.link.commands(commands, timeout: timeout)
                 backlog.withLock { $0[node.id.index] -= 1 }
-                continuation.yield(replies)
+                continuation.yield((node, replies))
             }
         }
         var answers: [Answer] = []
-        for await replies in arrivals.prefix(nodes.count) {
-            guard let replies, let answer = parse(replies) else { continue }
+        for await (node, replies) in arrivals.prefix(nodes.count) {
+            guard let replies else { continue }
+            for case .error(let text) in replies { onErrorReply(NodeFault(errorReply: text, of: node.endpoint.spelling)) }
+            guard let answer = parse(replies) else { continue }
             answers.append(answer)
             if isDecided(answers) { break }
         }

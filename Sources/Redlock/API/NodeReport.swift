@@ -26,12 +26,24 @@ extension Redlock {
         public let outcome: Outcome
         /// The cause of the outcome and how to fix it; nil if nothing more is known.
         public let reason: String?
+        /// Whether the `reason` is that the node has not answered, so that waiting longer may help.
+        package fileprivate(set) var isSilent = false
 
         /// Creates a report, for example for a ``RedlockError`` that a fake throws in your tests.
         public init(node: String, outcome: Outcome, reason: String? = nil) {
             self.node = node
             self.outcome = outcome
             self.reason = reason
+        }
+
+        /// Compares the node, the outcome and the reason.
+        public static func == (a: NodeReport, b: NodeReport) -> Bool { a.node == b.node && a.outcome == b.outcome && a.reason == b.reason }
+
+        /// Hashes the node, the outcome and the reason.
+        public func hash(into hasher: inout Hasher) {
+            hasher.combine(node)
+            hasher.combine(outcome)
+            hasher.combine(reason)
         }
 
         /// One line with the node's URL, and the outcome or its reason.
@@ -50,6 +62,7 @@ extension NodeReport {
     ///   - round: The votes of the round; nil if no request was sent.
     init(_ node: NodeClient, fault: NodeFault?, in round: VotingRound?) {
         let url = node.endpoint.description
+        let hasSilentFault = fault?.causes.contains(.silence) == true
         let fault = fault?.detail
         switch round {
         case .some(let round) where round.granted.contains(node.id):
@@ -67,5 +80,7 @@ extension NodeReport {
         case .some, nil:
             self.init(node: url, outcome: .notAsked, reason: fault)
         }
+        let hasTimedOut = outcome == .unknown && node.isUp
+        isSilent = reason != nil && (hasSilentFault || hasTimedOut)
     }
 }

@@ -35,10 +35,3 @@ extension Redlock {
         return (try? await reading.get()) ?? []
     }
 }
-
-extension RedlockError {
-    /// Whether the lock was refused because its key belongs to another program, so that no later call will get it.
-    package var isCausedByForeignKey: Bool {
-        resource.map { message == Code.contended.sentence(about: $0, forEver: true) } ?? false
-    }
-}

@@ -17,9 +17,8 @@ extension Redlock {
             ? ".reentrant is for calls with a body and one name, so lock only the other names here, or all of them outside"
             : "use withLock(options: .reentrant), or start a Task for work that should wait"
         throw RedlockError(
-            .nested,
-            "this task already holds \"\(NodeFault.safe(request.resource))\" and would wait for itself forever; \(advice)",
-            resource: request.resource)
+            .nested, about: request.resource,
+            "this task already holds \(.lockName) and would wait for itself forever; \(advice)")
     }
 
     /// Throws `nested` if the holder of a shared lease requests exclusive access. Two holders that both tried to
@@ -27,10 +26,8 @@ extension Redlock {
     func refuseUpgrade(_ lease: Lease, _ request: LockRequest) throws(RedlockError) {
         guard lease.mode == .shared, request.mode == .exclusive else { return }
         throw RedlockError(
-            .nested,
-            "this task shares \"\(NodeFault.safe(request.resource))\" with others and cannot have it alone; "
-                + "release it first, then lock it again",
-            resource: request.resource)
+            .nested, about: request.resource,
+            "this task shares \(.lockName) with others and cannot have it alone; release it first, then lock it again")
     }
 
     /// Replaces `contended` with `nested` if the lock's holder is an enclosing `withLock`. Returns other errors
@@ -38,10 +35,10 @@ extension Redlock {
     func explainNesting(_ error: RedlockError, _ request: LockRequest) -> RedlockError {
         guard error.code == .contended, holder(of: request) != nil else { return error }
         return RedlockError(
-            .nested,
-            "the withLock around this call held \"\(NodeFault.safe(request.resource))\" all the time; "
+            .nested, about: request.resource,
+            "the withLock around this call held \(.lockName) all the time; "
                 + "if its body waits for this call, use withLock(options: .reentrant), otherwise wait longer",
-            resource: request.resource, nodes: error.nodes, attempts: error.attempts, elapsed: error.elapsed)
+            nodes: error.nodes, attempts: error.attempts, elapsed: error.elapsed)
     }
 
     /// The enclosing `withLock` body that has a valid lease on the requested lock, if there is one.

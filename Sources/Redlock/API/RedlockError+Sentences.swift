@@ -2,23 +2,31 @@ import RedlockCore
 import RedlockNode
 
 extension RedlockError.Code {
-    /// The standard message for an error with this code: what happened to the lock on `resource`, and what to do.
-    ///
-    /// - Parameters:
-    ///   - holder: The name of the client that holds the lock, if it is known.
-    ///   - forEver: Whether the lock's key belongs to another program, so that waiting will never help.
-    func sentence(about resource: String, heldBy holder: String? = nil, forEver: Bool = false) -> String {
-        let name = "\"\(NodeFault.safe(resource))\""
-        return switch self {
-        case .contended where forEver:
-            "\(name) is the key of another program: it never expires, or is no text; lock another name, or delete that key on every node"
-        case .contended: "\(name) is held by \(holder.map(NodeFault.safe) ?? "another client"); try again later"
-        case .expired: "the nodes granted \(name) so late that its ttl was used up; use a longer ttl"
-        case .lost: "the lease on \(name) is over; stop the work"
-        case .cancelled: "the task that waited for \(name) was cancelled"
-        case .shutDown: "\(name) cannot be locked, because the client was shut down"
-        default: "\(name) cannot be locked"
+    /// The standard message for an error with this code: what happened to the lock, and what to do.
+    var wording: ErrorWording {
+        switch self {
+        case .contended: .held(by: nil)
+        case .expired: "the nodes granted \(.lockName) so late that its ttl was used up; use a longer ttl"
+        case .lost: "the lease on \(.lockName) is over; stop the work"
+        case .cancelled: "the task that waited for \(.lockName) was cancelled"
+        case .shutDown: "\(.lockName) cannot be locked, because the client was shut down"
+        default: "\(.lockName) cannot be locked"
         }
+    }
+}
+
+extension ErrorWording {
+    /// The message for a lock that another client holds. `holder` is that client's name, if it is known.
+    static func held(by holder: String?) -> ErrorWording {
+        let name = holder.map(NodeFault.safe) ?? "another client"
+        return "\(.lockName) is held by \(name); try again later"
+    }
+
+    /// The message for a lock whose key belongs to another program.
+    static var foreignKey: ErrorWording {
+        let wording: ErrorWording =
+            "\(.lockName) is the key of another program: it never expires, or is no text; lock another name, or delete that key on every node"
+        return wording.blaming(.foreignKey)
     }
 }
 
@@ -47,12 +55,8 @@ extension ExtensionFailure {
 
 extension LeaseRecord {
     /// A `lost` error for this lease, with `reason` appended to the standard message.
-    func lostError(_ reason: String) -> RedlockError {
-        RedlockError(.lost, RedlockError.Code.lost.sentence(about: resource), resource: resource).adding(reason)
-    }
+    func lostError(_ reason: String) -> RedlockError { RedlockError(.lost, about: resource).adding(reason) }
 
     /// The error for a request on this lease that fails because the client was shut down.
-    var shutDownError: RedlockError {
-        RedlockError(.shutDown, RedlockError.Code.shutDown.sentence(about: resource), resource: resource)
-    }
+    var shutDownError: RedlockError { RedlockError(.shutDown, about: resource) }
 }

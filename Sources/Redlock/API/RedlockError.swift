@@ -1,5 +1,3 @@
-import RedlockNode
-
 #if canImport(FoundationEssentials)
 public import FoundationEssentials
 #else
@@ -58,8 +56,8 @@ public struct RedlockError: Error, Sendable {
 
         /// Another client holds the lock, or tried to acquire it at the same time. Worth retrying.
         public static let contended = Code(value: .contended)
-        /// Too few nodes can vote, because they are down, silent or quarantined after a restart. Worth retrying when
-        /// they are back.
+        /// Too few nodes can vote, because they are down, silent, quarantined after a restart or paused after a
+        /// failover. Worth retrying when they are back.
         public static let unreachable = Code(value: .unreachable)
         /// The nodes granted the lock so late that its ttl was used up. Worth retrying with a longer ttl.
         public static let expired = Code(value: .expired)
@@ -102,6 +100,8 @@ public struct RedlockError: Error, Sendable {
     ///
     /// The description of a `RedlockError` names only the type of this error, because its text may contain secrets.
     public let underlyingError: (any Error)?
+    /// What `message` was made from; nil if it was given as text.
+    private var wording: ErrorWording?
 
     /// Creates an error, for example for a fake in your tests.
     ///
@@ -132,27 +132,52 @@ public struct RedlockError: Error, Sendable {
 }
 
 extension RedlockError {
+    /// A reason for an error that its code does not show, and that some code must react to.
+    package enum Cause: Sendable {
+        /// The lock's key belongs to another program, so no later call will get the lock.
+        case foreignKey
+        /// The client had too many unanswered requests to ask for the lock in time.
+        case overload
+    }
+
+    package var cause: Cause? { wording?.cause }
+
+    /// Creates an error about the lock on `resource`, or about all locks if that is nil.
+    ///
+    /// - Parameter wording: Replaces the standard message for `code`.
+    init(
+        _ code: Code, about resource: String?, _ wording: ErrorWording? = nil, nodes: [NodeReport] = [], attempts: Int = 0,
+        elapsed: Duration = .zero
+    ) {
+        let wording = wording ?? code.wording
+        self.init(code, wording.text(about: resource), resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed)
+        self.wording = wording
+    }
+
     /// Whether this error is worth retrying if the call has time left: true for `contended`, `unreachable` and
     /// `expired`.
     var isRetryable: Bool { [.contended, .unreachable, .expired].contains(code) }
 
     /// Returns a copy with `clause` appended to the message.
-    func adding(_ clause: String) -> RedlockError { copy(message: "\(message): \(clause)") }
-
-    /// Returns a copy that carries the error which a body threw after its lease was lost.
-    func withUnderlyingError(_ error: any Error) -> RedlockError { copy(message: message, underlyingError: error) }
-
-    /// Returns a copy that refers to `name` wherever this error refers to `lock`. So callers see the name of their
-    /// semaphore, and not the internal lock of one permit.
-    func naming(_ name: String, insteadOf lock: String) -> RedlockError {
-        let message = message.replacing("\"\(NodeFault.safe(lock))\"", with: "\"\(NodeFault.safe(name))\"")
-        return copy(message: message, resource: name)
+    func adding(_ clause: String) -> RedlockError {
+        copy(wordingOrMessage + ": \(clause)", about: resource, underlyingError: underlyingError)
     }
 
-    private func copy(message: String, resource: String? = nil, underlyingError: (any Error)? = nil) -> RedlockError {
-        RedlockError(
-            code, message, resource: resource ?? self.resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
-            underlyingError: underlyingError ?? self.underlyingError)
+    /// Returns a copy that carries the error which a body threw after its lease was lost.
+    func withUnderlyingError(_ error: any Error) -> RedlockError { copy(wordingOrMessage, about: resource, underlyingError: error) }
+
+    /// Returns a copy that calls the lock `name`. So callers see the name of their semaphore, and not the internal lock of
+    /// one permit.
+    func naming(_ name: String) -> RedlockError { copy(wordingOrMessage, about: name, underlyingError: underlyingError) }
+
+    private var wordingOrMessage: ErrorWording { wording ?? ErrorWording(stringLiteral: message) }
+
+    private func copy(_ wording: ErrorWording, about resource: String?, underlyingError: (any Error)?) -> RedlockError {
+        var error = RedlockError(
+            code, wording.text(about: resource), resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
+            underlyingError: underlyingError)
+        error.wording = wording
+        return error
     }
 }
 

@@ -125,11 +125,10 @@ extension CoordinatorState {
         if let cooldown = value.flatMap(Cooldown.init(value:)) {
             let remaining = Nanoseconds.milliseconds(cooldown.endsAtMs - nodeTimeMs(of: now, at: now))
             let summary = cooldown.summary(remaining: remaining > .zero ? remaining : nil, escape: NodeFault.safe)
-            return nodeGroup.errors.error(.contended, record, message: "\"\(NodeFault.safe(record.resource))\" \(summary)", at: now)
+            return nodeGroup.errors.error(.contended, record, wording: "\(.lockName) \(summary)", at: now)
         }
         let holder = value.flatMap { LockValue($0).name }
-        let message = RedlockError.Code.contended.sentence(about: record.resource, heldBy: holder, forEver: isForeignKey)
-        return nodeGroup.errors.error(.contended, record, message: message, at: now)
+        return nodeGroup.errors.error(.contended, record, wording: isForeignKey ? .foreignKey : .held(by: holder), at: now)
     }
 
     private func error(_ failure: ExtensionFailure, _ record: LeaseRecord, at now: Instant) -> RedlockError {

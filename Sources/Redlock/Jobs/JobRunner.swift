@@ -50,7 +50,7 @@ struct JobRunner {
     mutating func run() async throws(RedlockError) {
         while !mustStop {
             guard !redlock.isClosed else {
-                throw RedlockError(.shutDown, RedlockError.Code.shutDown.sentence(about: request.resource), resource: request.resource)
+                throw RedlockError(.shutDown, about: request.resource)
             }
             let pause: Nanoseconds
             do {

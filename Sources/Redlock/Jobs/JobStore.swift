@@ -37,19 +37,18 @@ struct JobStore: Sendable {
 
     /// Reads the record and the time from all responsive nodes, so that one that has lost the record is noticed.
     func read() async throws(NoQuorum) -> Reading {
-        var errorReply: String?
+        var refusal: NodeFault?
         let answers = await poll.ask([[Array("GET".utf8), key], [Array("TIME".utf8)]]) {
             replies -> (record: JobRecord?, clockOffset: Nanoseconds)? in
-            for case .error(let text) in replies {
-                errorReply = text
-                return nil
-            }
-            guard replies.count == 2, let time = Self.time(in: replies[1]) else { return nil }
-            return (replies[0].text.flatMap(JobRecord.init(text:)), time - redlock.now)
+            guard replies.count == 2, let time = replies[1].serverTime else { return nil }
+            if case .error = replies[0] { return nil }
+            return (replies[0].text.flatMap(JobRecord.init(text:)), Instant(nanoseconds: 0) + time - redlock.now)
         } until: { _ in
             false
+        } onErrorReply: {
+            refusal = $0
         }
-        guard answers.count >= redlock.configuration.quorum.needed else { throw noQuorum(errorReply) }
+        guard answers.count >= redlock.configuration.quorum.needed else { throw noQuorum(refusal) }
         let offsets = answers.map(\.clockOffset).sorted()
         return Reading(records: answers.map(\.record), clockOffset: offsets[(offsets.count - 1) / 2])
     }
@@ -59,29 +58,22 @@ struct JobStore: Sendable {
     /// The key never expires, so that an eviction policy for expiring keys spares it.
     func write(_ record: JobRecord) async throws(NoQuorum) {
         let needed = redlock.configuration.quorum.needed
-        var errorReply: String?
+        var refusal: NodeFault?
         let confirmations: [Void] = await poll.ask([[Array("SET".utf8), key, Array(record.text.utf8)]]) { replies in
-            guard case .error(let text)? = replies.first else { return () }
-            errorReply = text
+            guard case .error? = replies.first else { return () }
             return nil
         } until: { confirmations in
             confirmations.count == needed
+        } onErrorReply: {
+            refusal = $0
         }
-        guard confirmations.count == needed else { throw noQuorum(errorReply) }
+        guard confirmations.count == needed else { throw noQuorum(refusal) }
     }
 
-    private func noQuorum(_ errorReply: String?) -> NoQuorum {
+    private func noQuorum(_ refusal: NodeFault?) -> NoQuorum {
         if let outage = redlock.outage { return NoQuorum(reason: "\(outage)") }
-        guard let errorReply else { return NoQuorum(reason: "too few nodes answered in time; `redlock status` shows why") }
+        guard let refusal else { return NoQuorum(reason: "too few nodes answered in time; `redlock status` shows why") }
         let name = NodeFault.safe(String(decoding: key, as: UTF8.self))
-        return NoQuorum(reason: "for the key \"\(name)\", a node \(NodeFault(errorReply: errorReply).detail)")
-    }
-
-    /// Parses the reply to `TIME`.
-    private static func time(in reply: RESPValue) -> Instant? {
-        guard case .array(let parts) = reply else { return nil }
-        let numbers = parts.compactMap { $0.text.flatMap { Int64($0) } }
-        guard numbers.count == 2 else { return nil }
-        return Instant(nanoseconds: 0) + .seconds(numbers[0]) + Nanoseconds(1_000) * numbers[1]
+        return NoQuorum(reason: "for the key \"\(name)\", a node \(refusal.detail)")
     }
 }

@@ -12,23 +12,20 @@ struct NodeErrors {
 
     /// The error for a lease's call, with each node's last answer and current fault.
     ///
-    /// - Parameter message: replaces the standard message for `code`.
-    func error(_ code: RedlockError.Code, _ record: LeaseRecord, message: String? = nil, at now: Instant) -> RedlockError {
+    /// - Parameter wording: replaces the standard message for `code`.
+    func error(_ code: RedlockError.Code, _ record: LeaseRecord, wording: ErrorWording? = nil, at now: Instant) -> RedlockError {
         let tally = record.runtime.machine.lastTally
         let attempts = record.runtime.machine.attempts
-        let message =
-            message
-            ?? (code == .unreachable
-                ? unreachableMessage(for: "\"\(NodeFault.safe(record.resource))\"", at: now) : code.sentence(about: record.resource))
+        let wording = wording ?? (code == .unreachable ? unreachableMessage(at: now) : code.wording)
         let listsNodes = attempts > 0 || code == .unreachable
         let reports = listsNodes ? nodes.map { NodeReport($0, fault: health.fault(of: $0), in: tally) } : []
         return RedlockError(
-            code, message, resource: record.resource, nodes: reports, attempts: attempts, elapsed: (now - record.startedAt).duration)
+            code, about: record.resource, wording, nodes: reports, attempts: attempts, elapsed: (now - record.startedAt).duration)
     }
 
     /// The error that describes the current outage; nil if a quorum can vote.
     func outage(at now: Instant) -> RedlockError? {
-        health.outageSince == nil ? nil : nodeReport(unreachableMessage(for: "anything", at: now))
+        health.outageSince == nil ? nil : nodeReport(unreachableMessage(at: now).text(about: nil))
     }
 
     /// An `unreachable` error with this message that lists each node's current fault.
@@ -38,49 +35,49 @@ struct NodeErrors {
     }
 
     /// The message of an `unreachable` error. It names the cause if that is only an overload, a busy client machine or a quarantine.
-    ///
-    /// - Parameter name: the quoted name of the lock, or "anything".
-    private func unreachableMessage(for name: String, at now: Instant) -> String {
-        let general = "too few nodes can vote to lock \(name); `redlock status` shows why"
+    private func unreachableMessage(at now: Instant) -> ErrorWording {
+        let general: ErrorWording = "too few nodes can vote to lock \(.lockName); `redlock status` shows why"
         let serving = health.nodes(where: \.serves, at: now)
         let quarantineEnds = serving.compactMap { $0.quarantineEnd(at: now) }.sorted()
         // The quarantine of a former replica does not end by waiting.
         guard quarantineEnds.last != .distantFuture else { return general }
         let missingVotes = configuration.quorum.needed - (serving.count - quarantineEnds.count)
         if missingVotes <= 0, isOverloaded {
-            return "\(name) was not asked for in time, because too many requests wait for the nodes' answers; ask for fewer locks at once, "
+            let wording: ErrorWording =
+                "\(.lockName) was not asked for in time, because too many requests wait for the nodes' answers; ask for fewer locks at once, "
                 + "or wait longer for them"
+            return wording.blaming(.overload)
         }
         let lateness = health.lateness.recentLateness(at: now)
         if lateness > .zero, missingVotes <= nodes.count(where: { $0.fault?.kind == .tooBusy }) {
             return
-                "this machine is too busy: this process ran up to \(lateness.rounded) late, so the nodes' answers for \(name) could not be read "
+                "this machine is too busy: this process ran up to \(lateness.rounded) late, so the nodes' answers for \(.lockName) could not be read "
                 + "in time; start fewer processes at once, or wait longer for the lock"
         }
         guard missingVotes > 0, missingVotes <= quarantineEnds.count else { return general }
         let timesLeft = serving.compactMap { $0.expectedQuarantineLeft(at: now) }.sorted()
-        return quarantineMessage(for: name, timeLeft: timesLeft[missingVotes - 1], at: now)
+        return quarantineMessage(timeLeft: timesLeft[missingVotes - 1], at: now)
     }
 
     /// The message for an outage that ends by itself after `timeLeft`, when enough quarantines are over.
-    private func quarantineMessage(for name: String, timeLeft: Nanoseconds, at now: Instant) -> String {
+    private func quarantineMessage(timeLeft: Nanoseconds, at now: Instant) -> ErrorWording {
         let secondsLeft = timeLeft.count / 1_000_000_000 + 1
         let quarantined = health.nodes(where: { $0.serves && !$0.canVote }, at: now)
         let stepped = quarantined.count { !$0.mayHaveForgottenLocks(at: now) }
         if stepped > 0 {
             return
                 "quarantined for \(secondsLeft) s more: the clocks of \(stepped) of \(nodes.count) nodes were set forward and may have ended locks "
-                + "that are still held, so too few can vote to lock \(name); wait"
+                + "that are still held, so too few can vote to lock \(.lockName); wait"
         }
         for node in quarantined {
-            if let cause = node.endlessPauseCause { return "too few nodes can vote to lock \(name): \(node.endpoint) \(cause)" }
+            if let cause = node.endlessPauseCause { return "too few nodes can vote to lock \(.lockName): \(node.endpoint) \(cause)" }
         }
         let areFirstTerms = quarantined.compactMap(\.failoverStatus?.isFirstTerm)
         if !areFirstTerms.isEmpty {
-            let cause =
+            let cause: ErrorWording =
                 areFirstTerms.allSatisfy(\.self)
-                ? "are used for the first time or have lost their data, so they cannot vote to lock \(name); only if they are new, run `redlock admit`"
-                : "have failed over or restarted and may lack locks that are still held, so they cannot vote to lock \(name); wait"
+                ? "are used for the first time or have lost their data, so they cannot vote to lock \(.lockName); only if they are new, run `redlock admit`"
+                : "have failed over or restarted and may lack locks that are still held, so they cannot vote to lock \(.lockName); wait"
             return "paused for \(secondsLeft) s more: \(quarantined.count) of \(nodes.count) nodes \(cause)"
         }
         let adviceForNewServers =
@@ -90,7 +87,7 @@ struct NodeErrors {
         let started = quarantined.contains { $0.identity?.impossibleUptime != nil } ? "may have started" : "started"
         return
             "quarantined for \(secondsLeft) s more: \(quarantined.count) of \(nodes.count) nodes \(started) recently "
-            + "and may have forgotten locks, so they cannot vote to lock \(name); \(advice)"
+            + "and may have forgotten locks, so they cannot vote to lock \(.lockName); \(advice)"
     }
 
     /// The reason to report when a holder is told to stop.

@@ -44,7 +44,7 @@ extension PermitSearch {
             let part = call.part(try lockRequest(for: slot), waiting: redlock.postponementLimit(within: call))
             return try await redlock.tryAcquire(part).map { Permit(slot: slot, lease: $0) }
         } catch {
-            throw error.naming(semaphore.name, insteadOf: lockName(of: slot))
+            throw error.naming(semaphore.name)
         }
     }
 

@@ -77,7 +77,7 @@ extension PermitSearch {
             // An enclosing call holds this permit, but another permit may become free.
             if error.code == .nested { return .refused }
             guard call.isEnded(by: error) else { return .refused }
-            return .failed(error.naming(semaphore.name, insteadOf: lockName(of: slot)))
+            return .failed(error.naming(semaphore.name))
         }
     }
 

@@ -154,10 +154,8 @@ struct PermitSearch {
     // MARK: Errors
 
     /// Makes an error that names the semaphore, and has the duration of the whole call.
-    func error(_ code: RedlockError.Code, _ message: String? = nil) -> RedlockError {
-        RedlockError(
-            code, message ?? code.sentence(about: semaphore.name), resource: semaphore.name,
-            elapsed: (redlock.now - call.startedAt).duration)
+    func error(_ code: RedlockError.Code, _ wording: ErrorWording? = nil) -> RedlockError {
+        RedlockError(code, about: semaphore.name, wording, elapsed: (redlock.now - call.startedAt).duration)
     }
 
     /// The error after verifying that all permits are taken: `contended`, or `cancelled` if a graceful shutdown has cut

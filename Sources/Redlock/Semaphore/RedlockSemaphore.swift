@@ -93,7 +93,7 @@ public final class RedlockSemaphore: Sendable {
         do {
             return try await redlock.run(in: try await redlock.enter(permit.lease, options)) { _ in try await body(permit) }
         } catch let error as RedlockError where error.resource == permit.lease.resource {
-            throw error.naming(name, insteadOf: permit.lease.resource)
+            throw error.naming(name)
         }
     }
 

@@ -176,7 +176,9 @@ struct Handshake {
         case .loadScript where lacksPermission:
             NodeFault(.denied, "does not let this user run scripts (\(shown)); grant the user +@scripting\(alternative)")
         case .loadScript where text.hasPrefix("ERR unknown command"):
-            NodeFault(.denied, "knows no scripts (\(shown)); remove the rename-command for SCRIPT, EVAL and EVALSHA in its configuration")
+            NodeFault(
+                .denied, "knows no scripts (\(shown)); remove the rename-command for SCRIPT, EVAL and EVALSHA in its configuration",
+                causes: [.renamedCommand])
         case .probeConditionalSet where text.hasPrefix("ERR syntax error"):
             NodeFault(
                 .unfit,

@@ -73,5 +73,5 @@ extension NodeFault {
     /// Connecting timed out while the DNS query was running. The query goes on, so a later connection may get its
     /// result.
     package static let slowLookup = NodeFault(
-        .notConnected, "has a name that the DNS has not resolved yet; check the name servers of this machine")
+        .notConnected, "has a name that the DNS has not resolved yet; check the name servers of this machine", causes: [.slowLookup])
 }

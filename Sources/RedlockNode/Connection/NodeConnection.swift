@@ -246,7 +246,7 @@ package final class NodeConnection {
             NodeFault(
                 .tls,
                 "closed the connection during the TLS handshake: it has too many clients (raise maxclients), or "
-                    + NodeFault.mayNotSpeakTLS(spelling))
+                    + NodeFault.mayNotSpeakTLS(spelling), causes: [.noTLSReply])
         case (.handshaking, nil, .host):
             NodeFault(
                 .notConnected,

@@ -223,7 +223,8 @@ package final class NodeLink: @unchecked Sendable {
         } else if HostLookup.isUnderWay(for: connection.target) {
             connection.end(.slowLookup)
         } else {
-            connection.end(NodeFault(.notConnected, "did not finish connecting within \(timeout)\(connection.connectTimeoutHint)"))
+            let detail = "did not finish connecting within \(timeout)\(connection.connectTimeoutHint)"
+            connection.end(NodeFault(.notConnected, detail, causes: connection.isAccepted ? [.silence] : []))
         }
         // A connection that was never accepted has no socket whose closing would be reported.
         if !connection.isAccepted { connectionDidEnd(connection, because: connection.fault) }
@@ -235,7 +236,8 @@ package final class NodeLink: @unchecked Sendable {
     var firstConnectionFault: NodeFault? {
         guard fault == .notConnectedYet, let connection else { return nil }
         let cause = connection.isAccepted ? connection.connectTimeoutHint : "; its address does not answer"
-        let slow = NodeFault(.notConnected, "is not connected yet\(cause); if it is only slow or far away, wait longer for the nodes")
+        let slow = NodeFault(
+            .notConnected, "is not connected yet\(cause); if it is only slow or far away, wait longer for the nodes", causes: [.silence])
         let fault = HostLookup.isUnderWay(for: connection.target) ? .slowLookup : slow
         return endpoint.fault(fault, ofPrimaryAt: connection.location?.address)
     }

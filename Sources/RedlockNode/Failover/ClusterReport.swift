@@ -10,10 +10,12 @@ extension WitnessReport {
     ///   - replies: the reply to `CLUSTER SLOTS` may be missing or an error, so an ACL need not allow that command.
     ///   - witness: the address at which that node was asked.
     ///   - prefersHostnames: whether an announced host name comes before all other addresses, as certificates need.
-    package init(clusterReplies replies: [RESPValue], from witness: NodeEndpoint.Address, slot: Int, prefersHostnames: Bool)
+    package init(
+        clusterReplies replies: [RESPValue], from witness: NodeEndpoint.Address, slot: Int, prefersHostnames: Bool, of spelling: URLSpelling
+    )
         throws(NodeFault)
     {
-        if case .error(let text)? = replies.first { throw Self.clusterFault(text) }
+        if case .error(let text)? = replies.first { throw Self.clusterFault(text, of: spelling) }
         let view = ClusterView(replies.first?.text ?? "")
         guard let myself = view.myself else { throw NodeFault(.protocolViolation, "does not answer as a Cluster node does") }
         guard let owner = view.owner(ofSlot: slot) else {
@@ -44,7 +46,7 @@ extension WitnessReport {
         return nil
     }
 
-    private static func clusterFault(_ text: String) -> NodeFault {
+    private static func clusterFault(_ text: String, of spelling: URLSpelling) -> NodeFault {
         if text.contains("cluster support disabled") || text.hasPrefix("ERR unknown command") {
             return NodeFault(.unfit, "is not a node of a Redis Cluster; for a single server, leave +cluster out of the URL")
         }
@@ -52,6 +54,6 @@ extension WitnessReport {
             return NodeFault(
                 .denied, "does not let this user read the Cluster's layout (\(NodeFault.safe(text))); grant +cluster|nodes +cluster|slots")
         }
-        return NodeFault(errorReply: text)
+        return NodeFault(errorReply: text, of: spelling)
     }
 }

@@ -3,7 +3,7 @@ extension NodeEndpoint {
     /// The fault of this node if the server at `address` has `fault`.
     func fault(_ fault: NodeFault, ofPrimaryAt address: Address?) -> NodeFault {
         guard let address, hasWitnesses, fault.kind != .tooBusy, fault.kind != .closed else { return fault }
-        return NodeFault(fault.kind, "has its primary at \(address.text), which \(fault.detail)")
+        return fault.reworded("has its primary at \(address.text), which \(fault.detail)")
     }
 
     /// The fault of this node if no address of its primary could be used.
@@ -22,7 +22,8 @@ extension NodeEndpoint {
             ? "let it announce an address that clients can reach (cluster-announce-ip and -port, or cluster-announce-hostname)"
             : "let the Sentinels monitor an address that clients can reach (sentinel monitor, replica-announce-ip and -port)"
         let clauses = others + ["if that server is running, \(remedy)"]
-        return NodeFault(first.kind, clauses.reduce(first.detail) { $0 + ($0.hasSuffix("?") ? " " : "; ") + $1 })
+        let detail = clauses.reduce(first.detail) { $0 + ($0.hasSuffix("?") ? " " : "; ") + $1 }
+        return NodeFault(first.kind, detail, causes: Set(faults.flatMap(\.fault.causes)))
     }
 
     /// The fault of a server that was found as this node's primary, and is a replica.

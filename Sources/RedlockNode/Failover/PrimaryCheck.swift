@@ -25,6 +25,6 @@ struct PrimaryCheck {
 
     /// What a Cluster node's replies say about the owner of the hash slot.
     func clusterReport(in replies: [RESPValue], from witness: NodeEndpoint.Address) throws(NodeFault) -> WitnessReport {
-        try WitnessReport(clusterReplies: replies, from: witness, slot: slot, prefersHostnames: endpoint.tls != nil)
+        try WitnessReport(clusterReplies: replies, from: witness, slot: slot, prefersHostnames: endpoint.tls != nil, of: endpoint.spelling)
     }
 }

@@ -45,8 +45,10 @@ final class PrimaryLookup {
 
     /// What the search is waiting for; nil if all servers that it has asked are connected or have failed.
     var pendingFault: NodeFault? {
-        let pending = queries.compactMap(\.pendingDescription)
-        return pending.isEmpty ? nil : NodeFault(.notConnected, "is still looking for its primary (\(pending.joined(separator: "; ")))")
+        let pending = queries.compactMap(\.pendingFault)
+        guard !pending.isEmpty else { return nil }
+        let details = pending.map(\.detail).joined(separator: "; ")
+        return NodeFault(.notConnected, "is still looking for its primary (\(details))", causes: Set(pending.flatMap(\.causes)))
     }
 
     /// Finds the address to connect to. A primary with only one address is not asked, because the handshake of that
@@ -95,8 +97,8 @@ final class PrimaryLookup {
     ) {
         if case .sentinel(_, let name, _) = discovery {
             query(witness, asWitness: true, WitnessReport.sentinelCommands(name: name), then: completion) {
-                [recordSentinel] replies throws(NodeFault) in
-                let report = try WitnessReport(sentinelReplies: replies, name: name)
+                [recordSentinel, spelling = access.endpoint.spelling.ofSentinels] replies throws(NodeFault) in
+                let report = try WitnessReport(sentinelReplies: replies, name: name, of: spelling)
                 recordSentinel(report.witnessID, witness)
                 return report
             }

@@ -15,9 +15,9 @@ extension WitnessReport {
     }
 
     /// Parses a Sentinel's replies to `sentinelCommands`.
-    package init(sentinelReplies replies: [RESPValue], name: String) throws(NodeFault) {
+    package init(sentinelReplies replies: [RESPValue], name: String, of spelling: URLSpelling) throws(NodeFault) {
         // The last command is optional outside of a failover, so an ACL need not allow it.
-        for case .error(let text) in replies.prefix(2) { throw Self.sentinelFault(text, name: name) }
+        for case .error(let text) in replies.prefix(2) { throw Self.sentinelFault(text, name: name, of: spelling) }
         guard replies.count == 3, let id = replies[0].text, case .array(let items) = replies[1] else { throw Self.malformedSentinel }
         var fields: [String: String] = [:]
         for index in stride(from: 0, to: items.count - 1, by: 2) {
@@ -25,7 +25,7 @@ extension WitnessReport {
         }
         guard let epoch = fields["config-epoch"].flatMap({ UInt64($0) }) else { throw Self.malformedSentinel }
         if Self.statesAfterPromotion.contains(fields["failover-state"] ?? "") {
-            let address = try Self.announcedAddress(in: replies[2], name: name)
+            let address = try Self.announcedAddress(in: replies[2], name: name, of: spelling)
             self.init(witnessID: id, primary: NamedPrimary(epoch: epoch, addresses: [address]))
         } else {
             let address = try Self.address(host: fields["ip"], port: fields["port"])
@@ -35,8 +35,10 @@ extension WitnessReport {
         lacksOptionalRight = replies[2].isDenial
     }
 
-    private static func announcedAddress(in reply: RESPValue, name: String) throws(NodeFault) -> NodeEndpoint.Address {
-        if case .error(let text) = reply { throw sentinelFault(text, name: name) }
+    private static func announcedAddress(in reply: RESPValue, name: String, of spelling: URLSpelling) throws(NodeFault)
+        -> NodeEndpoint.Address
+    {
+        if case .error(let text) = reply { throw sentinelFault(text, name: name, of: spelling) }
         guard case .array(let parts) = reply, parts.count == 2 else { throw malformedSentinel }
         return try address(host: parts[0].text, port: parts[1].text)
     }
@@ -48,7 +50,7 @@ extension WitnessReport {
 
     private static let malformedSentinel = NodeFault(.protocolViolation, "does not answer as a Sentinel does")
 
-    private static func sentinelFault(_ text: String, name: String) -> NodeFault {
+    private static func sentinelFault(_ text: String, name: String, of spelling: URLSpelling) -> NodeFault {
         let shown = NodeFault.safe(text)
         if text.hasPrefix("ERR No such master") {
             return NodeFault(.unfit, "monitors no primary named \"\(NodeFault.safe(name))\"; `SENTINEL MASTERS` lists the names")
@@ -62,6 +64,6 @@ extension WitnessReport {
                 "does not let this user ask for the primary (\(shown)); "
                     + "grant +sentinel|master +sentinel|myid +sentinel|get-master-addr-by-name")
         }
-        return NodeFault(errorReply: text)
+        return NodeFault(errorReply: text, of: spelling)
     }
 }

@@ -34,17 +34,18 @@ final class ServerQuery: NodeLinkOwner {
         link.close()
     }
 
-    /// The server's address, and what the attempt to connect to it is waiting for; nil if that attempt is over.
-    var pendingDescription: String? {
+    /// What the attempt to connect is waiting for, beginning with the server's address; nil if that attempt is over.
+    var pendingFault: NodeFault? {
         guard completion != nil, let fault = link.firstConnectionFault else { return nil }
-        return "\(link.endpoint.address.text) \(fault.detail)"
+        return fault.reworded("\(link.endpoint.address.text) \(fault.detail)")
     }
 
     private func timeOut(after timeout: Nanoseconds) {
         if HostLookup.isUnderWay(for: link.endpoint) {
             finish(.failure(.slowLookup))
         } else {
-            finish(.failure(NodeFault(.notConnected, "did not answer within \(timeout)\(link.connection?.connectTimeoutHint ?? "")")))
+            let hint = link.connection?.connectTimeoutHint ?? ""
+            finish(.failure(NodeFault(.notConnected, "did not answer within \(timeout)\(hint)", causes: [.silence])))
         }
     }
 

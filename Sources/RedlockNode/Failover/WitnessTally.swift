@@ -125,11 +125,12 @@ struct WitnessTally {
                 "only \(reportCount) of its \(witnesses.count) listed \(failover.witnessNoun) name one, and \(majority) must agree"
             }
         // Missing permissions keep their kind, because waiting does not cure them.
-        let faults = results.compactMap { if case .failure(let fault)? = $0 { fault.kind } else { nil } }
+        let faults = results.compactMap { if case .failure(let fault)? = $0 { fault } else { nil } }
         let kind =
-            [.denied, .tls, .unfit].first { kind in faults.count { $0 == kind } > witnesses.count - majority }
+            [.denied, .tls, .unfit].first { kind in faults.count { $0.kind == kind } > witnesses.count - majority }
             ?? NodeFault.Kind.notConnected
-        return NodeFault(kind, "has no known primary: \(cause) (\(details.joined(separator: "; ")))")
+        let causes = Set(faults.flatMap(\.causes)).union([.noKnownPrimary])
+        return NodeFault(kind, "has no known primary: \(cause) (\(details.joined(separator: "; ")))", causes: causes)
     }
 }
 

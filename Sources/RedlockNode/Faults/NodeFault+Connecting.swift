@@ -38,12 +38,13 @@ extension NodeFault {
     /// Describes a TLS error. BoringSSL's messages are precise but long, so each common cause gets a sentence of its
     /// own. Tests against real servers show which message belongs to which cause.
     private init(tls text: String, _ spelling: URLSpelling, _ certificate: PresentedCertificate?) {
+        let hasNoTLSReply = text.contains("WRONG_VERSION_NUMBER") || text.contains("EOF during handshake")
         let cause =
             if text.contains("CERTIFICATE_VERIFY_FAILED") {
                 certificate?.explanationOfDistrust ?? PresentedCertificate.explanationOfDistrust(otherName: nil, spelling)
             } else if text.contains("failedToValidateHostname") || text.contains("unableToValidateCertificate") {
                 certificate?.explanationOfOtherName ?? PresentedCertificate.explanationOfUnknownName(spelling)
-            } else if text.contains("WRONG_VERSION_NUMBER") || text.contains("EOF during handshake") {
+            } else if hasNoTLSReply {
                 Self.mayNotSpeakTLS(spelling)
             } else if text.contains("PROTOCOL_VERSION") || text.contains("UNSUPPORTED_PROTOCOL") {
                 "it speaks only older versions of TLS than 1.2, or than ?tls=VERSION asks for; allow newer ones there (tls-protocols)"
@@ -58,7 +59,7 @@ extension NodeFault {
             } else {
                 Self.reason(inBoringSSL: text)
             }
-        self.init(.tls, "cannot be used over TLS: \(cause)")
+        self.init(.tls, "cannot be used over TLS: \(cause)", causes: hasNoTLSReply ? [.noTLSReply] : [])
     }
 
     /// Extracts the reason code from a BoringSSL message, where it stands between error numbers and a source path.

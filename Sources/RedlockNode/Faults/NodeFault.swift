@@ -3,6 +3,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     package let kind: Kind
     /// What happened and how to fix it, as the rest of a sentence that begins with the node's name.
     package let detail: String
+    /// What lies behind the fault, including the faults that `detail` quotes. Code tests these, and never the text.
+    package let causes: Set<Cause>
 
     package enum Kind: Hashable, Sendable {
         /// There is no connection: it was refused or timed out, the name cannot be resolved, or no attempt was made
@@ -28,16 +30,46 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case tooBusy
         /// The node client was closed.
         case closed
-        /// The server restarted recently and may have forgotten locks, so its votes are ignored.
+        /// The server is in a quarantine or a pause, so its votes are ignored.
         case quarantined
         /// The server is unsuitable as a node: it is a replica or a Sentinel, or it is listed twice.
         case unfit
     }
 
-    package init(_ kind: Kind, _ detail: String) {
+    /// A reason for a fault that its `Kind` does not show, and that has a remedy of its own.
+    package enum Cause: Hashable, Sendable {
+        /// A server has sent nothing for too long. Every `stalled` and `timedOut` fault has this cause.
+        case silence
+        /// A DNS query is still running.
+        case slowLookup
+        /// No majority of the witnesses names one primary.
+        case noKnownPrimary
+        /// The server has ended the TLS handshake without speaking TLS.
+        case noTLSReply
+        /// The server's password is missing or wrong.
+        case login
+        case protectedMode
+        /// The server has `maxclients` connections.
+        case clientLimit
+        /// The server has fewer replicas than `min-replicas-to-write`.
+        case tooFewReplicas
+        /// The server does not know a command, because of `rename-command`.
+        case renamedCommand
+    }
+
+    package init(_ kind: Kind, _ detail: String, causes: Set<Cause> = []) {
         self.kind = kind
         self.detail = detail
+        self.causes = kind == .stalled || kind == .timedOut ? causes.union([.silence]) : causes
     }
+
+    /// The same fault in other words, which usually quote `detail`.
+    package func reworded(_ detail: String) -> NodeFault { NodeFault(kind, detail, causes: causes) }
+
+    /// Leaves out the causes, because the detail says the same in words.
+    package static func == (a: NodeFault, b: NodeFault) -> Bool { a.kind == b.kind && a.detail == b.detail }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(detail) }
 
     static let tooBusy = NodeFault(.tooBusy, "is not connected yet, because this machine is too busy")
 
@@ -91,7 +123,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Classifies an error reply of the server, and adds the remedy in the `spelling` of the server's URL.
-    package init(errorReply text: String, of spelling: URLSpelling = .plain) {
+    package init(errorReply text: String, of spelling: URLSpelling) {
         let shown = Self.safe(text)
         switch Self.code(of: text) {
         case "LOADING": self.init(.notServing, "is still loading its data (\(shown)); it votes when that is done")
@@ -102,29 +134,29 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "NOREPLICAS" where spelling.failsOver:
             self.init(
                 .notServing,
-                "refuses writes because too few replicas follow it (\(shown)); start a replica, or lower min-replicas-to-write on all servers"
-            )
+                "refuses writes because too few replicas follow it (\(shown)); start a replica, or lower min-replicas-to-write on all servers",
+                causes: [.tooFewReplicas])
         case "NOREPLICAS":
             self.init(
                 .notServing,
-                "refuses writes because too few replicas follow it (\(shown)); CONFIG SET min-replicas-to-write 0, and write the same to redis.conf"
-            )
+                "refuses writes because too few replicas follow it (\(shown)); CONFIG SET min-replicas-to-write 0, and write the same to redis.conf",
+                causes: [.tooFewReplicas])
         case "BUSY": self.init(.notServing, "is busy running a script (\(shown))")
-        case "NOAUTH": self.init(.denied, "requires a password (\(shown)); \(spelling.addPassword)")
+        case "NOAUTH": self.init(.denied, "requires a password (\(shown)); \(spelling.addPassword)", causes: [.login])
         case "WRONGPASS": self.init(refusedLogin: text, of: spelling)
         case "NOPERM":
             self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
-        // A command inside a script was denied. The first wording is that of Redis 7, the second that of earlier
-        // versions.
+        // A command inside a script was denied. The first wording is that of Redis 7, the second that of 6.2.
         case _ where text.hasPrefix("ERR ACL failure in script") || text.contains("executing the script can't"):
             self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
         case "DENIED" where spelling.isOneOfSeveral:
             self.init(
-                .denied, "is in protected mode (\(shown)); give its default user a password (requirepass), and \(spelling.addPassword)")
+                .denied, "is in protected mode (\(shown)); give its default user a password (requirepass), and \(spelling.addPassword)",
+                causes: [.protectedMode])
         case "DENIED":
-            self.init(.denied, "is in protected mode (\(shown)); give its default user a password (requirepass)")
+            self.init(.denied, "is in protected mode (\(shown)); give its default user a password (requirepass)", causes: [.protectedMode])
         case "ERR" where text.hasPrefix("ERR max number of clients"):
-            self.init(.notServing, "has reached its limit of clients (\(shown)); raise maxclients")
+            self.init(.notServing, "has reached its limit of clients (\(shown)); raise maxclients", causes: [.clientLimit])
         // Redis 7 words the errors of scripts differently, and 6.2 knows every option that the scripts use.
         case "ERR" where text.hasPrefix("ERR Error running script") && shown.contains("ERR syntax error"):
             self.init(
@@ -155,8 +187,9 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// The fault for an error reply to `AUTH`. It names the setting to change if the URL has more than one login.
     init(refusedLogin text: String, of spelling: URLSpelling) {
+        let hasNoPassword = text.contains("without any password configured")
         let remedy =
-            if text.contains("without any password configured") {
+            if hasNoPassword {
                 "; it has no password, so remove \(spelling.login)"
             } else if spelling.role == .sentinel {
                 "; correct \(spelling.login), and for an ACL user, sentinel_username"
@@ -165,6 +198,6 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
             } else {
                 ""
             }
-        self.init(.denied, "does not accept this user and password (\(Self.safe(text)))\(remedy)")
+        self.init(.denied, "does not accept this user and password (\(Self.safe(text)))\(remedy)", causes: hasNoPassword ? [] : [.login])
     }
 }

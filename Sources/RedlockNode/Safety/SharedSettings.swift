@@ -5,8 +5,7 @@ package import RedlockCore
 /// Each client appends them to its name in `CLIENT LIST`, where other clients and the command can compare them:
 /// `billing;ttl60000;drift10000;nodes5-9f31c2;prefix0b1c2d;quarantine1`.
 package struct SharedSettings: Hashable, Sendable {
-    /// How many fields a client appends to its name in `CLIENT LIST` to announce the settings that all clients must
-    /// share.
+    /// How many fields a client appends to its name.
     private static let fieldCount = 5
     /// How many hexadecimal digits the short hashes of the node list and of the key prefix have.
     private static let digestDigits = 6
@@ -102,7 +101,7 @@ package struct SharedSettings: Hashable, Sendable {
             found.append(Difference("driftFactor is \(Double(drift) / 1_000_000), not \(Double(others.drift) / 1_000_000)"))
         }
         if nodeCount != others.nodeCount {
-            found.append(Difference("it knows \(nodeCount) nodes, not \(others.nodeCount)"))
+            found.append(Difference("it knows \(nodeCount) \(nodeCount == 1 ? "node" : "nodes"), not \(others.nodeCount)"))
         } else if nodes != others.nodes {
             found.append(Difference("it knows other nodes, or the same ones by other names", isCertain: false))
         }

@@ -29,8 +29,7 @@ extension NodeClient {
     var quarantineFault: NodeFault? {
         guard let fault = quarantine.fault(at: environment.now()) else { return nil }
         guard termKeeper?.suspectsRival == true else { return fault }
-        return NodeFault(
-            fault.kind,
+        return fault.reworded(
             "\(fault.detail); or another client reaches the same server through another URL, so give all with this prefix the same one")
     }
 

@@ -43,16 +43,14 @@ struct ACLProbe: Sendable {
         }
     }
 
-    /// The commands that test the user's ACL permissions, in the order in which they are sent. The last ones delete
-    /// the keys that the first ones wrote.
+    /// The commands in the order in which they are sent. The last ones delete the keys that the first ones wrote.
     private(set) var attempts: [Attempt] = []
 
-    /// The ACL rule that allows the pub/sub channels on which nodes tell waiting clients that a lock was handed to
-    /// them.
+    /// The ACL rule that allows the channels of handovers.
     static let channels = "&\(LockKey.handoverChannelPrefix)*"
 
-    /// Tests whether the ACL allows SUBSCRIBE, by which waiting clients learn that a lock was handed to them. The
-    /// test needs a dedicated connection, which is useless for other commands afterwards.
+    /// Tests whether the ACL allows SUBSCRIBE. This needs a connection of its own, which is useless for other commands
+    /// afterwards.
     static let listening = ACLProbe(attempts: [
         Attempt(.waiting, ["SUBSCRIBE", "\(LockKey.handoverChannelPrefix)doctor.listens"], channels)
     ])
@@ -143,7 +141,7 @@ struct ACLProbe: Sendable {
     }
 
     /// Interprets the replies to ``attempts``: the missing permissions, and any other reason why a write was refused.
-    func read(_ replies: [RESPValue]) -> (missing: [ACLPermission], writeFault: NodeFault?) {
+    func read(_ replies: [RESPValue], of spelling: URLSpelling) -> (missing: [ACLPermission], writeFault: NodeFault?) {
         var missing: [ACLPermission] = []
         var writeFault: NodeFault?
         for (attempt, reply) in zip(attempts, replies) {
@@ -165,7 +163,7 @@ struct ACLProbe: Sendable {
             {
                 // A server without IFEQ (a syntax error) fails the client's handshake, and missing permissions are
                 // reported above. Both are more informative than a write fault.
-                let fault = NodeFault(errorReply: text)
+                let fault = NodeFault(errorReply: text, of: spelling)
                 if fault.kind != .denied { writeFault = fault }
             }
         }

@@ -29,7 +29,7 @@ extension Diagnosis {
             }
             // Sentinels and Cluster nodes are reported by the mode check.
             if server.mode == "standalone", let refusal = node.refusal {
-                return Finding(.role, .error, refusal.detail, Self.remedy(of: refusal))
+                return Finding(.role, .error, refusal.detail, Self.serverRemedy(of: refusal, on: node))
             }
             if server.wasReplica, !server.isAdmitted {
                 return Finding(
@@ -179,7 +179,7 @@ extension Diagnosis {
         checkEachNode(.writes, otherwise: "all nodes accepted and deleted a test key") { node in
             // A server that cannot be a node at all is reported by the role check or the mode check.
             guard let fault = node.writeFault, node.refusal == nil else { return nil }
-            return Finding(.writes, .error, fault.detail, Self.remedy(of: fault))
+            return Finding(.writes, .error, fault.detail, Self.serverRemedy(of: fault, on: node))
         }
     }
 

@@ -31,28 +31,28 @@ extension Diagnosis {
         }
     }
 
-    /// The remedy that the doctor prints below a node's fault.
-    static func remedy(of fault: NodeFault) -> String {
+    /// The remedy that the doctor prints below a fault of a node's server.
+    static func serverRemedy(of fault: NodeFault, on node: NodeFacts) -> String {
         let checkProcess = "check its process: it may be frozen, swapping or busy with a slow command"
         let raiseClientLimit = "end some of its clients, then \(configRemedy("maxclients 10000"))"
-        let hints = [
-            ("no known primary", "fix the hosts named above, or wait for the failover to end; then run doctor again"),
-            ("protected mode", "on its own machine, \(configRemedy("requirepass PASSWORD")); then \(loginRemedy)"),
-            ("password", loginRemedy), ("NOREPLICAS", configRemedy("min-replicas-to-write 0")),
-            ("rename-command", "remove these lines from redis.conf, and restart it"),
-            ("limit of clients", raiseClientLimit),
-            ("it is frozen", checkProcess),
+        let allowWrites = configRemedy("min-replicas-to-write 0")
+        // A fault that quotes others can have several causes. The first one in this list decides.
+        let remedies: [(cause: NodeFault.Cause, text: String)] = [
+            (.noKnownPrimary, "fix the hosts named above, or wait for the failover to end; then run doctor again"),
+            (.protectedMode, "on its own machine, \(configRemedy("requirepass PASSWORD")); then \(loginRemedy)"),
+            (.login, loginRemedy),
+            (.tooFewReplicas, node.failover == nil ? allowWrites : "start a replica; or, to lock without one, \(allowWrites)"),
+            (.renamedCommand, "remove these lines from redis.conf, and restart it"),
+            (.clientLimit, raiseClientLimit),
+            (.silence, checkProcess),
             // A server at its client limit sends that error in plain text, before the TLS handshake.
-            (
-                "seem to speak TLS on this port (write redis://",
-                "write redis:// if it has no TLS; otherwise it has too many clients: \(raiseClientLimit)"
-            ),
+            (.noTLSReply, "write redis:// if it has no TLS; otherwise it has too many clients: \(raiseClientLimit)"),
         ]
-        if let hint = hints.first(where: { fault.detail.contains($0.0) }) { return hint.1 }
+        if let remedy = remedies.first(where: { fault.causes.contains($0.cause) }) { return remedy.text }
         return switch fault.kind {
         case .protocolViolation: "correct the URL, because another program listens there"
         case .denied, .cannotSubscribe, .notServing, .tls, .unfit: "fix the error shown above, then run doctor again"
-        case .notConnected where fault.detail.contains("does not answer"), .stalled, .timedOut: checkProcess
+        case .stalled, .timedOut: checkProcess
         case .tooBusy: "run doctor again when this machine has less to do"
         case .notConnected, .closed, .overloaded, .quarantined: "start the server, or correct its URL"
         }
@@ -124,8 +124,8 @@ extension Diagnosis {
             unless: problems)
     }
 
-    /// How the settings given to `redlock doctor` differ from those of the clients that are connected to the nodes.
-    /// If they differ, the doctor may be examining other locks than those that the clients use.
+    /// How the doctor's settings differ from those of the connected clients. If they do, it may be examining other
+    /// locks than theirs.
     private func differences(from comparison: ClientSettingsComparison) -> [String] {
         let own = deployment.sharedSettings
         guard let majority = comparison.majority[own.prefix] else {

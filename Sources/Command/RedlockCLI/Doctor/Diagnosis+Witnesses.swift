@@ -55,14 +55,16 @@ extension Diagnosis {
     /// The remedy for a node that clients cannot use. If its URL lists witnesses, their answers show whether they or the
     /// primary are at fault.
     static func remedy(of fault: NodeFault, on node: NodeFacts) -> String {
-        guard let failover = node.failover, !failover.witnesses.answers.isEmpty, fault.kind != .tooBusy else { return remedy(of: fault) }
+        guard let failover = node.failover, !failover.witnesses.answers.isEmpty, fault.kind != .tooBusy else {
+            return serverRemedy(of: fault, on: node)
+        }
         let advice = WitnessAdvice(for: failover)
         guard let primary = failover.witnesses.primary else { return advice.agreement }
         switch fault.kind {
         case .notConnected where node.server == nil, .protocolViolation: return advice.reaching(primary)
         // The fault's own advice knows the URL's scheme.
         case .notConnected, .tls: return "fix the error shown above, then run doctor again"
-        default: return remedy(of: fault)
+        default: return serverRemedy(of: fault, on: node)
         }
     }
 }

@@ -49,8 +49,7 @@ struct NodeFacts: Sendable {
         var requiresFullCoverage: Bool?
     }
 
-    /// The result of scanning a node for keys under the key prefix that never expire: `count` such keys among
-    /// `seen` scanned keys.
+    /// The result of a scan under the key prefix: `count` keys that never expire, among `seen` keys.
     struct Leftovers: Sendable {
         var seen = 0
         var isComplete = false
@@ -160,11 +159,10 @@ struct NodeFactCollector: Sendable {
         let probe = ACLProbe.listening
         let replies = try await node.replies(to: [["INFO", "server"].asBytes] + probe.attempts.map(\.arguments))
         return SubscriptionFacts(
-            runID: ServerInfo(replies[0].text ?? "")["run_id"], missing: probe.read(Array(replies.dropFirst())).missing)
+            runID: ServerInfo(replies[0].text ?? "")["run_id"], missing: probe.read(Array(replies.dropFirst()), of: node.spelling).missing)
     }
 
-    /// Merges what `redlock doctor` learned about one node from its three connections: the examination of the
-    /// server, a client's full handshake, and the test of SUBSCRIBE.
+    /// Merges the results of the three connections to one node.
     private func merge(
         _ examination: Result<NodeFacts, NodeFault>, handshake: Result<NodeVotingStatus, NodeFault>,
         subscription: SubscriptionFacts?, endpoint: NodeEndpoint
@@ -199,7 +197,8 @@ struct NodeFactCollector: Sendable {
             let probe = ACLProbe(
                 prefix: deployment.prefix, database: endpoint.database, usesScripts: deployment.usesScripts,
                 discovery: endpoint.failover?.discovery)
-            (facts.missing, facts.writeFault) = probe.read(try await node.replies(to: probe.attempts.map(\.arguments)))
+            let replies = try await node.replies(to: probe.attempts.map(\.arguments))
+            (facts.missing, facts.writeFault) = probe.read(replies, of: node.spelling)
             try await readRoundTrips(node, &facts, until: end)
             try await readLeftovers(node, &facts, until: end)
             // CLIENT LIST comes last: it can be slow with thousands of clients, and the other facts matter more.
@@ -214,7 +213,7 @@ struct NodeFactCollector: Sendable {
         if let text = replies[0].text {
             let info = ServerInfo(text)
             facts.server = try ServerIdentity(info, readAt: BootClock.now())
-            facts.server?.spelling = node.link.endpoint.spelling
+            facts.server?.spelling = node.spelling
             if let used = info["used_memory"].flatMap({ Int64($0) }) {
                 facts.memory = (used, info["maxmemory"].flatMap { Int64($0) } ?? 0)
             }
@@ -246,11 +245,10 @@ struct NodeFactCollector: Sendable {
             // Leave half of the remaining time for the later steps.
             if !facts.roundTrips.isEmpty, BootClock.now() + (end - began) / 2 > end { break }
             let sent = BootClock.now()
-            let reply = try await node.replies(to: [["TIME"].asBytes])[0].items?.compactMap(\.number) ?? []
+            let reply = try await node.replies(to: [["TIME"].asBytes])[0]
             let now = BootClock.now()
             facts.roundTrips.append(now - sent)
-            guard reply.count == 2 else { continue }
-            let time = Nanoseconds.seconds(reply[0]) + Nanoseconds(1000) * reply[1]
+            guard let time = reply.serverTime else { continue }
             facts.clock = time - (sent + (now - sent) / 2 - Instant(nanoseconds: 0))
             facts.clockStep = stepDetector.observe(time, askedAt: sent, answeredAt: now) ?? facts.clockStep
         }

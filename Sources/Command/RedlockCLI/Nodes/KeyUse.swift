@@ -66,7 +66,7 @@ extension KeyUse {
                 return KeyUse(
                     key: key, value: value, ttlMs: ttlMs, prefix: deployment.prefix, longestLock: deployment.longestLock)
             case .error(let text) where !text.hasPrefix("WRONGTYPE") && key.starts(with: deployment.prefix.utf8):
-                throw NodeFault(errorReply: text)
+                throw NodeFault(errorReply: text, of: node.spelling)
             default: return .other
             }
         }

@@ -29,8 +29,8 @@ enum LockRemoval {
     /// Force-releases a lock: deletes on each node the value that the operator was shown, unless it has changed
     /// since.
     ///
-    /// It also writes a key that records the forced release, which keeps the holder from restoring the lock, and
-    /// raises the fencing counters to at least `fence`, if that is given.
+    /// The script also stores a marker that keeps the holder from restoring the lock, and raises the fencing counters
+    /// to at least `fence`, if that is given.
     static func forceRelease(
         _ key: LockKey, seen before: [LockSnapshot], raising fence: UInt64?, _ deployment: Deployment
     ) async -> [Outcome] {
@@ -60,7 +60,7 @@ enum LockRemoval {
             let seen = try await LockSnapshot.read([key.name].asBytes, .clients, from: node)[0]
             switch try await node.replies(to: [command(node.id.index, seen)])[0] {
             case .integer(1): return Outcome(state: seen.state, isReleased: true)
-            case .error(let text): throw NodeFault(errorReply: text)
+            case .error(let text): throw NodeFault(errorReply: text, of: node.spelling)
             default:
                 return Outcome(state: try await LockSnapshot.read([key.name].asBytes, .clients, from: node)[0].state)
             }

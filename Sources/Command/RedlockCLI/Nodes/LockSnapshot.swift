@@ -14,8 +14,7 @@ struct LockSnapshot: Sendable, Hashable {
     /// The length of the wait queue and the number of sharing clients. Set only for ``Detail/counts``.
     var waitingCount = 0
     var sharingCount = 0
-    /// The remaining restart quarantine of the node, during which it may have forgotten the lock. Nil if its vote
-    /// counts.
+    /// The node's remaining quarantine or pause, during which it may have forgotten the lock. Nil if its vote counts.
     var quarantine: Duration?
     /// Whether that quarantine is the pause of a node that fails over.
     var isPaused = false
@@ -51,8 +50,8 @@ struct LockSnapshot: Sendable, Hashable {
 }
 
 extension NodeResponse {
-    /// What this node stores for one lock, picked from the node's response by `find`, together with the node's
-    /// remaining quarantine. If the query failed, the snapshot says that the node is unavailable.
+    /// What this node stores for one lock, picked from the response by `find`. If the query failed, the snapshot says
+    /// that the node is unavailable.
     func snapshot(_ find: (Value) -> LockSnapshot) -> LockSnapshot {
         switch vote {
         case .success(let value):
@@ -98,10 +97,10 @@ extension LockSnapshot {
             let batch = keys[snapshots.count..<min(snapshots.count + batchSize, keys.count)]
             let commandsByLock = batch.map { commands(about: $0, detail) }
             let replies = try await node.replies(to: [["TIME"].asBytes] + commandsByLock.joined())
-            let now = replies[0].items?.first?.number ?? 0
+            let now = replies[0].serverTime?.wholeMilliseconds ?? 0
             for (index, own) in commandsByLock.enumerated() {
                 let start = 1 + index * own.count
-                snapshots.append(try LockSnapshot(Array(replies[start..<start + own.count]), detail, now: now * 1000))
+                snapshots.append(try LockSnapshot(Array(replies[start..<start + own.count]), detail, now: now, spelling: node.spelling))
             }
         }
         return snapshots
@@ -116,7 +115,7 @@ extension LockSnapshot {
         static let lastByte = Array("\(LockValue.byteLimit)".utf8)
     }
 
-    /// The commands that read one lock, beginning with its value and its ttl. ``init(_:_:now:)`` depends on their order.
+    /// The commands that read one lock, beginning with its value and its ttl. ``init(_:_:now:spelling:)`` depends on their order.
     static func commands(about key: [UInt8], _ detail: Detail) -> [[[UInt8]]] {
         func command(_ command: String, _ prefix: StaticString = "", _ arguments: String...) -> [[UInt8]] {
             [Array(command.utf8), Array("\(prefix)".utf8) + key] + arguments.asBytes
@@ -141,9 +140,9 @@ extension LockSnapshot {
     /// Parses the replies to the commands of `commands(about:_:)`.
     ///
     /// - Parameter now: the node's clock, in milliseconds.
-    init(_ replies: [RESPValue], _ detail: Detail, now: Int64) throws(NodeFault) {
+    init(_ replies: [RESPValue], _ detail: Detail, now: Int64, spelling: URLSpelling) throws(NodeFault) {
         for case .error(let text) in replies.prefix(2) where !text.hasPrefix("WRONGTYPE") {
-            throw NodeFault(errorReply: text)
+            throw NodeFault(errorReply: text, of: spelling)
         }
         switch (replies[0], replies[1]) {
         // The key can expire between reading its value and its ttl.

@@ -92,14 +92,13 @@ final class Connections<Client: Sendable>: Sendable {
             do throws(NodeFault) { return try await link.waitUntilUp() } catch {
                 let spent = BootClock.now() - began
                 // `redlock run` would also wait for a slow DNS lookup.
-                // The name may be that of a witness or of its primary, whose fault is quoted in the node's.
-                let isSlowLookup = error.detail.contains(NodeFault.slowLookup.detail)
+                let isSlowLookup = error.causes.contains(.slowLookup)
                 if isSlowLookup, spent < Nanoseconds(deployment.timeout ?? .seconds(10)) { continue }
                 // One silent witness makes a lookup last until the timeout, even if it fails because the others refuse.
                 let isRefused = error.isRefusal || error.kind == .tls
                 let isTimeout = spent >= deployment.queryTimeout && !isSlowLookup && !isRefused
                 throw isTimeout
-                    ? NodeFault(error.kind, "\(error.detail)\(ConnectedNode.remedy(after: deployment.queryTimeout))")
+                    ? error.reworded("\(error.detail)\(ConnectedNode.remedy(after: deployment.queryTimeout))")
                     : error
             }
         }

@@ -29,6 +29,8 @@ struct ConnectedNode: Sendable {
     /// The timeout for each request.
     let timeout: Nanoseconds
 
+    var spelling: URLSpelling { link.endpoint.spelling }
+
     /// Sends the commands in one pipeline. Error replies are returned, not thrown.
     func replies(to commands: [[[UInt8]]]) async throws(NodeFault) -> [RESPValue] {
         do { return try await link.commands(commands, timeout: timeout) } catch  where error.kind == .timedOut {
@@ -50,9 +52,10 @@ struct ConnectedNode: Sendable {
         // A renamed command is treated like a missing ACL permission, because locking works without it.
         if text.hasPrefix("ERR unknown command") {
             throw NodeFault(
-                .denied, "does not know \(command[0]); remove its rename-command from redis.conf, and restart it")
+                .denied, "does not know \(command[0]); remove its rename-command from redis.conf, and restart it", causes: [.renamedCommand]
+            )
         }
-        throw NodeFault(errorReply: text, of: link.endpoint.spelling)
+        throw NodeFault(errorReply: text, of: spelling)
     }
 
     /// Measures one round trip. It sends TIME instead of PING, because the library's ACL must allow TIME anyway.

@@ -21,7 +21,7 @@ struct ProbeLock {
     /// Acquires and releases the test lock on one node, and throws the first error that the node replies.
     func take(on node: ConnectedNode) async throws(NodeFault) {
         for case .error(let text) in try await node.replies(to: commands.map(\.asBytes)) {
-            throw NodeFault(errorReply: text)
+            throw NodeFault(errorReply: text, of: node.spelling)
         }
     }
 

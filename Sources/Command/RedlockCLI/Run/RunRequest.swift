@@ -34,8 +34,8 @@ struct RunRequest: Sendable {
             ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"]?.split(separator: "\n").map(String.init) ?? []
         return !command.resources.filter(outer.contains).isEmpty
     }
-    /// Whether `redlock run` prints who holds the lock when it has waited long. Background runs normally do not,
-    /// because a thousand of them would query the nodes for a message that nobody reads.
+    /// Whether a long wait prints who holds the lock. Background runs normally do not, because a thousand of them would
+    /// query the nodes for a message that nobody reads.
     var explainsWait: Bool { isNested || !command.quiet && isatty(STDERR_FILENO) == 1 }
 
     /// Whether to wait for the end of a pause however long it is, because the user has set no limit for outages.
@@ -70,7 +70,7 @@ struct RunRequest: Sendable {
     private func failure(_ error: RedlockError) -> CommandFailure {
         let nodes = error.nodes.filter { $0.outcome != .granted && $0.reason != nil }
         var messages = [error.message] + nodes.map { "  \($0)" }
-        if nodes.contains(where: { $0.reason?.contains("not answer") == true }) {
+        if nodes.contains(where: \.isSilent) {
             messages.append("--wait-for-nodes 1m outlasts a longer stall, and --timeout 3s suits nodes that are far away")
         }
         return CommandFailure(
@@ -116,7 +116,7 @@ struct RunRequest: Sendable {
     /// - Parameter error: the client's `contended` error, if the call throws one.
     private func refusal(_ error: RedlockError?) async -> CommandFailure {
         // Another program's key would block the job for ever, so `--quiet` must not hide it.
-        if command.quiet, let error, error.isCausedByForeignKey {
+        if command.quiet, let error, error.cause == .foreignKey {
             return CommandFailure(command.statusIfHeld, error.message)
         }
         if command.quiet { return CommandFailure(command.statusIfHeld) }

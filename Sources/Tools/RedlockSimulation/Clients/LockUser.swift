@@ -263,7 +263,7 @@ extension LockUser {
     /// Records a refusal. It is `busy`, and no node's fault, if requests of the same client took up the whole waiting
     /// time.
     func refuse(_ id: Int, because error: RedlockError) {
-        note(.refused(error.message.contains("not asked for in time") ? "busy" : "\(error.code)"), id)
+        note(.refused(error.cause == .overload ? "busy" : "\(error.code)"), id)
     }
 
     package func begin(_ lease: Lease, _ id: Int, on resource: String? = nil) -> Holding {
