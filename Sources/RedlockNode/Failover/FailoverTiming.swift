@@ -32,7 +32,7 @@ package struct FailoverTiming: Sendable {
         longestDelay = delay + drift.drift(over: delay)
     }
 
-    /// How often a client reads the term marker, the key in which clients record a failover node's current primary.
+    /// How often a client reads the `TermMarker`.
     var pollInterval: Nanoseconds { lookupValidity / 5 }
 
     /// How old the latest lookup of a node's primary may get before the client repeats it. This is well before the

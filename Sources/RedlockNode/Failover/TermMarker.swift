@@ -24,8 +24,8 @@ package struct Term: Hashable, Sendable {
 /// server's term.
 package struct TermMarker: Hashable, Sendable {
     package let term: Term
-    /// When a client first found this server as the primary, by the server's clock. The primary's quarantine is
-    /// counted from this time. Zero if an operator has ended the quarantine with `redlock admit`.
+    /// When a client first found this server as the primary, by the server's clock. The pause is counted from this time.
+    /// Zero if an operator has ended the pause with `redlock admit`.
     package let since: Nanoseconds
     /// A server time shortly before any client last began a lookup that confirmed this primary. Other clients can
     /// rely on that lookup instead of making their own (rule F1b).
@@ -41,8 +41,7 @@ package struct TermMarker: Hashable, Sendable {
         self.isFirst = isFirst
     }
 
-    /// Parses the value of the key that records a failover node's current primary; nil if the text has another
-    /// format.
+    /// Parses a stored marker; nil if the text has another format.
     package init?(_ text: String) {
         let words = text.split(separator: " ", omittingEmptySubsequences: false)
         // Only what `recordSource` takes for a marker is one. `Int64` alone would read `-0` as an admission.
@@ -56,8 +55,7 @@ package struct TermMarker: Hashable, Sendable {
 
     private static let microsecond = Nanoseconds(1_000)
 
-    /// The name of the key that records a failover node's current primary. It contains the key prefix, so that it
-    /// is in the locks' hash slot in a Cluster.
+    /// The name of the marker's key. It contains the key prefix, so that it is in the locks' hash slot in a Cluster.
     package static func key(prefix: String) -> String { "\(LockKey.admittedName):\(prefix)" }
 
     /// The hash slot of the marker, which is that of the locks.

@@ -12,8 +12,7 @@ import RedlockCore
 // second 0. A replica is promoted at second 3, and client B writes the marker. A's votes stop counting at second 5, and
 // its last lease ends by second 65. B gets its first lock at second 68.
 
-/// The value of the term marker (the key that records a failover node's current primary), together with the
-/// server's time, which was read directly afterwards on the same connection.
+/// A `TermMarker` and the server's time, which was read directly afterwards on the same connection.
 struct TermReading {
     var marker: TermMarker
     var serverTime: Nanoseconds
@@ -23,38 +22,31 @@ struct TermReading {
 
 /// The times, on the client's clock, between which the votes of a node that fails over count.
 struct VotingWindow: Equatable {
-    /// The instant from which a failover node's grants count: it applies to requests for new locks that are sent
-    /// then or later (rule F3).
+    /// Grants count if their requests were sent at this instant or later (F3).
     var votesFrom: Instant
-    /// If the failover node is the only node, its votes on extensions count for requests that are sent at this
-    /// instant or later (rule F5).
+    /// On the only node, votes on extensions count if their requests were sent at this instant or later (F5).
     var extensionsFrom: Instant
-    /// When the latest confirmation of the server as the node's primary expires. Its votes count only if they are
-    /// read before this instant (rule F1).
+    /// When the latest lookup expires. Votes count only if they are read before this instant (F1).
     var countsUntil: Instant
 }
 
-/// Computes the time span in which a failover node's votes count on one connection (`VotingWindow`). Its inputs
-/// are this client's lookups of the primary, and the term marker, the key in which all clients record theirs. A
-/// pure value.
+/// Computes the `VotingWindow` of one connection, from this client's lookups and from the `TermMarker`. A pure value.
 struct TermTracker {
     private let timing: FailoverTiming
-    /// The latest value of the term marker (the key that records the node's current primary) that names the
-    /// connected server.
+    /// The latest marker that names the connected server.
     private(set) var marker: TermMarker
     private(set) var window: VotingWindow
-    /// The server's time when the client last read the term marker key. It precedes the start of any later lookup
-    /// of the primary, so it can safely be recorded as that lookup's time.
+    /// The server's time in the latest `TermReading`. It precedes the start of any later lookup, so it can safely be
+    /// recorded as that lookup's time.
     private(set) var serverTime: Nanoseconds
-    /// Until this instant the server's clock is distrusted, because it was stepped. Meanwhile its timestamps
-    /// neither shorten the primary's current quarantine nor let its votes count for longer.
+    /// Until this instant the server's clock is distrusted, because it was stepped. Meanwhile its timestamps neither
+    /// shorten the pause nor let votes count for longer.
     private var distrustsClockUntil = Instant.distantPast
     /// Whether the current pause began in the middle of its term, as it does after `FLUSHALL` has deleted the marker. Other
     /// clients may then have got the locks whose keys were deleted with it (rule F5b).
     private(set) var isPauseRepeated = false
 
-    /// Begins to track when a primary's votes count, after a lookup has found that server and recorded it in the
-    /// term marker key.
+    /// Begins to track a term that a lookup has found and recorded in the marker.
     ///
     /// - Parameter previous: the tracker of the client's previous connection to this node.
     init(_ timing: FailoverTiming, reading: TermReading, lookupStartedAt: Instant, after previous: TermTracker? = nil) {
@@ -66,21 +58,20 @@ struct TermTracker {
         recordLookup(of: marker.term, startedAt: lookupStartedAt)
     }
 
-    /// Records that a lookup has confirmed the primary `term`, so that its votes count for longer. Does nothing if
-    /// the term marker key, as last read, names a different primary.
+    /// Records that a lookup has confirmed `term`, so that its votes count for longer. Does nothing if `marker` names
+    /// another term.
     mutating func recordLookup(of term: Term, startedAt: Instant) {
         guard term == marker.term else { return }
         window.countsUntil = max(window.countsUntil, startedAt + timing.lookupValidity)
     }
 
-    /// Whether a record of the node's current primary, which another client may have written, has the run id and
-    /// the replication id of the connected server.
+    /// Whether a marker, which another client may have written, has the run id and the replication id of the connected
+    /// server.
     func describesServer(_ other: TermMarker) -> Bool {
         other.term.runID == marker.term.runID && other.term.replicationID == marker.term.replicationID
     }
 
-    /// Updates the time span in which the primary's votes count, from a newly read term marker (the key that
-    /// records the current primary). The marker must name the connected server.
+    /// Updates the `VotingWindow` from a new marker, which must name the connected server.
     ///
     /// - Returns: whether the marker has another epoch or start time than before. Votes that were requested earlier
     ///   must then not count.
@@ -134,8 +125,8 @@ struct TermTracker {
         return pauseAge > reading.answeredAt - lastConfirmedAt + timing.longestDelay
     }
 
-    /// Records that the server's clock was stepped, so that for a while it cannot be compared with the timestamps
-    /// that clients have stored on the server.
+    /// Records that the server's clock was stepped, so that for a while it cannot be compared with the times in the
+    /// marker.
     mutating func recordClockStep(at now: Instant) {
         distrustsClockUntil = now + timing.clientTime(forServerTime: timing.pause)
     }
@@ -143,8 +134,7 @@ struct TermTracker {
     /// Whether this client should look up the node's primary again, because no client has confirmed it recently.
     func needsLookup(at now: Instant) -> Bool { now >= window.countsUntil - timing.lookupValidity + timing.refreshAge }
 
-    /// Lets the primary's votes count for longer if any client has confirmed it recently, according to the lookup
-    /// time that clients store on the server (rule F1b).
+    /// Lets votes count for longer if the marker shows a recent lookup by any client (F1b).
     private mutating func recordSharedLookup(in reading: TermReading) {
         let age = reading.serverTime - marker.lookedUp
         guard age >= .zero else { return }
@@ -152,8 +142,8 @@ struct TermTracker {
         recordLookup(of: marker.term, startedAt: lookupStartedAt)
     }
 
-    /// Computes when a primary's quarantine ends, from its recorded start and the server's current time. No vote
-    /// counts in the returned `VotingWindow` until a lookup that confirms the primary is added to it.
+    /// Computes when the pause ends, from its recorded start and the server's time. No vote counts in the returned window
+    /// until a lookup is added to it.
     private static func pause(in reading: TermReading, _ timing: FailoverTiming) -> VotingWindow {
         func end(of span: Nanoseconds) -> Instant {
             let remaining = reading.marker.since + span - reading.serverTime

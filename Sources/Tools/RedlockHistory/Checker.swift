@@ -99,7 +99,7 @@ package struct Judgement: Hashable, Sendable {
     package static func checkers(without missing: Set<Need> = [], margin: Nanoseconds = .zero) -> [Checker] {
         let all: [Checker] = [
             .mutualExclusion, .continuity, .fencing, .foreignRelease, .lossTold(margin: margin), .orphans, .resource, .entry, .removal,
-            .flushTold, .steadiness, .ties, .shutdown, .line, .liveness, .contention, .reachability, .punctuality, .readiness,
+            .flushTold, .steadiness, .ties, .shutdown, .queueOrder, .liveness, .contention, .reachability, .punctuality, .readiness,
         ]
         return all.filter { $0.needs.isDisjoint(with: missing) }
     }

@@ -78,12 +78,12 @@ extension Checker {
     }
 
     /// Waiters get a lock in the order of their requests, and soon after it is released.
-    static let line = Checker("served in order", isLiveness: true, needs: [.steps]) { search in
+    static let queueOrder = Checker("served in order", isLiveness: true, needs: [.steps]) { search in
         // How long a released lock may stay free while somebody waits for it.
         let pause = Nanoseconds.seconds(1)
         var resources: [Int: String] = [:]
         // By how much the order may differ from the time is the tolerance of the one behind.
-        var lines: [String: [(lease: Int, since: Instant, tolerance: Nanoseconds)]] = [:]
+        var queues: [String: [(lease: Int, since: Instant, tolerance: Nanoseconds)]] = [:]
         var holders: [String: Int] = [:]
         var freeSince: [String: Instant] = [:]
         // A call whose wait is over leaves the queue. It is refused a round trip later, or finds no holder and gets the lock
@@ -102,15 +102,15 @@ extension Checker {
             let id = operation.lease
             switch operation.what {
             case .acquire(let resource): resources[id] = resource
-            case .waits(let tolerance): lines[resources[id] ?? "", default: []].append((id, operation.at, tolerance))
+            case .waits(let tolerance): queues[resources[id] ?? "", default: []].append((id, operation.at, tolerance))
             case .granted:
                 let resource = resources[id] ?? ""
                 let free = freeSince.removeValue(forKey: resource)
                 holders[resource] = id
-                guard let line = lines[resource], let index = line.firstIndex(where: { $0.lease == id }) else { continue }
-                let own = line[index]
-                lines[resource]?.remove(at: index)
-                for other in line[..<index]
+                guard let queue = queues[resource], let index = queue.firstIndex(where: { $0.lease == id }) else { continue }
+                let own = queue[index]
+                queues[resource]?.remove(at: index)
+                for other in queue[..<index]
                 where own.since - other.since > own.tolerance && leftAt[other.lease] ?? .distantFuture > operation.at + own.tolerance {
                     let earlier = (own.since - other.since).milliseconds
                     search.found(
@@ -122,7 +122,7 @@ extension Checker {
                     search.found("\(resource) was free for \(time) ms while lease \(id) waited for it", in: operation)
                 }
             case .released where holders[resources[id] ?? ""] == id: freeSince[resources[id] ?? ""] = operation.at
-            case .refused: lines[resources[id] ?? ""]?.removeAll { $0.lease == id }
+            case .refused: queues[resources[id] ?? ""]?.removeAll { $0.lease == id }
             default: break
             }
         }
