@@ -60,7 +60,6 @@ final class ServerQuery: NodeLinkOwner {
         for command in commands {
             link.send(command) { [weak self] reply in self?.receive(reply, dnsQueryStartedAt: dnsQueryStartedAt) }
         }
-        link.send(["TIME"])
     }
 
     func linkIsDown() { finish(.failure(link.fault ?? NodeFault(.notConnected, "closed the connection"))) }
