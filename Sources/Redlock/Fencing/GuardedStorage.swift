@@ -102,7 +102,7 @@ actor GuardedStorage {
             return .notRun("the guarded Cluster \(endpoint) is moving hash slot \(slot) (\(shown)); try again after the migration")
         }
         // Redis 6.2 nests the code of an error inside a script. A replica stops the script at its first write.
-        let isNoPrimary = ["READONLY", "MASTERDOWN", "LOADING"].contains(code) || text.firstRange(of: ": -READONLY") != nil
+        let isNoPrimary = NodeFault.indicatesDemotion(text) || text.firstRange(of: ": -READONLY") != nil
         let isNoOwner = endpoint.isCluster && ["MOVED", "CLUSTERDOWN"].contains(code)
         guard isNoPrimary || isNoOwner else { return .answered(.error(text)) }
         await retire(connection)

@@ -3,11 +3,13 @@ package import RedlockCore
 
 /// A client for commands outside the lock protocol, which go through its `link`. It counts no votes, and writes nothing
 /// by itself. If the node fails over, each connection is made to the primary that a `PrimaryFollower` has just found.
+///
+/// The server may be a replica by then. That does no harm without votes, because a replica refuses each write by itself.
 package final class CommandClient: NodeLinkOwner, @unchecked Sendable {
     package let link: NodeLink
     private let follower: PrimaryFollower?
 
-    /// Makes a client that connects only to a primary, in a Cluster to the owner of `slot`.
+    /// Makes a client that identifies its server and selects the database. In a Cluster, it connects to the owner of `slot`.
     ///
     /// - Throws: if a certificate file of the endpoint cannot be used.
     package convenience init(
@@ -56,16 +58,6 @@ package final class CommandClient: NodeLinkOwner, @unchecked Sendable {
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void) {
         guard let follower else { return completion(.success(.ownAddress)) }
         follower.findPrimary(then: completion)
-    }
-
-    func prepare(_ connection: NodeConnection, then activate: @escaping () -> Void) {
-        do {
-            try follower?.completeLookup(withHandshakeOf: connection)
-        } catch {
-            connection.end(error)
-            return
-        }
-        activate()
     }
 
     func linkIsClosed() { follower?.cancel() }

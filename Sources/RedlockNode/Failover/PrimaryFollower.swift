@@ -62,12 +62,11 @@ final class PrimaryFollower {
     /// What `findPrimary` is waiting for; nil if it waits for no connection.
     var pendingFault: NodeFault? { connectLookup?.pendingFault }
 
-    /// Takes a new connection's handshake as the last step of its lookup. A `bare` handshake shows nothing, and passes.
+    /// Takes the `server` of a new connection's handshake as the last step of its lookup.
     ///
     /// - Throws: unless the server is the primary that was looked up, and that lookup is still valid.
-    func completeLookup(withHandshakeOf connection: NodeConnection) throws(NodeFault) {
-        guard let server = connection.server, let location = connection.location else { return }
-        try connection.lookupStart?.requireTimelyDNS(validity: timing.lookupValidity, at: access.environment.now())
+    func completeLookup(since start: LookupStart, with server: ServerIdentity, at location: PrimaryLocation) throws(NodeFault) {
+        try start.requireTimelyDNS(validity: timing.lookupValidity, at: access.environment.now())
         try check.requirePrimary(server, at: location)
     }
 

@@ -63,7 +63,7 @@ final class TermKeeper {
         let connection = session.connection
         guard let server = connection.server, let location = connection.location, let start = connection.lookupStart else { return }
         do {
-            try follower.completeLookup(withHandshakeOf: connection)
+            try follower.completeLookup(since: start, with: server, at: location)
         } catch {
             connection.end(error)
             return

@@ -111,7 +111,9 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Whether an error reply shows that the server has stopped being the primary that the handshake found.
-    static func indicatesDemotion(_ errorReply: String) -> Bool { ["READONLY", "MASTERDOWN", "LOADING"].contains(code(of: errorReply)) }
+    package static func indicatesDemotion(_ errorReply: String) -> Bool {
+        ["READONLY", "MASTERDOWN", "LOADING"].contains(code(of: errorReply))
+    }
 
     /// Whether an error reply says that another Cluster node owns the key's hash slot.
     static func indicatesMovedSlot(_ errorReply: String) -> Bool { code(of: errorReply) == "MOVED" }
