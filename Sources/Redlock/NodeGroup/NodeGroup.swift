@@ -7,8 +7,6 @@ import Synchronization
 ///
 /// `NodeHealth` judges the nodes, `NodeErrors` explains their faults to callers, and `NodeLog` to operators.
 struct NodeGroup {
-    /// The most requests that are added to a batch before `availability` is computed again.
-    private static let largestBatch = 256
     private static let shortestReplacementTimeout = Nanoseconds.milliseconds(20)
 
     /// The coordinator owns this state, hence `unowned`.
@@ -113,6 +111,12 @@ struct NodeGroup {
 
     // MARK: Flow control
 
+    /// The most requests, not counting releases, after which a batch is written and `availability` is computed again.
+    ///
+    /// A single server gets small batches, so that it works on one while the client prepares the next. With one large batch,
+    /// the two would take turns. For several servers, each batch costs several writes, and `redlock-bench` shows no gain.
+    private var largestBatch: Int { nodes.count == 1 ? 16 : 256 }
+
     /// Recomputes which nodes accept requests, and how many more requests may be sent. Does nothing until the
     /// number that was computed last time, `capacity`, is used up.
     mutating func updateAvailability(at now: Instant) {
@@ -120,7 +124,7 @@ struct NodeGroup {
         // The batch is written first, because its requests count against the nodes' limits too.
         write()
         reviewHealth(at: now)
-        capacity = Self.largestBatch
+        capacity = largestBatch
         availability = .nobody
         availability.subscribed = handovers.subscribed
         availability.outageSince = health.outageSince

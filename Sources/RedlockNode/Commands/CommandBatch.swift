@@ -21,11 +21,6 @@ package struct CommandBatch {
         var timeCommandEnd = 0
         /// Where the `INFO replication` behind that `TIME` ends in the buffer; 0 if none follows.
         var roleCommandEnd = 0
-        /// Whether the run has reached its size limit. A full run is flushed by itself, so that the server works on it
-        /// while the client writes the next one.
-        var isFull: Bool { tickets.count >= Self.requestLimit }
-
-        private static let requestLimit = 256
     }
 
     package private(set) var buffer: ByteBuffer
@@ -236,10 +231,10 @@ package struct CommandBatch {
         }
     }
 
-    /// Appends one command of at most `capacity` bytes. It joins the last run, or starts a new one if that is full or
-    /// goes to other nodes.
+    /// Appends one command of at most `capacity` bytes. It joins the last run, or starts a new one if that goes to other
+    /// nodes.
     private mutating func write(to nodes: NodeSet, _ ticket: NodeTicket, capacity: Int, _ body: (inout RESPWriter) -> Void) {
-        if runs.last?.nodes != nodes || runs.last?.isFull == true {
+        if runs.last?.nodes != nodes {
             end()
             let firstByte = buffer.writerIndex
             let firstTicket = tickets.count

@@ -16,7 +16,7 @@ import RedlockCore
 // well, and as `ignored` if the time has put the server into quarantine.
 //
 // Scripts could return the server's time and replication id with each lock, as a handover does. Then no grant would
-// wait. But the server would read both for every lock, whereas one check serves up to 256 requests. A plain `SET NX`
+// wait. But the server would read both for every lock, whereas one check serves a whole batch. A plain `SET NX`
 // cannot return them, so both ways would be needed.
 
 /// Decides which votes of one connection count, and holds back grants until the server's clock and role are verified.

@@ -67,7 +67,6 @@ final class VotingSession: ConnectionReader {
             let end = addChecks(behind: run, at: now)
             guard let bytes = batch.buffer.getSlice(at: start, length: end - start) else { continue }
             connection.write(bytes)
-            if run.isFull { connection.flush() }
         }
         verifier.batchWasWritten(
             at: now, unanswered: connection.pipeline.count, restartQuarantineEnd: voter.quarantine.restartQuarantineEnd,
