@@ -19,7 +19,7 @@ extension Redlock {
         let grace = max(Nanoseconds(grace), .zero)
         // All coordinators begin before any is awaited, so that they shut down concurrently.
         for coordinator in coordinators { coordinator.submit(.shutDown(grace, nil)) }
-        for semaphore in semaphores.withLock({ $0.values.compactMap(\.value) }) { semaphore.line.close() }
+        for semaphore in semaphores.withLock({ $0.values.compactMap(\.value) }) { semaphore.queue.close() }
         for coordinator in coordinators {
             await coordinator.answer { (call: SuspendedCall<Void>) in .shutDown(grace, call) }
         }

@@ -8,7 +8,7 @@ extension CoordinatorState {
     /// Handles the requests that callers have posted to the coordinator as one batch, pausing now and then so that
     /// the event loop can read the nodes' replies.
     mutating func drainMailbox() {
-        guard !requests.isPaused else { return }
+        guard !requests.isYielding else { return }
         tick { state in
             let hadLeftovers = state.requests.refill(from: state.mailbox)
             while !state.requests.isEmpty {
@@ -26,7 +26,7 @@ extension CoordinatorState {
     /// sockets only when it has no task to run.
     private func resumeDrainingAfterReads() {
         coordinator.onLoop(in: .microseconds(100)) { state in
-            state.requests.isPaused = false
+            state.requests.isYielding = false
             state.drainMailbox()
         }
     }

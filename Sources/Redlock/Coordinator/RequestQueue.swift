@@ -15,7 +15,7 @@ struct RequestQueue {
     /// When the coordinator began to handle callers' requests without reading any reply from a node; nil if it has just read one.
     var busySince: Instant?
     /// Whether the coordinator takes no requests until the event loop has had a chance to read replies.
-    var isPaused = false
+    var isYielding = false
 
     /// Fetches the requests that callers have posted to the coordinator's mailbox, unless some that were fetched
     /// earlier are still unhandled.
@@ -30,11 +30,11 @@ struct RequestQueue {
 
     var isEmpty: Bool { requests.isEmpty }
 
-    /// How many requests to handle before the clock is read again; nil if the coordinator must pause to read replies.
+    /// How many requests to handle before the clock is read again; nil if the coordinator must yield to read replies.
     mutating func nextChunkSize(at now: Instant) -> Int? {
         let since = busySince ?? now
         guard now - since < Self.longestTick else {
-            isPaused = true
+            isYielding = true
             busySince = nil
             return nil
         }

@@ -52,15 +52,15 @@ struct JobRunner {
             guard !redlock.isClosed else {
                 throw RedlockError(.shutDown, about: request.resource)
             }
-            let pause: Nanoseconds
+            let delay: Nanoseconds
             do {
-                pause = try await check()
+                delay = try await check()
                 outageWarning.recordQuorum()
             } catch {
                 noteOutage(reason: (error as? JobStore.NoQuorum)?.reason ?? "\(error)")
-                pause = outageRetry
+                delay = outageRetry
             }
-            await redlock.sleep(until: redlock.now + min(pause, Self.longestSleep))
+            await redlock.sleep(until: redlock.now + min(delay, Self.longestSleep))
         }
     }
 

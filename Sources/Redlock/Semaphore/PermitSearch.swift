@@ -55,7 +55,7 @@ struct PermitSearch {
     var ignoresOutageUntil = Instant.distantPast
 
     var redlock: Redlock { semaphore.redlock }
-    var queue: PermitQueue { semaphore.line }
+    var queue: PermitQueue { semaphore.queue }
     var attemptTimeout: Nanoseconds { redlock.configuration.attemptTimeout }
 
     /// Whether the semaphore call is one that waits while all permits are taken, and its `waiting` limit has not
@@ -76,8 +76,8 @@ struct PermitSearch {
             throw RedlockError(
                 .invalidConfiguration, "a semaphore cannot have \(semaphore.permits) permits; use 1 to 1000", resource: semaphore.name)
         }
-        let waiter = semaphore.line.join()
-        defer { semaphore.line.leave(waiter) }
+        let waiter = semaphore.queue.join()
+        defer { semaphore.queue.leave(waiter) }
         var search = PermitSearch(
             semaphore: semaphore, ttl: ttl, options: options, waitsForHolders: waitsForHolders, waiter: waiter, call: call)
         return try await search.run()

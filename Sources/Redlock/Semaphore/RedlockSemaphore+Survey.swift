@@ -22,12 +22,12 @@ extension RedlockSemaphore {
     ///   head, and all calls that are checking whether every permit is taken.
     @discardableResult
     func survey() async -> Bool {
-        guard let startedAt = line.beginSurvey() else { return false }
+        guard let startedAt = queue.beginSurvey() else { return false }
         let survey = await readPermits()
         if survey == nil, Task.isCancelled {
-            line.abandonSurvey()
+            queue.abandonSurvey()
         } else {
-            line.endSurvey(survey, startedAt: startedAt, now: redlock.now)
+            queue.endSurvey(survey, startedAt: startedAt, now: redlock.now)
         }
         return true
     }
@@ -37,7 +37,7 @@ extension RedlockSemaphore {
     private func readPermits() async -> PermitSurvey? {
         let keys = (0..<permits).map { slot in Array("\(redlock.configuration.settings.keyPrefix)\(name)#\(slot)".utf8) }
         // While the semaphore stays full, one command with all keys confirms that.
-        if line.fullSince != nil, permits > 1 {
+        if queue.fullSince != nil, permits > 1 {
             guard let counts = await countExisting([keys]) else { return nil }
             if counts.allSatisfy({ $0 == [Int64(permits)] }) { return PermitSurvey(taken: Array(0..<permits)) }
         }

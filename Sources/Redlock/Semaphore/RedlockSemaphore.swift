@@ -35,7 +35,7 @@ public final class RedlockSemaphore: Sendable {
 
     let redlock: Redlock
     /// This client's calls that are acquiring a permit, and what they know about the permits.
-    let line: PermitQueue
+    let queue: PermitQueue
     /// Sends the nodes the read-only commands that find out which permits are free.
     let poll: NodePoll
 
@@ -43,7 +43,7 @@ public final class RedlockSemaphore: Sendable {
         self.name = name
         self.permits = permits
         self.redlock = redlock
-        line = PermitQueue(permits: permits)
+        queue = PermitQueue(permits: permits)
         poll = NodePoll(on: redlock.coordinators[0], timeout: redlock.configuration.attemptTimeout)
     }
 
