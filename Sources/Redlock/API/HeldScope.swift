@@ -16,8 +16,7 @@ import Tracing
 /// ends, and every lookup skips closed scopes.
 final class HeldScope: Sendable {
     let lease: Lease
-    /// Whether the `withLock` call that runs this body acquired the lock itself, instead of reusing the lease of an
-    /// enclosing `withLock`.
+    /// Whether this scope's call acquired the lock itself, instead of reusing an enclosing scope's lease.
     let isOutermost: Bool
     /// Whether the `withLock` call that finally releases the lock waits until a quorum has confirmed the release.
     let waitsForRelease: Bool
@@ -42,24 +41,23 @@ final class HeldScope: Sendable {
 
     // MARK: Finding enclosing scopes
 
-    /// The innermost `withLock` body around the current task, inherited as a task-local value. That body may
-    /// already have ended.
+    /// The innermost scope around the current task, which may be closed.
     @TaskLocal static var current: HeldScope?
 
-    /// The innermost `withLock` body around the current task that is still running.
+    /// The innermost open scope around the current task.
     static var open: HeldScope? { current.flatMap { $0.isOpen ? $0 : $0.outer } }
 
-    /// The innermost running `withLock` body around the current task whose lease includes the lock `key`. Each
-    /// coordinator belongs to one client, so `coordinator` tells apart equal keys of two clients. It is evaluated only
-    /// inside a body, which spares most calls a reference count that all threads share.
+    /// The innermost open scope whose lease includes the lock `key`. Each coordinator belongs to one client, so
+    /// `coordinator` tells apart equal keys of two clients. It is evaluated only inside a body, which spares most calls
+    /// a reference count that all threads share.
     static func holding(_ key: LockKey, in coordinator: @autoclosure () -> QuorumCoordinator) -> HeldScope? {
         var scope = open
         while let candidate = scope, !candidate.lease.covers(key, in: coordinator()) { scope = candidate.outer }
         return scope
     }
 
-    /// The nearest `withLock` body around this one that is still running. Reading it drops the links to ended
-    /// bodies in between, because work that keeps starting more work would otherwise retain all of their leases.
+    /// The nearest open scope around this one. Reading it unlinks the closed scopes in between, because work that keeps
+    /// starting more work would otherwise retain all of their leases.
     private var outer: HeldScope? {
         outerStorage.withLock { outer in
             while let closed = outer, !closed.isOpen { outer = closed.outer }
@@ -90,8 +88,8 @@ final class HeldScope: Sendable {
 
     // MARK: Running bodies
 
-    /// Registers one more `withLock` body under the same lease, for a reentrant call, and returns the object that
-    /// tracks it. Returns nil if all bodies under the lease have already ended.
+    /// Opens one more scope under the same lease, for a reentrant call. Returns nil if all scopes of the lease are
+    /// closed.
     func makeNestedScope() -> HeldScope? {
         let isStillHeld = lease.runningBodies.withLock { count in
             guard count > 0 else { return false }
@@ -133,8 +131,7 @@ final class HeldScope: Sendable {
     private var spanContext: ServiceContext? { isOutermost ? lease.record.journal?.holdSpan.withLock { $0?.context } : nil }
     #endif
 
-    /// Records that this `withLock` body has ended. Returns true if no other body still runs under the lease, in
-    /// which case the caller must release the lock.
+    /// Closes this scope. Returns true if it was the lease's last open one, so that the caller must release the lock.
     func close() -> Bool {
         isOpenStorage.store(false, ordering: .releasing)
         return lease.runningBodies.withLock { count in

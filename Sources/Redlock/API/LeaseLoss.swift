@@ -50,8 +50,7 @@ extension LeaseLoss {
     public static let paused = LeaseLoss(.paused)
     /// The lease stopped extending itself because it had reached ``LeaseOptions/maximumHold``.
     public static let maximumHold = LeaseLoss(.maximumHold)
-    /// The lease does not extend itself, and its holder did not extend it in time. Passing a `ttl` to `acquire` or
-    /// `tryAcquire` turns automatic extension off.
+    /// The lease does not extend itself, and its holder did not extend it in time.
     public static let notExtended = LeaseLoss(.notExtended)
     /// The client was shut down while the lease was held.
     public static let shutDown = LeaseLoss(.shutDown)

@@ -1,10 +1,6 @@
 extension Redlock {
     /// Options for one call: how its lease is extended, fenced and released.
     ///
-    /// > Important: Calls with a body, such as `withLock`, default to ``extending``, with or without a `ttl`. `acquire`
-    /// > and `tryAcquire` for a single lock or permit default to ``manual`` if you pass a `ttl`, and to ``extending``
-    /// > otherwise.
-    ///
     /// ## Topics
     ///
     /// ### Common options

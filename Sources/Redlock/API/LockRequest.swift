@@ -4,13 +4,11 @@ import RedlockCore
 struct LockRequest: Sendable {
     /// What a request does when the `ServiceGroup` around its call begins to shut down.
     enum OnGracefulShutdown {
-        /// The lock request keeps waiting although its service is shutting down.
+        /// The request keeps waiting.
         case keepsWaiting
-        /// When its service begins to shut down, the lock request stops waiting, but is still granted if the lock is
-        /// free.
+        /// The request stops waiting, but is still granted if the lock is free.
         case takesOnlyFreeLock
-        /// When its service begins to shut down, the lock request is cancelled even if the lock is free. Leader
-        /// election uses this, because a new leader would have to step down at once.
+        /// The request is cancelled even if the lock is free, because a new leader would have to step down at once.
         case stops
     }
 

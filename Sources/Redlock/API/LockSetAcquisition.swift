@@ -16,15 +16,12 @@ import RedlockCore
 /// * the lock that was refused, which ends the call after one round trip if that lock has a real holder;
 /// * the first lock in sort order, which picks one winner among calls for the same locks.
 struct LockSetAcquisition {
-    /// The most rounds of requests that a call for several locks makes while it keeps getting only some of them, as
-    /// happens when concurrent calls block each other. The retries also end after two attempt timeouts.
+    /// The most rounds that a call makes to break a tie. The retries also end after two attempt timeouts.
     private static let maximumTieRounds = 12
-    /// How many times a call that got only some of its locks retries without backoff: once beginning with the lock
-    /// that was refused, and once beginning with the first lock in sort order.
+    /// How many retries of a tie have no backoff: one for each of the two pivots.
     private static let immediateRetries = 2
 
-    /// The result of requesting several locks concurrently: the leases that were granted, and the first request
-    /// that was refused.
+    /// The result of requesting several locks concurrently.
     private struct Round {
         var granted: [Lease] = []
         /// The first request, in sort order, whose lock has a holder; nil if all locks were granted.
@@ -183,16 +180,14 @@ struct LockSetAcquisition {
         held += round.granted
     }
 
-    /// Sleeps for a random time that grows with each retry, so that calls that each got some of the same locks do
-    /// not collide again.
+    /// Sleeps for a random time that grows with each retry, so that tied calls do not collide again.
     private func backOff(_ retries: Int, roundTrip: Nanoseconds, until end: Instant) async {
         let schedule = RetrySchedule(base: max(roundTrip, .milliseconds(1)), cap: redlock.configuration.attemptTimeout / 2)
         let delay = schedule.delay(afterFailures: retries, random: redlock.randomNumber()) ?? .zero
         await redlock.sleep(until: min(redlock.now + delay, end))
     }
 
-    /// Requests the lock `pivot` alone, and the other `wanted` locks only if it is granted. So a call that is
-    /// refused `pivot` takes no lock that a competing call needs.
+    /// Requests `pivot` alone, and the other `wanted` locks only if it is granted.
     private mutating func requestPivotFirst(
         _ wanted: [LockRequest], pivot: LockRequest
     ) async throws(RedlockError) -> Round {
@@ -249,7 +244,7 @@ struct LockSetAcquisition {
 
     // MARK: Leases
 
-    /// Releases the locks that a call for several locks has got, because it could not get or keep all of them.
+    /// Releases locks because the call could not get or keep all of them.
     ///
     /// - Parameter awaitingConfirmation: Whether to wait until a quorum has confirmed the release, which cannot
     ///   happen while too few nodes can vote.

@@ -13,7 +13,7 @@ extension Redlock {
     /// **Guaranteed:** when this returns, the lock is held, and ``Lease/remainingValidity`` says for how long. When
     /// this throws, the lock is not held, and every key that was stored is rolled back, even on nodes that did not
     /// answer. Waiting clients get the lock in the order of their requests, to within a few milliseconds: see
-    /// <doc:LockTypes>.
+    /// <doc:TakingLocks#Waiting>.
     ///
     /// - Parameters:
     ///   - resource: The name to lock: 1 to 65,536 bytes of UTF-8, including the key prefix.
@@ -42,9 +42,6 @@ extension Redlock {
     }
 
     /// Tries once to acquire a lock without waiting for its holder, and returns a lease that you must release.
-    ///
-    /// > Important: Passing a `ttl` turns automatic extension off, unlike in `withLockIfAvailable`. Add
-    /// > `options: .extending` to have both.
     ///
     /// The call takes about one round trip. If several clients split the votes so that none has a quorum, they retry
     /// until one has the lock; with slow nodes, that can take two attempt timeouts. The attempt is postponed while the

@@ -7,16 +7,16 @@ import RedlockNode
 extension Redlock {
     // MARK: Opening a scope
 
-    /// Acquires the lock for a `withLock` body, and returns the object that tracks that body and its lease. A
-    /// reentrant request reuses the lease of an enclosing `withLock` that holds the lock.
+    /// Acquires the lock for a body, and opens its `HeldScope`. A reentrant request reuses the lease of an enclosing
+    /// scope.
     func acquireScope(for request: LockRequest) async throws(RedlockError) -> HeldScope {
         if let scope = try reentrantScope(for: request) { return scope }
         let lease = try await acquire(request)
         return try await enter(lease, request.options)
     }
 
-    /// Registers a reentrant body under the lease of the enclosing `withLock` that holds the same lock. Returns nil
-    /// if the request is not reentrant, or if no enclosing call holds that lock.
+    /// Opens a scope under the lease of the enclosing scope that holds the same lock. Returns nil if there is none, or
+    /// the request is not reentrant.
     func reentrantScope(for request: LockRequest) throws(RedlockError) -> HeldScope? {
         guard request.options.reentrant else { return nil }
         guard let scope = HeldScope.holding(request.key, in: coordinator(of: request.key)) else { return nil }
@@ -25,8 +25,8 @@ extension Redlock {
         return scope.makeNestedScope()
     }
 
-    /// Prepares to run a `withLock` body under a lease that was just granted, and returns the object that tracks
-    /// the body. If the lease has already ended, because the caller was resumed late, this releases it and throws.
+    /// Opens a scope under a lease that was just granted. If the lease has already ended, because the caller was
+    /// resumed late, this releases it and throws.
     func enter(_ lease: Lease, _ options: LeaseOptions) async throws(RedlockError) -> HeldScope {
         do throws(RedlockError) {
             try refuseEnded(lease)

@@ -37,8 +37,7 @@ extension Redlock {
         coordinators[0].eventLoop.scheduleTask(in: .nanoseconds(max(delay.count, 0)), task)
     }
 
-    /// Records in the metrics the outcome of a call that made several lock requests, so that it counts as one
-    /// acquisition.
+    /// Records the outcome of a `CompositeCall` in the metrics, as one acquisition.
     ///
     /// - Parameters:
     ///   - failure: The error that the call throws; nil if it succeeded.

@@ -119,8 +119,8 @@ extension Redlock {
     /// Begins a wait for the lead, which has no limit. Its repeated requests keep their position in the wait queue.
     private func beginCandidacy() -> CompositeCall { CompositeCall(startedAt: now, budget: CallBudget(giveUpAt: .distantFuture)) }
 
-    /// Waits until this process holds the leadership lock, and returns the object that tracks the leader's body and
-    /// its lease. Returns nil, and releases the lock, if the service is shutting down by then.
+    /// Waits until this process is elected, and opens the term's `HeldScope`. Returns nil, and releases the lock, if
+    /// the service is shutting down by then.
     private func awaitElection(_ request: LockRequest) async throws(RedlockError) -> HeldScope? {
         let lease = try await acquire(request)
         // A candidate can be elected during a shutdown, when the leader in its own service steps down.

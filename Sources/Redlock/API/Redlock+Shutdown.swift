@@ -25,8 +25,7 @@ extension Redlock {
         }
     }
 
-    /// Whether the client is closed: at least one of its quorum coordinators has completed its shutdown, and sends
-    /// nothing more to the nodes.
+    /// Whether at least one coordinator has completed its shutdown.
     var isClosed: Bool { coordinators.contains(where: \.mailbox.isClosed) }
 
     /// Whether the `ServiceGroup` around the calling task is shutting down, so that the call may only take a free lock.

@@ -1,9 +1,9 @@
 extension Redlock {
     /// Runs `body` while holding a lock, and releases the lock when the body ends.
     ///
-    /// The lease is extended automatically while the body runs, whether or not you pass a `ttl`. (In `acquire`, a `ttl`
-    /// turns automatic extension off.) If the lease cannot be kept, the body's task is cancelled at
-    /// ``Lease/mustStopBy``, while the lock is still valid. A local timer does that, so it works without a network.
+    /// The lease is extended automatically while the body runs, whether or not you pass a `ttl`. If the lease cannot
+    /// be kept, the body's task is cancelled at ``Lease/mustStopBy``, while the lock is still valid. A local timer does
+    /// that, so it works without a network.
     ///
     /// The body runs in a task of its own, on the caller's actor. Cancelling the caller cancels the body.
     ///

@@ -21,91 +21,7 @@ import Synchronization
 /// The client connects in the background and never stops reconnecting, so a node that is down rejoins when it comes
 /// back. One client can be shared by any number of tasks.
 ///
-/// > Important: A `ttl` has different effects in the two styles of locking. `withLock(ttl:)` keeps extending the lease
-/// > while its body runs. `acquire(ttl:)` and `tryAcquire(ttl:)` on a single resource turn automatic extension off,
-/// > unless you also pass `options: .extending`.
-///
-/// ## Topics
-///
-/// ### Creating a client
-///
-/// - ``init(nodes:logger:eventLoopGroup:)``
-/// - ``init(configuration:logger:eventLoopGroup:)``
-/// - ``Configuration``
-/// - ``HolderName``
-///
-/// ### Running code under a lock
-///
-/// - ``withLock(_:_:ttl:waiting:options:_:)-(String,_,_,_,_,(Redlock.Lease)->Result)``
-/// - ``withLockIfAvailable(_:ttl:options:_:)-(String,_,_,(Redlock.Lease)->Result)``
-/// - ``withLockIfAvailable(_:_:ttl:options:_:)-(String,_,_,_,(Redlock.Lease)->Result)``
-/// - ``withUninterruptedLock(_:_:ttl:waiting:options:_:)-(_,_,_,_,_,(Redlock.Lease)->Result)``
-/// - ``LockMode``
-/// - ``LeaseOptions``
-///
-/// ### Acquiring and releasing by hand
-///
-/// - ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``
-/// - ``tryAcquire(_:_:ttl:options:)-(String,_,_,_)``
-/// - ``Lease``
-/// - ``LeaseLoss``
-///
-/// ### Locking several resources at once
-///
-/// - ``withLock(_:_:ttl:waiting:options:_:)-([String],_,_,_,_,(Redlock.Lease)->Result)``
-/// - ``withLockIfAvailable(_:ttl:options:_:)-([String],_,_,(Redlock.Lease)->Result)``
-/// - ``withLockIfAvailable(_:_:ttl:options:_:)-([String],_,_,_,(Redlock.Lease)->Result)``
-/// - ``acquire(_:_:ttl:waiting:options:)-([String],_,_,_,_)``
-/// - ``tryAcquire(_:_:ttl:options:)-([String],_,_,_)``
-///
-/// ### Semaphores
-///
-/// - ``semaphore(_:permits:)``
-/// - ``Semaphore``
-///
-/// ### Leader election
-///
-/// - ``lead(_:ttl:options:_:)-(_,_,_,(Redlock.LeaderTerm)->Void)``
-/// - ``leader(of:every:)``
-/// - ``LeaderTerm``
-/// - ``Leader``
-///
-/// ### Periodic jobs
-///
-/// - ``every(_:_:offset:ttl:options:_:)-(_,_,_,_,_,(Redlock.JobRun)->Void)``
-/// - ``JobRun``
-///
-/// ### Monitoring
-///
-/// - ``outage``
-/// - ``statistics``
-/// - ``NodeReport``
-/// - ``version``
-///
-/// ### Threads and shutdown
-///
-/// - ``executor``
-/// - ``shutdown(grace:)``
-///
-/// ### Bodies that take no parameter
-///
-/// - ``withLock(_:_:ttl:waiting:options:_:)-(String,_,_,_,_,(())->Result)``
-/// - ``withLock(_:_:ttl:waiting:options:_:)-([String],_,_,_,_,(())->Result)``
-/// - ``withLockIfAvailable(_:ttl:options:_:)-(String,_,_,(())->Result)``
-/// - ``withLockIfAvailable(_:ttl:options:_:)-([String],_,_,(())->Result)``
-/// - ``withLockIfAvailable(_:_:ttl:options:_:)-(String,_,_,_,(())->Result)``
-/// - ``withLockIfAvailable(_:_:ttl:options:_:)-([String],_,_,_,(())->Result)``
-/// - ``withUninterruptedLock(_:_:ttl:waiting:options:_:)-(_,_,_,_,_,(())->Result)``
-/// - ``lead(_:ttl:options:_:)-(_,_,_,(())->Void)``
-/// - ``every(_:_:offset:ttl:options:_:)-(_,_,_,_,_,(())->Void)``
-///
-/// ### Deprecated
-///
-/// - ``withLock(_:_:ttl:waiting:atLeast:options:reentrant:_:)``
-/// - ``withLock(_:_:ttl:waiting:options:reentrant:_:)``
-/// - ``withLock(uninterrupted:_:ttl:waiting:options:reentrant:_:)``
-/// - ``withUninterruptedLock(_:_:ttl:waiting:options:reentrant:_:)-(_,_,_,_,_,_,(Redlock.Lease)->Result)``
-/// - ``withUninterruptedLock(_:_:ttl:waiting:options:reentrant:_:)-(_,_,_,_,_,_,(())->Result)``
+/// <doc:TakingLocks> says which call to use.
 public final class Redlock: Sendable {
     /// One quorum coordinator for each of the configured `lanes`. A lock's key determines which one serves it.
     let coordinators: [QuorumCoordinator]
@@ -142,8 +58,7 @@ public final class Redlock: Sendable {
     /// Creates a client with the default settings, which connects in the background and does not wait for the nodes.
     ///
     /// - Parameters:
-    ///   - nodes: The URLs of independent Redis or Valkey servers. ``RedlockConfiguration/Node/init(url:)`` lists the
-    ///     forms of a URL.
+    ///   - nodes: The URLs of the nodes. <doc:YourRedis> says which URL to write.
     ///   - logger: Receives problems with nodes as errors and warnings.
     ///   - eventLoopGroup: The threads on which the client works, which must never be blocked; by default, the
     ///     library's own.

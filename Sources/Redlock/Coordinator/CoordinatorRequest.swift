@@ -11,8 +11,7 @@ enum CoordinatorRequest {
     case release(LeaseRecord, isUnused: Bool, SuspendedCall<Void>?)
     /// Releases a lease whose `Lease` object was deallocated without a release, and logs a warning.
     case drop(LeaseRecord)
-    /// Resumes the waiting caller once all requests that the coordinator received earlier have been written to the
-    /// nodes.
+    /// Resumes the caller once all earlier requests have been written to the nodes.
     case whenWritten(SuspendedCall<Void>)
     /// Records a metrics event that belongs to no single lease, such as the end of a call for several locks.
     case note(MetricsReport.Event)

@@ -14,8 +14,7 @@ struct DelayedGrant {
 /// To the `LeaseMachine`, such a node is merely slow, and its own timer is late: the round does not time out while a grant for it is held
 /// back. If the other nodes decide the round first, the grant is dropped.
 extension CoordinatorState {
-    /// Passes a node's grant of a new lock to its lease: at once, or after a delay if that node's clock has
-    /// recently jumped forward.
+    /// Passes a node's grant to its lease: at once, or as a `DelayedGrant`.
     mutating func deliver(grant event: LeaseEvent, of node: NodeID, to record: LeaseRecord, at now: Instant) {
         let delay = nodeGroup.nodes[node.index].grantDelay(at: now)
         guard delay > .zero, !record.runtime.status.isHeld, let round = record.runtime.status.openRound else {

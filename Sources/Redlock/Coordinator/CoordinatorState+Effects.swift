@@ -5,8 +5,7 @@ import Synchronization
 
 /// Passes events to a lease's `LeaseMachine`, and performs the effects that it returns.
 extension CoordinatorState {
-    /// Passes one event to a lease's state machine, and performs the effects that it returns. Must be called inside
-    /// `tick`, which afterwards writes the resulting requests to the nodes.
+    /// Passes one event to a lease's machine, and performs its effects. Must be called inside `tick`.
     ///
     /// - Parameter availability: overrides which nodes the lease may ask.
     mutating func step(_ record: LeaseRecord, _ event: LeaseEvent, at now: Instant, availability: NodeAvailability? = nil) {

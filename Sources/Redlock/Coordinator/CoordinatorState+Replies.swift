@@ -9,8 +9,7 @@ extension CoordinatorState {
 
     // MARK: Replies
 
-    /// Passes a node's replies to the leases that sent the requests. A reply without a vote stands for Redis'
-    /// `NOSCRIPT` error, and its request is resent with the script's source.
+    /// Passes a node's replies to the leases that sent the requests. A reply without a vote means `NOSCRIPT`.
     mutating func receive(_ answers: [NodeAnswer], from id: NodeID) {
         requests.busySince = nil
         nodeGroup.health.recordAnswer(from: id)
@@ -105,8 +104,8 @@ extension CoordinatorState {
         }
     }
 
-    /// Makes each lease named in these handover messages request its lock again. The messages come from a node
-    /// whose primary server can be replaced by a replica, so they do not count as votes.
+    /// Makes the leases of these handovers request their locks again. They come from a node that fails over, so they
+    /// are no votes (F4).
     mutating func claim(_ handovers: [Handover]) {
         tick { state in
             for handover in handovers {

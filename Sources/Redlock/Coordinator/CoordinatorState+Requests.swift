@@ -5,8 +5,8 @@ import RedlockNode
 
 /// Handles the requests that callers post to the mailbox.
 extension CoordinatorState {
-    /// Handles the requests that callers have posted to the coordinator as one batch, pausing now and then so that
-    /// the event loop can read the nodes' replies.
+    /// Handles the mailbox's requests in one tick, or in several if `RequestQueue` says that replies must be read in
+    /// between.
     mutating func drainMailbox() {
         guard !requests.isYielding else { return }
         tick { state in
@@ -22,8 +22,8 @@ extension CoordinatorState {
         }
     }
 
-    /// Schedules the handling of the callers' remaining requests after a short delay, because the event loop reads
-    /// sockets only when it has no task to run.
+    /// Goes on with the remaining requests after a short delay, because the event loop reads sockets only when it has
+    /// no task to run.
     private func resumeDrainingAfterReads() {
         coordinator.onLoop(in: .microseconds(100)) { state in
             state.requests.isYielding = false

@@ -18,8 +18,7 @@ extension CoordinatorState {
         }
     }
 
-    /// Begins the lock attempts that were postponed while the client connected or the nodes were overloaded, oldest
-    /// first. Stops when the nodes accept no more, or after a few milliseconds.
+    /// Begins the postponed attempts, oldest first. Stops when the nodes accept no more, or after a few milliseconds.
     mutating func beginPostponedAttempts() {
         guard !leases.postponed.isEmpty else { return }
         var now = environment.now()
@@ -81,12 +80,10 @@ extension CoordinatorState {
         return record.runtime.machine.outage == nil && nodeGroup.health.outageSince == nil
     }
 
-    /// Whether a lease waits in its client's queue for a lock, and the head of that queue gets errors from nodes
-    /// that are otherwise healthy.
+    /// Whether a lease is locally queued behind a head that gets errors from otherwise healthy nodes.
     ///
-    /// Nodes can fail for one lock alone, as when an ACL forbids its key. The nodes' health does not show that, and
-    /// a queued lease sends nothing, so it must give up as `unreachable` for the same reason as the head of its
-    /// queue.
+    /// Nodes can fail for one lock alone, as when an ACL forbids its key. Their health does not show that, and a queued
+    /// lease sends nothing, so it takes the head's reason for giving up.
     private mutating func isBehindRejectedHead(_ record: LeaseRecord, at now: Instant) -> Bool {
         guard record.runtime.status.isQueuedLocally, let head = leases.waitQueues.head(of: record.key)?.runtime.machine else {
             return false
@@ -133,8 +130,7 @@ extension CoordinatorState {
         step(record, .promotedToHead(fresh: tokens.next()), at: now)
     }
 
-    /// Begins the holder's oldest waiting request to extend the lease or raise its fencing token, unless such a
-    /// request is in flight.
+    /// Begins the oldest of the holder's `changeRequests`, unless one is in flight.
     mutating func beginNextChange(of record: LeaseRecord, at now: Instant) {
         guard let next = record.runtime.changeRequests.first, !record.runtime.status.isExtending else { return }
         step(record, next.event, at: now)

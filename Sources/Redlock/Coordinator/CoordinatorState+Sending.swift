@@ -1,8 +1,7 @@
 import RedlockCore
 import RedlockNode
 
-/// Encodes the leases' requests and releases into a batch of commands, which `NodeGroup` then writes to each
-/// node in one go.
+/// Encodes the leases' requests and releases into the tick's `CommandBatch`.
 extension CoordinatorState {
     /// After how long a lease's extensions also restore its fencing counter. Counters expire or are lost in a restart,
     /// and a lease that has been held for this long may be held for weeks.
@@ -10,7 +9,7 @@ extension CoordinatorState {
 
     // MARK: Requests
 
-    /// Adds a lease's new request to the batch of commands that is written to the nodes next.
+    /// Adds a lease's new request to the batch.
     mutating func send(_ request: NodeRequest, to nodes: NodeSet, round: RoundID, of record: LeaseRecord, at now: Instant) {
         guard let id = record.runtime.id else { return }
         nodeGroup.capacity -= 1
@@ -73,8 +72,7 @@ extension CoordinatorState {
         addToBatch(release, of: record, to: nodes)
     }
 
-    /// Adds a lock's release to the next batch of commands for those of `nodes` that are connected. The others get
-    /// it when they reconnect.
+    /// Adds a release to the batch for those of `nodes` that are connected. The others get it when they reconnect.
     mutating func addToBatch(
         _ release: PendingRelease, of record: LeaseRecord, as form: CommandBatch.ScriptForm = .digest, to nodes: NodeSet
     ) {

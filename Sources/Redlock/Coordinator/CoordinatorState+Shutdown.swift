@@ -25,8 +25,7 @@ extension CoordinatorState {
         }
     }
 
-    /// Advances the coordinator's shutdown to its next stage when the current one is done or has run out of time.
-    /// Called after every batch of events.
+    /// Advances the shutdown when its current stage is done or out of time. Called at the end of every tick.
     mutating func closeIfDrained(at now: Instant) {
         if case .awaitingHolders(let end) = shutdown.stage, leases.openCount == 0 || now >= end {
             shutdown.stage = .awaitingReleases(now + configuration.attemptTimeout)

@@ -9,8 +9,8 @@ import Synchronization
 /// This type connects the three. It works in *ticks*: a batch of requests, replies or due timers is handled, and then
 /// all requests that resulted are written together, with one system call for each node.
 ///
-/// The state is a single value so that the compiler rules out overlapping accesses. Checking them at run time would
-/// cost a seventh of the event loop's time.
+/// The state is a single value so that the compiler rules out overlapping accesses, which it would otherwise check at
+/// run time.
 struct CoordinatorState {
     private static let metricsInterval = TimeAmount.seconds(1)
 
@@ -28,8 +28,7 @@ struct CoordinatorState {
     var metrics: MetricsCollector?
     var tokens: TokenSource
     var jitter: Jitter
-    /// The effects that a lease's state machine has returned for the current event. Kept here so that the array's
-    /// storage is reused.
+    /// The effects of the current event. Kept here so that the array's storage is reused.
     var effects: [LeaseEffect] = []
     var shutdown = ShutdownProgress()
     private var timer = CoordinatorTimer()
@@ -58,7 +57,7 @@ struct CoordinatorState {
     }
 
     /// Converts an instant of the client's clock to milliseconds since 1970 by the nodes' clocks. Until a node has
-    /// reported its time, this machine's wall clock stands in.
+    /// reported its time, this machine's wall clock is used.
     func nodeTimeMs(of instant: Instant, at now: Instant) -> Int64 {
         let origin = Instant(nanoseconds: 0)
         let clockOffset = nodeGroup.clockOffset ?? Nanoseconds(1_000) * environment.wallClock() - (now - origin)
@@ -67,15 +66,13 @@ struct CoordinatorState {
 
     // MARK: Ticks
 
-    /// Runs `body`, which may pass events to any number of leases, and then writes all requests that they made to
-    /// the nodes together.
+    /// Runs `body`, which may pass events to any number of leases, as one tick.
     mutating func tick(_ body: QuorumCoordinator.Event = { _ in }) {
         body(&self)
         flush()
     }
 
-    /// Finishes a batch of the coordinator's work: resumes the leases that can go on, writes the collected requests
-    /// to the nodes, and sets the timer.
+    /// Ends a tick: resumes the leases that can go on, writes the batch, and sets the timer.
     private mutating func flush() {
         let now = environment.now()
         beginPostponedAttempts()

@@ -7,7 +7,8 @@ import Synchronization
 /// Coordinators share threads once their number exceeds `threadLimit`. Threads never end, because a
 /// late answer to a name lookup, or a task with the client's executor, may still need them.
 final class CoordinatorThread: Sendable {
-    /// The most threads that a process starts. With a thread each, 64 clients that contend for one lock are up to a third slower.
+    /// The most threads that a process starts. With a thread each, many clients that contend for one lock would lose
+    /// time in thread switches.
     private static let threadLimit = max(System.coreCount, 8)
 
     private struct Thread {

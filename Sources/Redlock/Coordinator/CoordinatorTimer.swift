@@ -19,9 +19,8 @@ struct CoordinatorTimer {
     /// Schedules the timer's callback, `fire`, if the deadline has passed, and returns whether the callback is
     /// about to run.
     ///
-    /// The coordinator calls this after every batch of events, because timers are late after the machine was
-    /// suspended. The callback has a short delay, which lets the event loop first read the replies that arrived in
-    /// time.
+    /// The coordinator calls this after every tick, because timers are late after the machine was suspended. The
+    /// callback has a short delay, which lets the event loop first read the replies that arrived in time.
     mutating func fireIfDue(at now: Instant, on eventLoop: any EventLoop, _ fire: @escaping @Sendable () -> Void) -> Bool {
         guard !isAboutToFire, now >= deadline else { return isAboutToFire }
         isAboutToFire = true

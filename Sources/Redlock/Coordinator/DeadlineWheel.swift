@@ -1,7 +1,7 @@
 import RedlockCore
 
-/// A hashed timing wheel for the deadlines of all leases of a coordinator, so that one timer serves them all. In a
-/// prototype, a timer for each lease cost 1.4 to 2.4 times the CPU.
+/// A hashed timing wheel for the deadlines of all leases of a coordinator, so that one timer serves them all. A timer
+/// for each lease would have to be allocated, and replaced whenever its deadline moves.
 ///
 /// Each bucket is about a millisecond long. A deadline is reported up to one bucket late, and never early. An ID that is
 /// disarmed or postponed stays in its bucket, and is moved when that bucket is checked. Most deadlines are postponed long before
@@ -10,8 +10,7 @@ struct DeadlineWheel {
     private struct Entry {
         /// The lease's deadline in the timing wheel, or `distantFuture` while it has none.
         var deadline = Instant.distantFuture
-        /// The number of the time interval, about a millisecond long, whose bucket of the timing wheel holds this
-        /// entry; −1 if the entry is in no bucket.
+        /// The number of the interval whose bucket holds this entry; −1 if the entry is in no bucket.
         var tick: Int64 = -1
         /// The neighbours in the bucket's doubly linked list, as indices of entries; −1 at its ends.
         var next: Int32 = -1
@@ -76,8 +75,7 @@ struct DeadlineWheel {
         }
     }
 
-    /// When to check the timing wheel for due deadlines next: the start of its first non-empty bucket. The
-    /// deadlines in that bucket may have been postponed since.
+    /// When to sweep next: the start of the first non-empty bucket. Its deadlines may have been postponed since.
     var nextSweep: Instant? {
         var step: Int64 = 1
         while step <= Int64(Self.bucketCount) {
@@ -93,8 +91,7 @@ struct DeadlineWheel {
 
     private static func bucket(_ tick: Int64) -> Int { Int(truncatingIfNeeded: tick) & (bucketCount - 1) }
 
-    /// Puts the entry at `index` into a bucket of the timing wheel that is checked in time for the entry's
-    /// deadline.
+    /// Puts the entry at `index` into a bucket that is swept in time for its deadline.
     private mutating func place(_ index: Int) {
         // The first bucket that begins after the deadline. One that was already checked would wait for a whole turn.
         let due = max(((entries[index].deadline - Nanoseconds(1)).nanoseconds >> Self.tickBits) + 1, sweptTick + 1)

@@ -6,8 +6,7 @@ import RedlockCore
 /// Small properties follow optional ones, whose padding they fill, because a client may hold a hundred thousand leases.
 struct LeaseRuntime {
     var machine: LeaseMachine
-    /// A copy of the status of the lease's state machine after its latest event, which is cheaper to read than the
-    /// state machine itself.
+    /// The machine's status after its latest event, which is cheaper to read than the machine itself.
     private(set) var status: LeaseMachine.Status
     /// The lease's ID in the coordinator's `LeaseSchedule`; nil before the coordinator has accepted the request,
     /// and once the lease has ended and has no release pending.
@@ -30,8 +29,7 @@ struct LeaseRuntime {
     var nodesWithForeignKey = NodeSet.empty
     /// The value of the lock's key when a node last reported it, from which the `contended` error names the holder.
     var blockingValue: [UInt8]?
-    /// The nodes' grants for the lease's current request that do not count yet, because the granting node's clock
-    /// jumped forward.
+    /// The grants of the open round that do not count yet.
     var delayedGrants: [DelayedGrant] = []
     /// When the lock was granted; nil if it never was.
     var heldSince: Instant?
@@ -100,8 +98,7 @@ struct LeaseRuntime {
         releaseCall.take()?.resume()
     }
 
-    /// Resumes, with `result`, the oldest call that waits for an extension or a larger fencing token, if there is
-    /// one.
+    /// Resumes the oldest of the `changeRequests`, if there is one.
     mutating func resumeChangeCall(with result: Result<Void, RedlockError>) {
         guard !changeRequests.isEmpty else { return }
         changeRequests.removeFirst().call.resume(returning: result)
@@ -126,7 +123,6 @@ extension LeaseRecord {
     /// Whether the lease is being acquired or is held.
     var isOpen: Bool { runtime.id != nil && !runtime.status.isEnded }
 
-    /// When the lease acts next, if no reply comes first. Its request does not time out while a grant for it is
-    /// being delayed because a node's clock jumped forward.
+    /// When the lease acts next, if no reply comes first. Its round does not time out while it has a `DelayedGrant`.
     var wakeAt: Instant? { runtime.delayedGrants.isEmpty ? runtime.status.wakeAt : runtime.delayedGrants.map(\.dueAt).min() }
 }

@@ -13,15 +13,13 @@ struct LeaseSchedule {
     private(set) var openCount = 0
     private(set) var heldCount = 0
     private var deadlines: DeadlineWheel
-    /// The IDs of the leases whose deadline has come, as `takeDue` last returned them. Kept so that the array's
-    /// storage is reused.
+    /// The last result of `takeDue`. Kept so that the array's storage is reused.
     private var due: [UInt32] = []
     /// The leases whose next attempt waits for connections, or for overloaded nodes to catch up.
     var postponed = LeaseQueue(.postponed)
     var waitQueues = LocalWaitQueues()
-    /// Leases that can go on because their turn in a queue has come, or their holder has requested another
-    /// extension. They are resumed after the coordinator's current batch of events and not at once, because
-    /// thousands of calls that fail one after the other would overflow the stack.
+    /// Leases whose turn in a queue has come, or whose holder has requested another extension. They are resumed at the
+    /// end of the tick, because thousands of calls that fail one after the other would overflow the stack.
     private var unblocked = Deque<LeaseRecord>()
     /// Empty arrays of `PendingRelease` left by finished leases. Reusing them saves one allocation for each lease.
     private var releaseBuffers: [[PendingRelease]] = []
@@ -44,8 +42,7 @@ struct LeaseSchedule {
         heldCount += 1
     }
 
-    /// Updates the coordinator's lease counts, the lease's deadline and its place in the queues, after the lease
-    /// has handled an event.
+    /// Updates the counts, the lease's deadline and its place in its queue, after the lease has handled an event.
     ///
     /// - Returns: how many calls wait for the lock's holder, if this one has just begun to; nil otherwise.
     mutating func settle(_ record: LeaseRecord) -> Int? {

@@ -3,7 +3,7 @@ import Synchronization
 
 /// The thread-safe queue through which callers send requests to a coordinator, which takes them in the same order.
 final class Mailbox: Sendable {
-    /// The result of posting a request to a coordinator's queue, which tells the sender what it must do next.
+    /// What the sender of a request must do next.
     enum Receipt {
         /// No other request was waiting for the coordinator, so the sender must wake the event loop.
         case first
@@ -33,7 +33,7 @@ final class Mailbox: Sendable {
 
     var isClosed: Bool { state.withLock { $0.isClosed } }
 
-    /// Closes the coordinator's request queue for good, and returns the requests that are still in it.
+    /// Closes the mailbox for good, and returns the requests that are still in it.
     func close() -> Deque<CoordinatorRequest> {
         state.withLock { state in
             defer { state = State(isClosed: true) }

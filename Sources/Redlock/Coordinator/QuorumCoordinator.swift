@@ -10,15 +10,15 @@ import Synchronization
 /// requests to all nodes, a grant after a quorum of votes, or a rollback. Architecture.md#one-acquire follows one call.
 ///
 /// All state of a lock belongs to one coordinator, so only the mailbox needs a mutex. The coordinator is not an actor,
-/// because each call would then hop to Swift's thread pool and back, which costs a quarter more CPU.
+/// because each call would then hop to Swift's thread pool and back.
 ///
 /// It uses SwiftNIO's `EventLoop` directly, because requests, timer and connections all live on it: a protocol in
-/// between would cost time for every request and have one implementation. One event loop serves all nodes, because a
-/// thread for each node costs 14 times the CPU.
+/// between would cost time for every request and have one implementation. One event loop serves all nodes, because with
+/// a thread for each node, every request and every vote would wake another thread.
 final class QuorumCoordinator: Sendable {
     let eventLoop: any EventLoop
     /// A task executor that runs on the event loop, so that its tasks call the coordinator without waking another
-    /// thread. In a prototype, a single task needed 0.73 of the CPU that way.
+    /// thread.
     let executor: ClosureExecutor
     let environment: ClientEnvironment
     let configuration: ValidatedConfiguration
@@ -35,8 +35,7 @@ final class QuorumCoordinator: Sendable {
     let jitter: Jitter
     /// The coordinator's mutable state; nil until `connect` is called.
     private let state: NIOLoopBoundBox<CoordinatorState?>
-    /// The changes to the coordinator's state that were triggered while another change was running, and wait for it
-    /// to finish; nil while none is running.
+    /// The events that wait for the running one to finish; nil while none is running.
     private let deferredEvents: NIOLoopBoundBox<[Event]?>
 
     /// A change of the coordinator's state, which runs on its event loop.
@@ -111,11 +110,10 @@ final class QuorumCoordinator: Sendable {
         deferredEvents.withValue { $0?.isEmpty == false ? $0?.removeFirst() : nil }
     }
 
-    /// Schedules a change of the coordinator's state to run on its event loop. May be called on any thread.
+    /// Schedules an event. May be called on any thread.
     func onLoop(_ event: @escaping @Sendable (inout CoordinatorState) -> Void) { eventLoop.execute { self.enter(event) } }
 
-    /// Schedules a change of the coordinator's state to run on its event loop after `delay`. May be called on any
-    /// thread.
+    /// Schedules an event to run after `delay`. May be called on any thread.
     func onLoop(in delay: TimeAmount, _ event: @escaping @Sendable (inout CoordinatorState) -> Void) {
         eventLoop.scheduleTask(in: delay) { self.enter(event) }
     }

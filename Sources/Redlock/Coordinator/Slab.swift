@@ -18,8 +18,7 @@ struct Slab<Element: AnyObject> {
         return (UInt32(elements.count - 1), 0)
     }
 
-    /// Removes the object with this ID, so that the ID can be reused. `next` is the first request sequence number
-    /// that the object has not used; the next object with this ID continues from it.
+    /// Frees an ID. `next` is the first sequence number that its object has not used.
     mutating func remove(_ id: UInt32, next: UInt32) {
         guard self[id] != nil else { return }
         elements[Int(id)] = nil

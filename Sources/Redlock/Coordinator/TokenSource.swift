@@ -2,20 +2,20 @@ import RedlockCore
 
 /// Makes lock tokens from the operating system's entropy. One system call is enough for up to sixteen tokens.
 ///
-/// Unused tokens are discarded whenever the coordinator finishes a batch of events. If they were kept, clones
-/// of a virtual machine would use the same tokens.
+/// Unused tokens are discarded at the end of each tick. If they were kept, clones of a virtual machine would use the
+/// same tokens.
 struct TokenSource {
     /// How many tokens fit into the 256 bytes that one call of `getentropy` returns at most.
     private static let blockSize = 16
 
     private let entropy: @Sendable (UnsafeMutableRawBufferPointer) -> Void
     private var words = [UInt64](repeating: 0, count: 2 * blockSize)
-    /// How many of the random lock tokens that were last fetched from the operating system are still unused.
+    /// How many of the fetched tokens are still unused.
     private var remaining = 0
-    /// How many lock tokens the coordinator has used in its current batch of events.
+    /// How many tokens the current tick has used.
     private var used = 0
-    /// How many lock tokens the coordinator used in the last batch of events that needed any. Only that many are
-    /// fetched at first for the next batch, because entropy costs time by the byte.
+    /// How many tokens the last tick used that needed any. The next tick first fetches only that many, because entropy
+    /// costs time by the byte.
     private var expected = 1
 
     init(_ entropy: @escaping @Sendable (UnsafeMutableRawBufferPointer) -> Void) { self.entropy = entropy }
@@ -27,7 +27,7 @@ struct TokenSource {
         return LockToken(high: words[2 * remaining], low: words[2 * remaining + 1])
     }
 
-    /// Discards the unused random lock tokens when the coordinator has finished a batch of events.
+    /// Discards the unused tokens.
     mutating func endTick() {
         guard used > 0 else { return }
         expected = min(used, Self.blockSize)

@@ -26,9 +26,8 @@ extension Redlock {
     /// try await redlock.every(.seconds(3600), "report") { try await writeReport() }
     /// ```
     ///
-    /// Periods are counted from 1970-01-01 00:00 UTC by the nodes' clocks, so hours begin on the hour and days at
-    /// midnight UTC. A job is due while its current period has no completed run. So it runs at once when it is first
-    /// deployed, and late after an outage. Periods that ended without a run are reported, but not made up for.
+    /// A job is due while its current period has no completed run. Periods are counted in UTC by the nodes' clocks: see
+    /// <doc:ScheduledJobs>.
     ///
     /// If the body throws or its process dies, a process tries again after a backoff. The body's errors go to the log
     /// and the metrics, and do not end the call. The call returns when its task is cancelled, which cancels the body, or

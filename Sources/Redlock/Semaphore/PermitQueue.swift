@@ -3,16 +3,15 @@ import Synchronization
 
 /// The FIFO queue of one client's calls for a semaphore, and what they know about its permits.
 ///
-/// The calls share what they have read from the nodes about free permits, and which requests were refused, so a
-/// thousand waiting calls load the nodes no more than one. Each fact carries the value of a rising counter, its
-/// logical time, which shows a call whether the fact is newer than the call. `PermitSearch` has the algorithm.
+/// The calls share their surveys and refusals, so a thousand waiting calls load the nodes no more than one. Each fact
+/// carries its `LogicalTime`, which shows a call whether the fact is newer than the call. `PermitSearch` has the
+/// algorithm.
 ///
-/// The *head* is the oldest call that is not requesting a permit that it has reserved in this queue. A
-/// requesting call keeps its position, but lets the next call be the head meanwhile, so several free permits
-/// are requested concurrently.
+/// The *head* is the oldest call that has no `Claim`. A call keeps its position while it requests a permit, but lets
+/// the next call be the head meanwhile. So a burst of calls takes two round trips, and not one for each call.
 final class PermitQueue: Sendable {
-    /// A counter that orders the starts of semaphore calls, their lock requests and their reads of which permits
-    /// are free, even where the clock shows the same instant.
+    /// A counter that orders the starts of calls, lock requests and surveys, even where the clock shows the same
+    /// instant.
     typealias LogicalTime = UInt64
 
     /// A call's local reservation of the permit that it is about to request, so that other calls choose different ones.
@@ -23,26 +22,22 @@ final class PermitQueue: Sendable {
 
     private struct State {
         var clock: LogicalTime = 0
-        /// This client's calls that are acquiring a permit of the semaphore, oldest first.
+        /// The calls, oldest first.
         var entries: [(waiter: PermitWaiter, isRequesting: Bool)] = []
-        /// The semaphore calls that do not wait for a holder, or no longer do, and must find a free permit or prove
-        /// that there is none. They are woken whenever the client learns something about the permits.
+        /// The calls that are verifying. They are woken whenever the client learns something about the permits.
         var verifying: [PermitWaiter] = []
         /// Permits that are probably free, as a stack: the last one is requested first.
         var free: [Int] = []
-        /// Permits whose key was on some, but not all, of the answering nodes when the client last read the permits'
-        /// keys.
+        /// The ambiguous permits of the last survey.
         var ambiguous: [Int] = []
         /// Permits that a call of this client is requesting.
         var claimed: Set<Int> = []
         /// Permits that this client holds.
         var held: Set<Int> = []
-        /// For each permit, the latest value of the queue's logical clock at or after which the permit is known to have
-        /// had a holder.
+        /// When each permit was last seen taken.
         var takenAt: [Int: LogicalTime] = [:]
         var isSurveying = false
-        /// The value of the queue's logical clock when the last finished read of the permits' keys began or, if no
-        /// quorum answered it, ended.
+        /// When the last finished survey began or, if no quorum answered it, ended.
         var surveyedAt: LogicalTime = 0
         var lastSurveyEndedAt: Instant?
         var fullSince: Instant?
@@ -73,8 +68,7 @@ final class PermitQueue: Sendable {
 
         func isHeldOrClaimed(_ slot: Int) -> Bool { held.contains(slot) || claimed.contains(slot) }
 
-        /// Updates which permits count as free or taken from a read of their keys on the nodes, except for permits that
-        /// this client has learned more about since that read began.
+        /// Adopts a survey, except for permits that this client has learned more about since it began.
         mutating func merge(_ survey: PermitSurvey, startedAt: LogicalTime) {
             let releasedSince = free.filter { wasTaken($0, since: startedAt) }
             let stillFree = survey.free.filter { !wasTaken($0, since: startedAt) && !claimed.contains($0) }
@@ -89,8 +83,7 @@ final class PermitQueue: Sendable {
 
     init(permits: Int) { self.permits = permits }
 
-    /// Changes the queue of semaphore calls, and wakes the call whose turn it is to request a permit if its turn
-    /// has just come, or it has just become the oldest call.
+    /// Changes the queue, and wakes the head if it has just become the head or the oldest call.
     private func updateQueue<Value: Sendable>(_ body: (inout State) -> Value) -> Value {
         let (value, promoted) = state.withLock { state in
             let previousHead = state.head
@@ -104,8 +97,7 @@ final class PermitQueue: Sendable {
         return value
     }
 
-    /// Changes what the client knows about the permits, and wakes the calls that depend on it: the call whose turn
-    /// it is to request a permit, and all calls that are checking whether every permit is taken.
+    /// Changes what is known about the permits, and wakes the head and all verifying calls.
     private func updatePermits(_ body: (inout State) -> Void) {
         let (head, verifying) = state.withLock { state in
             body(&state)
@@ -139,33 +131,28 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Whether it is this call's turn to request a permit: every older call of the client is already requesting
-    /// one, and this call is not.
+    /// Whether the call is the head.
     func isHead(_ waiter: PermitWaiter) -> Bool { state.withLock { $0.head === waiter } }
 
     /// Whether the queue has no older call, not even one that is requesting a permit.
     func isOldest(_ waiter: PermitWaiter) -> Bool { state.withLock { $0.oldest === waiter } }
 
-    /// Registers a call that is checking whether every permit is taken. It is then woken whenever the client learns
-    /// something about the permits, even if older calls are ahead of it.
+    /// Registers a verifying call, which is then woken even if older calls are ahead of it.
     func beginVerifying(_ waiter: PermitWaiter) {
         state.withLock { state in
             if !state.verifying.contains(where: { $0 === waiter }) { state.verifying.append(waiter) }
         }
     }
 
-    /// Advances the counter that orders the semaphore's calls and requests, and returns a value that is later than
-    /// everything recorded so far.
+    /// Returns a time that is later than everything recorded so far.
     func advanceClock() -> LogicalTime { state.withLock { $0.advanceClock() } }
 
     // MARK: Knowledge of permits
 
-    /// Whether a permit is probably free, because the nodes had no key for it or this client released it, and no
-    /// call has reserved it yet.
+    /// Whether an unclaimed permit is probably free, by a survey or a release of this client.
     var hasFreePermit: Bool { state.withLock { !$0.free.isEmpty } }
 
-    /// The instant since which reads of the permits' keys have found no free permit. Nil if this client has since acquired,
-    /// released or found one.
+    /// Since when surveys have found no free permit; nil if this client has since acquired, released or found one.
     var fullSince: Instant? { state.withLock { $0.fullSince } }
 
     /// Whether a call may truthfully report that all permits are taken: each has been held at some moment since the call
@@ -187,7 +174,7 @@ final class PermitQueue: Sendable {
     /// Chooses up to `count` permits whose wait queues to join, leaving out those that this client holds or is
     /// requesting.
     ///
-    /// Permits whose key was last seen on only some of the nodes come first, because they may be free.
+    /// Ambiguous permits come first, because they may be free.
     func slotsToWaitFor(count: Int, startingAt start: Int) -> [Int] {
         state.withLock { state in
             var chosen: [Int] = []
@@ -200,9 +187,9 @@ final class PermitQueue: Sendable {
 
     // MARK: Claims
 
-    /// Reserves a probably free permit for a call to request, if it is that call's turn or `outOfTurn` is true.
+    /// Claims a probably free permit, if the call is the head or `outOfTurn` is true.
     ///
-    /// The turn passes to the next call, which can reserve another permit at once.
+    /// The next call becomes the head, and can claim another permit at once.
     func claimFreePermit(for waiter: PermitWaiter, outOfTurn: Bool = false) -> Claim? {
         updateQueue { state in
             guard outOfTurn || state.head === waiter, let slot = state.free.popLast() else { return nil }
@@ -211,8 +198,7 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Reserves a probably free permit for the call that waits in the nodes' wait queues. That call stays the head
-    /// of the client's own queue while it requests the permit.
+    /// Claims a probably free permit for the call that waits at the nodes, which stays the head.
     func claimFreePermitKeepingHead() -> Claim? {
         state.withLock { state in
             guard let slot = state.free.popLast() else { return nil }
@@ -220,7 +206,7 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Reserves, for a call to request, a permit that is not known to have had a holder since the call began.
+    /// Claims a permit that the call has not verified as taken.
     ///
     /// - Parameter evenIfClaimed: whether to fall back on a permit that another call is already requesting.
     func claimUnverifiedPermit(for waiter: PermitWaiter, startingAt start: Int, evenIfClaimed: Bool) -> Claim? {
@@ -233,8 +219,7 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Reserves an arbitrary permit for a lock request that tests whether a quorum can vote. The turn to request
-    /// free permits does not pass to the next call.
+    /// Claims any permit, for a request that tests whether a quorum can vote. The head does not change.
     func claimAnyPermit(startingAt start: Int) -> Claim {
         state.withLock { state in
             let slot = slots(startingAt: start).first { !state.isHeldOrClaimed($0) } ?? start
@@ -243,17 +228,17 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Ends a call's reservation of a permit, without recording whether the permit is taken.
+    /// Ends a claim, without recording whether the permit is taken.
     func withdraw(_ claim: Claim) {
         updatePermits { $0.claimed.remove(claim.slot) }
     }
 
     // MARK: Results of lock requests
 
-    /// Ends a call's reservation of a permit after its lock request did not get that permit.
+    /// Ends a claim whose request did not get the permit.
     ///
-    /// Other permits that seemed free are forgotten, because that knowledge is just as stale. Only permits that
-    /// this client has released since the reservation remain free.
+    /// Other permits that seemed free are forgotten, because that knowledge is just as stale. Only permits that this
+    /// client has released since the claim remain free.
     ///
     /// - Parameter wasRefused: true if the nodes refused the request, which proves that the permit was taken; false
     ///   after an error.
@@ -266,7 +251,7 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Records that this client holds the permit, and ends any call's reservation of it.
+    /// Records that this client holds the permit, and ends any claim on it.
     func recordGranted(_ slot: Int) {
         updatePermits { state in
             state.claimed.remove(slot)
@@ -289,16 +274,13 @@ final class PermitQueue: Sendable {
 
     // MARK: Surveys
 
-    /// When the client last finished reading which permits are free, so that the next waiting call continues the
-    /// same polling schedule.
+    /// When the last survey ended, so that the next head continues the same polling schedule.
     var lastSurveyEndedAt: Instant? { state.withLock { $0.lastSurveyEndedAt } }
 
-    /// Whether the client has finished a read of the permits' keys that began after the logical time `time`, or
-    /// failed after it.
+    /// Whether a finished survey began after `time`, or failed after it.
     func hasSurvey(since time: LogicalTime) -> Bool { state.withLock { $0.surveyedAt > time } }
 
-    /// Records that a read of the permits' keys is in flight, and returns the logical time of its start. Returns
-    /// nil if another such read is in flight.
+    /// Records the start of a survey, and returns its time; nil if another survey is in flight.
     func beginSurvey() -> LogicalTime? {
         state.withLock { state in
             guard !state.isSurveying else { return nil }
@@ -307,16 +289,14 @@ final class PermitQueue: Sendable {
         }
     }
 
-    /// Records that a cancelled call has given up reading the permits' keys, and wakes the calls that can start
-    /// another read.
+    /// Records that a cancelled call has given up its survey, and wakes the calls that can start another.
     func abandonSurvey() {
         updatePermits { $0.isSurveying = false }
     }
 
-    /// Records the result of reading the permits' keys from the nodes.
+    /// Records the result of a survey.
     ///
-    /// - Parameter survey: which permits are free and which are taken; nil if no quorum answered. The calls that
-    ///   waited for this read then start no other one.
+    /// - Parameter survey: nil if no quorum answered. The calls that waited for it then start no other.
     func endSurvey(_ survey: PermitSurvey?, startedAt: LogicalTime, now: Instant) {
         updatePermits { state in
             state.isSurveying = false

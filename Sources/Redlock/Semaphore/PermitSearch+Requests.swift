@@ -1,15 +1,13 @@
 import RedlockCore
 
-/// The operations that a call for a semaphore permit uses in all of its phases: reading which permits are free,
-/// and requesting their locks.
+/// The surveys and lock requests that all steps of a search use.
 extension PermitSearch {
     // MARK: Surveys
 
-    /// Whether the call must read from the nodes which permits are free, because the client's last reading is too
-    /// old for it. False during an outage, when no quorum would answer.
+    /// Whether the last survey is too old for this call. False during an outage, when no quorum would answer.
     var needsSurvey: Bool { !isOutageReported && !queue.hasSurvey(since: surveyCutoff ?? waiter.joinedAt) }
 
-    /// Reads from the nodes which permits are free, or waits for the result if another call is already doing that.
+    /// Makes a survey, or waits for the one in flight.
     func surveyOrAwaitSurvey() async {
         let didSurvey = await semaphore.survey()
         if !didSurvey { await sleep(until: redlock.now + attemptTimeout) }
@@ -59,18 +57,17 @@ extension PermitSearch {
     /// One of several concurrent ways for a call to get a permit.
     typealias Branch = @Sendable () async -> BranchResult
 
-    /// The result of one of the concurrent tasks with which a call tries to get a semaphore permit.
+    /// How a `Branch` has ended.
     enum BranchResult {
         case granted(Permit)
-        /// This task got no permit, and the call's other concurrent tasks keep trying.
+        /// No permit. The other branches go on.
         case refused
-        /// This task got no permit, and the call's other concurrent tasks for getting one are cancelled.
+        /// No permit. The other branches are cancelled.
         case stop
         case failed(RedlockError)
     }
 
-    /// Tries once to acquire the lock of a permit, as one of a call's concurrent tasks, and returns the outcome
-    /// instead of throwing.
+    /// Makes one `attempt` as a branch.
     func attemptAsBranch(_ slot: Int) async -> BranchResult {
         do {
             guard let permit = try await attempt(slot) else { return .refused }
@@ -80,8 +77,7 @@ extension PermitSearch {
         }
     }
 
-    /// Runs several tasks that try to get a permit concurrently, and cancels the rest as soon as one gets a permit,
-    /// returns `stop` or fails.
+    /// Runs `branches` concurrently, and cancels the rest as soon as one gets a permit, returns `stop` or fails.
     ///
     /// - Returns: the first permit that was granted, or nil if none was. Any further permits are released.
     func race(_ branches: [Branch]) async throws(RedlockError) -> Permit? {

@@ -1,16 +1,14 @@
 import RedlockCore
 
-/// What a call for a semaphore permit does when it does not wait for a holder, or no longer does: it must
-/// either take a free permit or prove that there is none.
+/// Verifying: a call that does not wait for a holder, or no longer does, takes a free permit or proves that there is
+/// none.
 ///
-/// A permit is *verified* as taken if, since the call began, this client has held it, a lock request for it was
-/// refused, or a read of the permits' keys found its key on a whole quorum. The call reads the keys first, and
-/// then requests each permit that is still unverified. For example, one of three nodes is down, and only one of
-/// the other two has a permit's key. The permit may have a holder, or its release may be in flight, and only a
-/// lock request can decide that.
+/// A permit is *verified* as taken if, since the call began, this client has held it, a request for it was refused, or
+/// a survey found it taken. The call surveys first, and then requests each permit that is still unverified. For
+/// example, one of three nodes is down, and only one of the other two has a permit's key. The permit may have a holder,
+/// or its release may be in flight, and only a lock request can decide that.
 extension PermitSearch {
-    /// Performs the next action of a call that must take a free permit or prove that there is none: it requests a
-    /// permit, reads which permits are free, or waits for other calls' requests.
+    /// Performs a verifying call's next action: it requests a permit, surveys, or waits for other calls' requests.
     ///
     /// - Returns: the permit, or nil if the call has none yet and must go on.
     /// - Throws: `contended` once every permit is known to have had a holder since the call began.
@@ -42,8 +40,7 @@ extension PermitSearch {
         return nil
     }
 
-    /// Prepares a call to check whether every permit is taken. Returns the instant at which it stops waiting for
-    /// other calls' requests, and makes its own.
+    /// Begins verifying, and returns the `verificationDeadline`.
     private mutating func beginVerifying() -> Instant {
         queue.beginVerifying(waiter)
         let deadline = min(redlock.now, call.budget.giveUpAt) + attemptTimeout
@@ -53,8 +50,7 @@ extension PermitSearch {
         return deadline
     }
 
-    /// Requests all permits that are not known to have had a holder since the call began. The requests run
-    /// concurrently, because in sequence each might take a whole attempt timeout.
+    /// Requests all unverified permits concurrently, because in sequence each might take a whole attempt timeout.
     private mutating func requestAllUnverified() async throws(RedlockError) -> Permit? {
         var branches: [Branch] = []
         for slot in queue.unverifiedSlots(for: waiter) {

@@ -1,6 +1,6 @@
 import RedlockCore
 
-/// What a call for a semaphore permit does while it still has time to wait for a holder to release one.
+/// Waiting: what a call does while it has time to wait for a holder.
 ///
 /// Only the client's oldest call enqueues at the nodes. That keeps the client's calls in order, and makes the
 /// load on the nodes independent of their number.
@@ -12,8 +12,8 @@ extension PermitSearch {
     private static let shortestSurveyInterval = Nanoseconds.milliseconds(10)
     private static let longestSurveyInterval = Nanoseconds.milliseconds(500)
 
-    /// Performs the next action of a call that waits for a permit: it requests a free permit, sleeps behind older
-    /// calls, reads which permits are free, or waits in the nodes' wait queues.
+    /// Performs a waiting call's next action: it requests a free permit, sleeps behind older calls, surveys, or waits
+    /// at the nodes.
     ///
     /// - Returns: the permit, or nil if the call has none yet and must go on.
     mutating func waitingStep() async throws(RedlockError) -> Permit? {
@@ -81,8 +81,7 @@ extension PermitSearch {
         }
     }
 
-    /// Reads periodically which permits are free, and reacts when that, or a release by this client, shows a free
-    /// one.
+    /// Surveys periodically, and reacts when that, or a release by this client, shows a free permit.
     ///
     /// - Parameter hasQueueEntries: whether the call is in a wait queue at the nodes. If so, the free permit is
     ///   requested here, while the call stays in those queues: under contention, the nodes have usually handed it
@@ -115,8 +114,8 @@ extension PermitSearch {
         return .stop
     }
 
-    /// When a waiting call next reads which permits are free. The interval backs off: it is a quarter of the time
-    /// for which no permit has been free.
+    /// When a waiting call surveys next. The interval backs off: it is a quarter of the time for which no permit has
+    /// been free.
     private func timeOfSurvey(after lastSurveyAt: Instant) -> Instant {
         let fullFor = lastSurveyAt - (queue.fullSince ?? lastSurveyAt)
         return lastSurveyAt + min(max(fullFor / 4, Self.shortestSurveyInterval), Self.longestSurveyInterval)

@@ -42,14 +42,11 @@ struct PermitSearch {
 
     /// Whether the call has waited behind another call or at the nodes. The metrics count such a call as contended.
     var hasWaited = false
-    /// How many of the call's requests for permits were refused since it last joined the nodes' wait queues, or
-    /// began to check whether every permit is taken.
+    /// How many of the call's requests were refused since it last enqueued at the nodes, or began verifying.
     var refusals = 0
-    /// The call ignores readings of the permits' keys that began before this value of the queue's logical clock.
-    /// Nil until the call first needs such a reading.
+    /// The call ignores surveys that began before this time. Nil until it first needs one.
     var surveyCutoff: PermitQueue.LogicalTime?
-    /// When a call that checks whether every permit is taken stops waiting for other calls' requests, and makes its
-    /// own. Nil until that check begins.
+    /// When a verifying call stops waiting for other calls' requests, and makes its own. Nil until it begins verifying.
     var verificationDeadline: Instant?
     /// The call ignores signs of an outage until this instant, because a quorum has just voted on one of its requests.
     var ignoresOutageUntil = Instant.distantPast
@@ -58,8 +55,7 @@ struct PermitSearch {
     var queue: PermitQueue { semaphore.queue }
     var attemptTimeout: Nanoseconds { redlock.configuration.attemptTimeout }
 
-    /// Whether the semaphore call is one that waits while all permits are taken, and its `waiting` limit has not
-    /// run out.
+    /// Whether the call waits for holders, and has time left for that.
     var hasTimeToWait: Bool { waitsForHolders && call.budget.waiting(at: redlock.now) > .zero }
 
     /// Acquires a permit of `semaphore`.

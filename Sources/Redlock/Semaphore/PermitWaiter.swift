@@ -10,7 +10,7 @@ final class PermitWaiter: Sendable {
         var sleeper: UnsafeContinuation<Void, Never>?
     }
 
-    /// The value of the `PermitQueue`'s logical clock when the call joined that queue.
+    /// When the call joined its queue.
     let joinedAt: PermitQueue.LogicalTime
     private let signal = Mutex(Signal())
 

@@ -16,10 +16,9 @@ struct PermitSurvey {
 ///
 /// Safety does not depend on a survey: a permit is held only if its lock was granted.
 extension RedlockSemaphore {
-    /// Reads which permits are free from a quorum, and records the result in the client's `PermitQueue`.
+    /// Makes a survey, and records the result in the `PermitQueue`.
     ///
-    /// - Returns: false at once if another call is already reading that. When that read ends, the queue wakes its
-    ///   head, and all calls that are checking whether every permit is taken.
+    /// - Returns: false at once if another survey is in flight. Its end wakes the head and all verifying calls.
     @discardableResult
     func survey() async -> Bool {
         guard let startedAt = queue.beginSurvey() else { return false }

@@ -36,7 +36,7 @@ public final class RedlockSemaphore: Sendable {
     let redlock: Redlock
     /// This client's calls that are acquiring a permit, and what they know about the permits.
     let queue: PermitQueue
-    /// Sends the nodes the read-only commands that find out which permits are free.
+    /// Sends the commands of surveys.
     let poll: NodePoll
 
     init(_ name: String, permits: Int, of redlock: Redlock) {

@@ -1,14 +1,12 @@
 /// An input of `LeaseMachine`: something that has happened to a lease. The time is passed in beside the event.
 package enum LeaseEvent: Hashable, Sendable {
-    /// A caller wants the lock, and its first attempt uses `token`. `seed` initializes the generator of the lease's
-    /// random delays.
+    /// A caller wants the lock, and its first attempt uses `token`. `seed` initializes the lease's `Jitter`.
     case started(token: LockToken, seed: UInt64)
     /// A caller wants the lock, and must queue behind other calls of the same client.
     case queuedLocally(seed: UInt64)
-    /// The lease is now the first of its client's leases that wait for the lock, and joins the nodes' wait queues
-    /// with the new token `fresh`.
+    /// The lease has become the head of its local queue, and enqueues at the nodes with the token `fresh`.
     case promotedToHead(fresh: LockToken)
-    /// A node has answered a request that the lease sent to several nodes as one round of voting.
+    /// A node has voted in a round.
     case voted(NodeID, Vote, RoundID)
     /// A node has handed the lock over to a token in its wait queue.
     case handedOver(NodeID, token: LockToken, Vote)
@@ -17,8 +15,7 @@ package enum LeaseEvent: Hashable, Sendable {
     /// Either a node that fails over has announced that, in a message that does not count as a vote, or the client has
     /// only just subscribed to such messages.
     case handoverSuspected(token: LockToken, fresh: LockToken)
-    /// The lease's timer, set for `LeaseMachine.wakeAt`, has fired. The new lock token `fresh` is used only if the
-    /// lease requests the lock again.
+    /// `LeaseMachine.wakeAt` has come. The token `fresh` is used only if the lease requests the lock again.
     case woke(fresh: LockToken)
     /// A node has reconnected, and may have lost the key. A held lease restores its key there at `restoreAt`.
     case nodeReturned(restoreAt: Instant)
@@ -60,8 +57,7 @@ package enum LeaseEffect: Hashable, Sendable {
     case lost
 }
 
-/// A request that a lease sends to the nodes. All nodes that are asked in one round of voting get the same
-/// request.
+/// A request that a lease sends to the nodes. All nodes of one round get the same.
 package enum NodeRequest: Hashable, Sendable {
     /// Store the token under the lock's key if the lock is free.
     case acquire(token: LockToken, ttl: Nanoseconds, fencing: Bool)
@@ -92,8 +88,8 @@ package enum AcquireFailure: Hashable, Sendable {
 package enum ExtensionFailure: Hashable, Sendable {
     /// Another client may have the lock, or an operator released it by force. The holder is told to stop.
     case refused
-    /// The extension failed because some nodes store another client's key, and the remaining nodes are too few for
-    /// a quorum. A retry within the lease's validity may succeed.
+    /// Some nodes store another client's key, and the others are too few for a quorum. A retry within the validity may
+    /// succeed.
     case contended
     /// Too many nodes did not answer or could not vote. A retry within the validity may succeed.
     case unreachable

@@ -42,8 +42,7 @@ extension LeaseMachine {
         .acquire(token: token, ttl: parameters.ttl, fencing: parameters.fencing)
     }
 
-    /// Checks the votes of an attempt to acquire a lock after each new one, and then grants the lease, first stores
-    /// its fencing token on a quorum, rolls the attempt back, or waits for more votes.
+    /// Acts on an attempt's votes so far: grants the lease, begins the fencing round, rolls back, or waits for more.
     mutating func decide(_ attempt: Attempt, _ step: inout Step) {
         switch attempt.round.outcome {
         case .pending:
@@ -130,8 +129,7 @@ extension LeaseMachine {
         }
     }
 
-    /// Fails an attempt to acquire a lock because its second round trip could not store the fencing token on a
-    /// quorum.
+    /// Fails an attempt whose fencing round did not reach a quorum.
     private mutating func fail(_ attempt: Attempt, raising round: VotingRound, _ step: inout Step) {
         // Nodes that refused the first round are not asked in the second, but they are not down.
         let answering = attempt.round.refused.union(round.granted).union(round.refused).union(round.outstanding)

@@ -61,8 +61,7 @@ extension LeaseMachine {
 
     // MARK: Counting its votes
 
-    /// Checks after each vote whether a request to extend the lease, or to raise its fencing token, has succeeded
-    /// or failed, and updates the lease accordingly.
+    /// Acts on the votes so far of an extension or a raise.
     mutating func decide(_ pending: Extension, of holding: Holding, _ step: inout Step) {
         var holding = holding
         switch pending.round.outcome {
@@ -116,8 +115,8 @@ extension LeaseMachine {
         step.effects.append(.extended(requested: pending.requested))
     }
 
-    /// Ends a request to extend the lease, or to raise its fencing token, that no quorum confirmed. Plans to retry
-    /// an extension if the lease extends itself. The lease stays valid until its old end.
+    /// Ends an extension or a raise that no quorum confirmed, and plans a retry if the lease extends itself. The lease
+    /// stays valid until its old end.
     private mutating func fail(_ pending: Extension, of holding: Holding, _ step: inout Step) {
         var holding = holding
         holding.pending = nil

@@ -3,8 +3,8 @@
 /// No node, network or clock can make them fail. If one does, this target has a bug, and going on could tell a client that it holds
 /// a lock that it does not hold.
 extension LeaseMachine {
-    /// The parts of a lease's state that the safety checks compare before and after each event. Copying the whole
-    /// state twice for each vote would take a tenth of the coordinator's time.
+    /// The parts of the state that the invariants compare before and after each event, so that the whole state is not
+    /// copied twice for each vote.
     struct Summary {
         enum Kind { case idle, voting, queuedAtNodes, raising, probingHolders, backingOff, queuedLocally, held, ended }
 

@@ -41,8 +41,8 @@ extension LeaseMachine {
     /// Records a node's vote that arrived after the other votes had decided the request. For a held lease, the vote
     /// must be a grant.
     ///
-    /// Every request has such votes, from the nodes beyond the quorum, so the code that runs the state machine may
-    /// call this instead of the slower `handle`.
+    /// Every round has such votes, from the nodes beyond the quorum, so the driver may call this instead of the slower
+    /// `handle`.
     package mutating func recordLateVote(_ vote: Vote, of node: NodeID, in round: RoundID) {
         switch state {
         case .held(var holding):

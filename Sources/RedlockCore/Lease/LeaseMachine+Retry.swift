@@ -1,5 +1,4 @@
-/// What a call does after a failed attempt to acquire its lock: it joins the wait queue, asks the nodes whether
-/// the lock has a holder, retries after a random backoff, or gives up.
+/// What follows a failed attempt: the call queues, probes for a holder, retries after a random backoff, or gives up.
 extension LeaseMachine {
     /// Rolls back a failed attempt, and decides how the call goes on.
     ///
@@ -34,8 +33,7 @@ extension LeaseMachine {
         lastTally = attempt.round
     }
 
-    /// Decides what a call does after nodes refused its attempt because they store other clients' keys: it queues,
-    /// retries after a backoff, or checks whether the lock really has a holder.
+    /// Decides whether a refused call queues, backs off, or checks that the lock really has a holder.
     private mutating func continueAfterRefusal(of attempt: Attempt, _ step: inout Step) {
         if parameters.queues, !isHeadOfLocalQueue, let giveUpAt = parameters.giveUpAt, step.now < giveUpAt {
             state = .queuedLocally

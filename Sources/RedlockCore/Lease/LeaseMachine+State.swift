@@ -55,11 +55,9 @@ extension LeaseMachine {
     /// A lease's entry in the nodes' wait queues. The entry is renewed periodically, each time with a new token (L3).
     package struct QueueEntry: Hashable, Sendable {
         package internal(set) var attempt: Attempt
-        /// The lock token of the lease's previous entry in the nodes' wait queues, which this entry replaces; nil for
-        /// its first entry.
+        /// The token of the entry that this one replaces; nil for the lease's first entry.
         let previousToken: LockToken?
-        /// How many times in a row the lease's entry in the nodes' wait queues was renewed after some nodes, but fewer
-        /// than a quorum, had handed it the lock.
+        /// How many times in a row the entry was renewed after a handover by fewer nodes than a quorum.
         let splits: Int
         /// How long the first node took to answer the enqueue request; nil before any answer.
         var roundTrip: Nanoseconds?
@@ -90,8 +88,7 @@ extension LeaseMachine {
         var extendAt: Instant?
         /// Whether the holder was told to stop. The lease is never extended after that.
         package internal(set) var isToldToStop = false
-        /// The request to extend the lease, or to raise its fencing token, whose votes are being counted; nil if there
-        /// is none.
+        /// The extension or raise whose votes are being counted.
         var pending: Extension?
 
         /// When the next extension round begins, whether to prolong the lease or only to restore its key.
@@ -105,17 +102,15 @@ extension LeaseMachine {
         }
     }
 
-    /// A request that a held lease has sent to the nodes, with its votes so far. It either extends the ttl or
-    /// raises the fencing token.
+    /// A round of a held lease: an extension of its ttl, or a *raise* of its fencing token.
     struct Extension: Hashable, Sendable {
         let startedAt: Instant
         let ttl: Nanoseconds
-        /// The larger fencing token that this request stores on the nodes; 0 if the request extends the ttl instead.
+        /// The fencing token that a raise stores; 0 for an extension.
         var fence: UInt64 = 0
         var deadline: Instant
         var round: VotingRound
-        /// Whether the holder asked for this extension or larger fencing token, and waits for the result. False for
-        /// automatic extensions.
+        /// Whether the holder waits for the result. False for automatic extensions.
         let requested: Bool
 
         var isRaise: Bool { fence > 0 }
@@ -125,18 +120,15 @@ extension LeaseMachine {
         }
     }
 
-    /// A small summary of a lease's state machine, for the code that runs it. The state machine is large, and each
-    /// separate access may copy it.
+    /// A small summary for the machine's driver. The machine is large, and each separate access may copy it.
     package struct Status: Hashable, Sendable {
-        /// When the lease's state machine must be sent the event `.woke` if no other event comes first; nil if it has
-        /// no deadline.
+        /// When the machine must get `.woke` if no other event comes first; nil if it has no deadline.
         package var wakeAt: Instant?
         /// The round whose votes are being counted.
         package var openRound: RoundID?
         package var isIdle = false
         package var isEnded = false
-        /// Whether a request to extend the lease, or to raise its fencing token, is in flight. A second one must wait
-        /// for it.
+        /// Whether an extension or a raise is in flight. A second one must wait for it.
         package var isExtending = false
         /// Whether the lease waits to retry, so that its next attempt begins at `wakeAt`.
         package var isBackingOff = false

@@ -15,8 +15,8 @@ extension LeaseMachine {
         var outstanding: NodeSet
         /// How many nodes have reported the value of the lock's key, or that they have no such key.
         var answers = 0
-        /// A hash of the value that each node stores under the lock's key, or 0 for no key. This is a SIMD vector,
-        /// because an array would make every copy of the lease's state machine more expensive.
+        /// A hash of each node's value, or 0 for no key. A SIMD vector, because an array would make every copy of the
+        /// machine more expensive.
         var valueHashes = SIMD32<UInt32>()
 
         mutating func record(_ vote: Vote, from node: NodeID) {
@@ -40,8 +40,8 @@ extension LeaseMachine {
 
     /// Ends a call whose time to wait for its lock is over.
     ///
-    /// At that moment, the lock may have no holder, because clients have split the votes or the nodes are just
-    /// handing it over. So a waiting call asks the nodes whether there is a holder before it reports `contended`.
+    /// At that moment, the lock may have no holder, because of a tie or a handover in progress. So a waiting call
+    /// probes for a holder before it reports `contended`.
     mutating func endWait(_ failure: AcquireFailure, _ step: inout Step) {
         if failure == .unreachable || (failure == .contended && isInOutage(step)) { return endWaitInOutage(&step) }
         if failure == .contended, outage != nil {
@@ -55,16 +55,14 @@ extension LeaseMachine {
         probeHolders(&step)
     }
 
-    /// Whether a call that does not wait for a holder is retrying only because competing clients split the votes:
-    /// it was refused, but found that nobody holds the lock.
+    /// Whether a call that does not wait is retrying only because of a tie.
     var isBreakingTie: Bool { !parameters.waits && lastFailure == .contended }
 
-    /// Postpones a call's deadline to at least half an attempt timeout from now. The call can then retry after
-    /// competing clients have split the votes, even if an unresponsive node has used up the time of its attempt.
+    /// Leaves the call at least half an attempt timeout to break a tie, even if a silent node has used up the time of
+    /// its attempt.
     mutating func leaveTimeToBreakTie(at now: Instant) { giveUp(notBefore: now + parameters.attemptTimeout / 2) }
 
-    /// When to stop waiting for the remaining nodes, if competing clients have split the votes and a quorum has
-    /// answered without deciding the request.
+    /// When to stop waiting for the remaining nodes, if a quorum has answered without deciding the round.
     ///
     /// The remaining nodes may never answer, and the quorum that did is enough for the next try.
     func deadlineForStragglers(at now: Instant) -> Instant { now + parameters.attemptTimeout / 8 }
@@ -79,8 +77,7 @@ extension LeaseMachine {
         decide(probe, &step)
     }
 
-    /// Checks the nodes' answers so far about who has the lock's key. The call gives up if one client has it on a
-    /// quorum, and retries after a backoff if no client can have.
+    /// Acts on a probe's answers so far: gives up if one client has a quorum, and backs off if none can have.
     mutating func decide(_ probe: HolderProbe, _ step: inout Step) {
         let largestShare = probe.largestShare
         if largestShare >= parameters.quorum.needed {

@@ -13,8 +13,7 @@
 /// holds it without sending anything. If only node 1 had chosen B, B would renew its entry after two round trips. That
 /// returns node 1's vote, and every node then serves its head again.
 extension LeaseMachine {
-    /// How soon a lease first renews its entry in the nodes' wait queues if its client has to poll, because too few
-    /// nodes can notify it when they hand it the lock.
+    /// How soon a client that polls first renews its entry. A client polls while it is subscribed at too few nodes.
     private static let firstPollingInterval = Nanoseconds.milliseconds(10)
 
     // MARK: The local queue
@@ -25,15 +24,15 @@ extension LeaseMachine {
         state = .queuedLocally
     }
 
-    /// When a lease that waits behind other calls of its client must be woken: at the call's deadline and, with a
-    /// `waitingForNodes` limit, periodically before that to check whether enough nodes can vote.
+    /// When a locally queued lease must be woken: at the call's deadline and, with a `waitingForNodes` limit, for each
+    /// health review before it.
     var wakeAtInLocalQueue: Instant? {
         guard limitsOutages else { return parameters.giveUpAt }
         return min(parameters.giveUpAt ?? .distantFuture, nextHealthReview)
     }
 
-    /// Ends a call that waits behind other calls of its client, if its deadline has come. It has sent nothing, so
-    /// its error is `unreachable` if too few nodes can vote now, and `contended` otherwise.
+    /// Ends a locally queued call if its deadline has come. It has sent nothing, so its error is `unreachable` in an
+    /// outage, and `contended` otherwise.
     mutating func wakeInLocalQueue(_ step: inout Step) {
         followNodeHealth(&step)
         guard let giveUpAt = parameters.giveUpAt, step.now >= giveUpAt else { return }
@@ -98,8 +97,8 @@ extension LeaseMachine {
         parameters.quorum.everyone.intersection(step.availability.reachable).intersection(step.availability.voters)
     }
 
-    /// Counts a node's message that it has handed the lock to this lease as that node's vote. Only a handover to
-    /// the lease's current token counts, because its earlier tokens were released (L1).
+    /// Counts a handover as that node's vote. Only a handover to the current token counts, because the earlier ones
+    /// were released (L1).
     mutating func receiveHandover(from node: NodeID, _ token: LockToken, _ vote: Vote, _ step: inout Step) {
         switch state {
         case .queuedAtNodes(var entry) where entry.attempt.token == token:
@@ -114,8 +113,7 @@ extension LeaseMachine {
         }
     }
 
-    /// Renews the lease's entry in the nodes' wait queues at once, so that a node that has handed over the lock
-    /// grants it in a reply.
+    /// Renews the queue entry at once, so that a node that has handed the lock over grants it in a reply.
     ///
     /// A node that fails over always needs this. Its queue entries and Pub/Sub messages are replicated, so an
     /// announcement may come from a former primary, or from before a restart (F4).
@@ -124,8 +122,7 @@ extension LeaseMachine {
         renew(entry, fresh, &step)
     }
 
-    /// Checks the votes for a lease in the nodes' wait queues after each reply or handover of the lock, and decides
-    /// whether the lease gets the lock, keeps waiting, or has failed to enqueue.
+    /// Acts on a queue entry's votes so far: the lease gets the lock, keeps waiting, or has failed to enqueue.
     mutating func decide(_ entry: QueueEntry, _ step: inout Step) {
         var entry = entry
         let round = entry.attempt.round
@@ -149,7 +146,7 @@ extension LeaseMachine {
         }
     }
 
-    /// The failure to record when a request to join the nodes' wait queues can no longer reach a quorum.
+    /// The failure to record when an enqueue request can no longer reach a quorum.
     ///
     /// Nodes that answer with errors, as after a restart or without the ACL permissions for the queue, say nothing
     /// about the lock. So the previous failure stands, unless it was a timeout and the nodes now answer.
@@ -190,8 +187,8 @@ extension LeaseMachine {
 
     // MARK: Intervals
 
-    /// How long a queued lease waits for the other nodes after the first one has handed it the lock. The time
-    /// doubles whenever such a wait ends with fewer than a quorum.
+    /// How long a queued lease waits for a quorum of handovers after the first one. The time doubles whenever it runs
+    /// out.
     ///
     /// After that time the lease renews its queue entry, and every node hands the lock to the head of its queue
     /// again. All nodes have the same order, so they end up choosing the same client.
@@ -201,8 +198,7 @@ extension LeaseMachine {
         return random(from: timeout / 2, to: timeout * 3 / 2)
     }
 
-    /// How long until a lease renews its new entry in the nodes' wait queues. A client that the nodes cannot notify
-    /// when they hand it the lock must poll, and so renews sooner.
+    /// How long until a new queue entry is renewed. A client that polls renews sooner.
     private mutating func renewalInterval(isSubscribed: Bool, isFirstEntry: Bool) -> Nanoseconds {
         if isSubscribed { return random(from: longestRenewalInterval / 2, to: longestRenewalInterval) }
         let shortest = min(Self.firstPollingInterval, longestPollingInterval)
@@ -210,8 +206,7 @@ extension LeaseMachine {
         return random(from: shortest, to: longestPollingInterval)
     }
 
-    /// The longest time between two renewals of an entry in the nodes' wait queues, for a client that the nodes
-    /// notify by Pub/Sub when they hand it the lock.
+    /// The longest time between two renewals of a subscribed client's queue entry.
     ///
     /// Each renewal costs every node work, and a thousand clients may wait. On the other hand, the entry's age is
     /// lost from the lease's validity, and nodes drop an entry after two seconds.

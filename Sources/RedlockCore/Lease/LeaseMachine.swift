@@ -20,16 +20,15 @@ package struct LeaseMachine: Hashable, Sendable {
     /// Why the last complete attempt failed.
     package internal(set) var lastFailure: AcquireFailure?
 
-    /// Whether this lease is the first of its client's leases that wait for the lock. Only that one enqueues at the nodes.
+    /// Whether the lease is the head of its client's local queue. Only the head enqueues at the nodes.
     var isHeadOfLocalQueue = false
-    /// The ID of the lease's next request to the nodes. A later lease that reuses this lease's ID continues
-    /// numbering from here, so that it never takes a late reply for its own.
+    /// The ID of the lease's next round. A later lease with the same lease ID continues from here, so that it never
+    /// takes a late reply for its own.
     package private(set) var nextRoundID: RoundID
-    /// The earliest instant from which a new outage (too few nodes can vote) may be counted for this lease.
+    /// The earliest instant from which a new outage may be counted.
     ///
-    /// While the lease is in the nodes' wait queues, this is when a quorum last answered, or when the first request
-    /// was sent. While it waits behind other calls of its client, it is when the lease last checked the nodes'
-    /// health.
+    /// In `queuedAtNodes`, this is when a quorum last answered, or when the first request was sent. In `queuedLocally`,
+    /// it is when the lease last checked the nodes' health.
     var lastContactAt = Instant.distantPast
     var jitter = Jitter(seed: 0)
 
@@ -42,7 +41,7 @@ package struct LeaseMachine: Hashable, Sendable {
         self.nextRoundID = firstRound
     }
 
-    /// Sets the ID of the lease's first request to the nodes. Has no effect once the lease has been requested.
+    /// Sets the ID of the lease's first round. Has no effect once the lease has been requested.
     package mutating func begin(at firstRound: RoundID) {
         guard case .idle = state else { return }
         nextRoundID = firstRound
@@ -50,8 +49,7 @@ package struct LeaseMachine: Hashable, Sendable {
 
     // MARK: Events
 
-    /// What a lease's state machine works with while it handles one event: the current time, the nodes that accept
-    /// requests, and the effects that it has produced so far.
+    /// The inputs of one event, and the effects that it has produced so far.
     struct Step {
         let now: Instant
         let availability: NodeAvailability
@@ -94,8 +92,7 @@ package struct LeaseMachine: Hashable, Sendable {
         return status
     }
 
-    /// Counts a node's vote if the lease still waits for votes on that request, and moves the lease to its next
-    /// state if the vote decides the request.
+    /// Counts a vote if its round is still open, and moves on if the vote decides the round.
     mutating func count(_ vote: Vote, of node: NodeID, in id: RoundID, _ step: inout Step) {
         switch state {
         case .voting(var attempt) where attempt.round.id == id:
@@ -125,8 +122,7 @@ package struct LeaseMachine: Hashable, Sendable {
         }
     }
 
-    /// Does what is due when a lease's timer fires, such as timing out an attempt, retrying, or extending. Does
-    /// nothing if the deadline of the lease's state has not come.
+    /// Handles the lease's timer. Does nothing if the deadline of the current state has not come.
     private mutating func wake(_ fresh: LockToken, _ step: inout Step) {
         switch state {
         case .voting(let attempt) where step.now >= attempt.deadline, .raising(let attempt, _) where step.now >= attempt.deadline:
@@ -149,15 +145,14 @@ package struct LeaseMachine: Hashable, Sendable {
 
     // MARK: Rounds
 
-    /// Creates the tally for a new request to `nodes`. If they are too few for a quorum, no node is asked and the
-    /// request counts as failed at once.
+    /// Opens a round that asks `nodes`. If they are too few for a quorum, it asks nobody and is lost at once.
     mutating func openRound(asking nodes: NodeSet, fenced: Bool = false, isInWaitQueue: Bool = false) -> VotingRound {
         let quorum = parameters.quorum
         let asked = nodes.count < quorum.needed ? .empty : nodes
         return VotingRound(id: allocateRoundID(), quorum: quorum, asked: asked, fenced: fenced, isInWaitQueue: isInWaitQueue)
     }
 
-    /// Allocates the ID for a new request. Every request of a lease has its own, so no reply is matched to the wrong one.
+    /// Allocates the ID of a new round. Each has its own, so no reply is matched to the wrong one.
     package mutating func allocateRoundID() -> RoundID {
         defer { nextRoundID = nextRoundID.next }
         return nextRoundID
@@ -181,8 +176,7 @@ package struct LeaseMachine: Hashable, Sendable {
     /// Postpones the call's deadline to `instant`, unless the deadline is later already.
     mutating func giveUp(notBefore instant: Instant) { parameters.budget?.giveUp(notBefore: instant) }
 
-    /// Stops a call's wait for the lock's holder, and gives the call one more attempt timeout to retry in case
-    /// competing clients have split the votes and nobody holds the lock.
+    /// Ends the wait for the holder, and gives the call one more attempt timeout to break a tie.
     mutating func stopWaiting() {
         parameters.waits = false
         parameters.queues = false

@@ -4,8 +4,7 @@ package struct LeaseParameters: Hashable, Sendable {
     package var ttl: Nanoseconds
     package var drift = DriftBound()
     package var quorum: Quorum
-    /// How long one request to the nodes may wait for their votes. The wait also ends when the validity that the
-    /// request asks for would be over.
+    /// How long one round may wait for its votes. It also ends with the validity that it asks for.
     package var attemptTimeout: Nanoseconds
     package var retry = RetrySchedule()
     /// How long before the end of validity the holder is told to stop.
@@ -14,8 +13,7 @@ package struct LeaseParameters: Hashable, Sendable {
     package var renewal = Nanoseconds.milliseconds(500)
     /// How long the call may wait; nil for a single attempt.
     package var budget: CallBudget?
-    /// Whether the call waits while another client holds the lock. If not, it retries only after a broken
-    /// connection, or if competing clients have split the votes so that nobody got the lock.
+    /// Whether the call waits for a holder. If not, it retries only after a broken connection or a tie.
     package var waits = true
     /// Whether a refused lease joins the wait queue. If not, it retries after random backoffs.
     package var queues = false

@@ -10,8 +10,8 @@ package struct PendingRelease: Hashable, Sendable {
     package let confirmedBy: Instant
     /// When the release is no longer resent, because the key has expired on every node.
     package let until: Instant
-    /// Whether the token being released belonged to a granted lease, not to a failed attempt. Only then may the key
-    /// stay on the nodes for the lease's minimum hold time, `atLeast`; a rollback always deletes it.
+    /// Whether the token belonged to a granted lease. Only then may `atLeast` keep the key; a rollback always deletes
+    /// it.
     package var wasHeld = false
     private let quorum: Quorum
     private let asked: NodeSet
