@@ -33,9 +33,9 @@ import Testing
 
     /// - Returns: how many want the lock, if the lease has just joined them.
     @discardableResult
-    private mutating func tell(_ record: LeaseRecord, _ event: LeaseEvent) -> Int? {
+    private mutating func tell(_ record: LeaseRecord, _ event: LeaseEvent, after delay: Nanoseconds = .zero) -> Int? {
         var effects: [LeaseEffect] = []
-        record.runtime.apply(event, at: now, availability: .everyone, into: &effects)
+        record.runtime.apply(event, at: now + delay, availability: .everyone, into: &effects)
         return leases.settle(record)
     }
 
@@ -158,6 +158,21 @@ import Testing
         #expect(takeUnblocked().isEmpty)
         try answer(readers[0], with: .refused)
         #expect(takeUnblocked() == [ObjectIdentifier(readers[0])])
+    }
+
+    @Test mutating func `a reader that has retried alone joins again at the end, and only once`() throws {
+        let (records, _) = try arrive([.shared, .shared, .exclusive])
+        let (first, reader, writer) = (records[0], records[1], records[2])
+        try answer(first, with: .refused)
+        try answer(reader, with: .failed)
+        tell(reader, .woke(fresh: token(9)), after: .seconds(5))
+        try answer(reader, with: .refused)
+        #expect(reader.runtime.status.isQueuedLocally)
+        let last = try arrive([.exclusive]).records[0]
+        for (leaving, next) in [(first, writer), (writer, reader), (reader, last)] {
+            tell(leaving, .cancelled)
+            #expect(leases.waitQueues.head(of: first.key) === next)
+        }
     }
 
     @Test mutating func `all calls attempt on their own if the first finds no quorum`() throws {

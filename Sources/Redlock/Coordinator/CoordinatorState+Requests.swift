@@ -60,7 +60,9 @@ extension CoordinatorState {
     /// Admits a call: it makes an attempt at once, unless it must wait behind earlier calls for the same lock.
     private mutating func acquire(_ record: LeaseRecord, _ call: SuspendedCall<Result<Void, RedlockError>>, at now: Instant) {
         guard !shutdown.hasBegun else { return call.resume(returning: .failure(record.shutDownError)) }
-        guard !record.runtime.isCancelled else { return call.resume(returning: .failure(nodeGroup.errors.error(.cancelled, record, at: now))) }
+        guard !record.runtime.isCancelled else {
+            return call.resume(returning: .failure(nodeGroup.errors.error(.cancelled, record, at: now)))
+        }
         record.runtime.acquireCall = call
         leases.insert(record)
         metrics?.asked()

@@ -47,6 +47,12 @@ struct LeaseQueue {
         count -= 1
         if count == 0 || records.count > 2 * count + 64 { records.removeAll { [kind] in !$0[isIn: kind] } }
     }
+
+    /// Removes a lease that may join again, together with its slot. Its flag would bring that slot back to life.
+    mutating func removeWithSlot(_ record: LeaseRecord) {
+        if let index = records.firstIndex(where: { $0 === record }) { records.remove(at: index) }
+        remove(record)
+    }
 }
 
 extension LeaseRecord {

@@ -80,6 +80,8 @@ struct LocalWaitQueue {
         if phase == .asking, record.runtime.status.isHeld { markTaken(unblocked: &unblocked) }
         if head === record {
             advance(unblocked: &unblocked)
+        } else if record.runtime.status.isBackingOff {
+            others.removeWithSlot(record)
         } else {
             others.remove(record)
         }
