@@ -136,15 +136,17 @@ struct ServiceTests {
         }
     }
 
-    @Test("A free lock is granted, even if the shutdown begins before the nodes have answered")
-    func freeLock() async throws {
+    @Test("Free locks are granted, even if the shutdown begins before the nodes have answered", arguments: [1, 2])
+    func freeLock(count: Int) async throws {
         try await inEachOrder { fleet in
-            let redlock = try Redlock(configuration: fleet.configuration)
+            var configuration = fleet.configuration
+            if count == 2 { configuration.waitingForNodes = .seconds(30) }
+            let redlock = try Redlock(configuration: configuration)
             try await redlock.withLock("job") {}
             for node in 1...3 { await fleet.delay(node: node, by: .seconds(1)) }
             let before = await fleet.commands()
             let worker = Worker {
-                let value = try await redlock.withLock("job") { 42 }
+                let value = count == 1 ? try await redlock.withLock("job") { 42 } : try await redlock.withLock(["a", "b"]) { _ in 42 }
                 #expect(value == 42)
             }
             let group = ServiceGroup(

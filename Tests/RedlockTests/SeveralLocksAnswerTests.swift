@@ -38,6 +38,22 @@ import Testing
         }
     }
 
+    @Test func `a lock that runs out while the call outlasts an outage is taken again`() async throws {
+        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
+            let redlock = try await fleet.connectedClient { $0.waitingForNodes = .seconds(30) }
+            await fleet.take("b")
+            let call = TimedCall(in: fleet) { try await redlock.acquire(["a", "b"], ttl: .seconds(2), waiting: .seconds(20)) }
+            await fleet.advance(by: .seconds(1))
+            #expect(await fleet.nodes(holding: "a") == 3)
+            for node in 1...2 { await fleet.pause(node: node) }
+            await fleet.advance(by: .seconds(6))
+            for node in 1...2 { await fleet.resume(node: node) }
+            await fleet.free("b")
+            await fleet.advance(by: .seconds(10))
+            #expect(call.outcome == .granted)
+        }
+    }
+
     /// Two outages of 2 s are longer than the limit of 3 s only when added up. A single lock is the reference.
     @Test(arguments: [["a"], ["a", "b"]], [true, false])
     func `each outage gets the whole limit`(names: [String], secondOutageEnds: Bool) async throws {

@@ -94,6 +94,7 @@ struct LockSetAcquisition {
         var failures = 0
         var timeFailing = Nanoseconds.zero
         while true {
+            let earlierOutages = call.budget.timeInOutages
             if waitsForHolders {
                 try await waitForAll()
             } else {
@@ -106,7 +107,9 @@ struct LockSetAcquisition {
                 // The grants of each new try end the outage, so the failures are added up against its limit.
                 let outageLimit = error.code == .unreachable ? call.budget.waitingForNodes : nil
                 let hasTime = outageLimit.map { timeFailing < $0 } ?? (waitsForHolders && hasTimeToWait)
-                guard error.isRetryable, hasTime, !redlock.mustStopWaiting else { throw error }
+                // One lock can run out while the request for another outlasts an outage, as `waitingForNodes` allows.
+                let wasLostInOutage = error.code == .lost && call.budget.timeInOutages > earlierOutages
+                guard wasLostInOutage || (error.isRetryable && hasTime), !redlock.mustStopWaiting else { throw error }
                 if outageLimit != nil { call.updateBudget { $0.beginOutage(since: startedAt) } }
                 await rollBack(held, awaitingConfirmation: false)
                 held = []

@@ -92,8 +92,7 @@ extension Redlock {
         do {
             let giveUpAt = startedAt + (try configuration.waiting(request.waiting))
             return try await requestLease(request, startedAt: startedAt, giveUpAt: giveUpAt)
-        } catch  where error.code == .cancelled && !Task.isCancelled && request.onGracefulShutdown != .stops {
-            // A graceful shutdown ended the wait, possibly before any node had answered. A free lock is still granted.
+        } catch  where isEndedByGracefulShutdown(error, request) {
             guard let lease = try await acquireIfFree(request) else { throw error }
             return lease
         } catch {
@@ -123,7 +122,17 @@ extension Redlock {
 
     /// Tries once to acquire the lock that `request` names, and throws `contended` if the lock has a holder.
     func acquireWithoutWaiting(_ request: LockRequest) async throws(RedlockError) -> Lease {
-        try await requestLease(request, startedAt: now, giveUpAt: nil)
+        do {
+            return try await requestLease(request, startedAt: now, giveUpAt: nil)
+        } catch  where isEndedByGracefulShutdown(error, request) {
+            guard let lease = try? await acquireIfFree(request) else { throw error }
+            return lease
+        }
+    }
+
+    /// Whether a graceful shutdown has ended a request, possibly before any node had answered. A free lock is still granted.
+    private func isEndedByGracefulShutdown(_ error: RedlockError, _ request: LockRequest) -> Bool {
+        error.code == .cancelled && !Task.isCancelled && request.onGracefulShutdown != .stops
     }
 
     /// How long a request of `call` may be postponed while the client connects or is overloaded.

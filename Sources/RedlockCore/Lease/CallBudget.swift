@@ -19,7 +19,7 @@ package struct CallBudget: Hashable, Sendable {
     /// The end of the wait for the holder, if the current outage took no time.
     private var waitEndsAt: Instant
     /// The total length of the outages that are over.
-    private var timeInOutages = Nanoseconds.zero
+    package private(set) var timeInOutages = Nanoseconds.zero
     /// How long each outage may last; nil if outages use up the wait for the holder.
     package private(set) var waitingForNodes: Nanoseconds?
     /// The current outage. Always nil without `waitingForNodes`.
