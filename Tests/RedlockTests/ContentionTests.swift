@@ -107,6 +107,22 @@ import Testing
         }
     }
 
+    /// The key expires, so there is no handover. The head finds that out at the end of its wait, and backs off.
+    @Test func `a call behind a head that backs off does not report a holder that has gone`() async throws {
+        try await TestFleet.inVirtualTime(nodes: 3, seed: 1) { fleet in
+            let redlock = try await fleet.connectedClient { $0.backoff = .init(base: .milliseconds(200), cap: .milliseconds(200)) }
+            await fleet.take("r", for: .milliseconds(90))
+            let head = TimedCall(in: fleet) { try await redlock.acquire("r", waiting: .milliseconds(100)) }
+            await fleet.settle()
+            let next = TimedCall(in: fleet) { try await redlock.acquire("r", waiting: .milliseconds(103)) }
+            await fleet.advance(by: .seconds(2))
+            let winner = try #require([head, next].first { $0.outcome == .granted })
+            let loser = try #require([head, next].first { $0.outcome == .failed(.contended) })
+            #expect(winner.duration > .milliseconds(100))
+            #expect(loser.duration >= winner.duration)
+        }
+    }
+
     /// One call's end must not end the next recursively, which could overflow the stack.
     @Test func `thousands of calls that wait for one lock can give up at the same moment`() async throws {
         // Whoever has less time left than this ends without another attempt.
