@@ -38,19 +38,25 @@ import Testing
         }
     }
 
-    @Test func `a lock that runs out while the call outlasts an outage is taken again`() async throws {
+    /// The shorter outages end while the first lock is still valid, some of them after it was told to stop.
+    @Test(arguments: Array(stride(from: 800, through: 2_000, by: 100)) + [6_000])
+    func `a lock that runs out while the call outlasts an outage is taken again`(outageMs: Int) async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
-            let redlock = try await fleet.connectedClient { $0.waitingForNodes = .seconds(30) }
+            let redlock = try await fleet.connectedClient {
+                $0.waitingForNodes = .seconds(30)
+                $0.fencing = false
+            }
             await fleet.take("b")
             let call = TimedCall(in: fleet) { try await redlock.acquire(["a", "b"], ttl: .seconds(2), waiting: .seconds(20)) }
             await fleet.advance(by: .seconds(1))
             #expect(await fleet.nodes(holding: "a") == 3)
             for node in 1...2 { await fleet.pause(node: node) }
-            await fleet.advance(by: .seconds(6))
+            await fleet.advance(by: .milliseconds(outageMs))
             for node in 1...2 { await fleet.resume(node: node) }
             await fleet.free("b")
             await fleet.advance(by: .seconds(10))
             #expect(call.outcome == .granted)
+            #expect(await fleet.nodes(holding: "a") == 3, "it is still extended")
         }
     }
 

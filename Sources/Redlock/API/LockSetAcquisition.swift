@@ -264,7 +264,9 @@ struct LockSetAcquisition {
     private func combineHeldLeases() async throws(RedlockError) -> Lease {
         let lease = Lease(held.sorted { Self.isInLockOrder($0.resource, $1.resource) })
         try await lease.agreeOnFencingToken()
-        guard lease.isValid else { throw lease.lossError ?? lease.record.lostError("it ran out during the wait") }
+        // A part that was told to stop is still valid for a moment, but is never extended again.
+        let isKept = held.allSatisfy { $0.record.phase == .held }
+        guard isKept, lease.isValid else { throw lease.lossError ?? lease.record.lostError("it ran out during the wait") }
         return lease
     }
 }

@@ -4,7 +4,7 @@ package import RedlockCore
 /// A client for commands outside the lock protocol, which go through its `link`. It counts no votes, and writes nothing
 /// by itself. If the node fails over, each connection is made to the primary that a `PrimaryFollower` has just found.
 ///
-/// The server may be a replica by then. That does no harm without votes, because a replica refuses each write by itself.
+/// The server may be a replica by then. A read-only replica, which is the default, refuses each write by itself.
 package final class CommandClient: NodeLinkOwner, @unchecked Sendable {
     package let link: NodeLink
     private let follower: PrimaryFollower?
