@@ -130,11 +130,13 @@ struct ClockReadingTests {
         #expect(server.answers.count == 4)
     }
 
-    @Test("a large batch has several clock checks, so that the client can go on with the first locks")
+    @Test("the grants of one batch are delivered after its own check, while those of the next are still held")
     func parts() throws {
         let server = try Server()
-        try server.request(Self.acquire, times: 300)
-        #expect(server.written.occurrences(of: "TIME") == 2)
+        for count in [256, 44] {
+            try server.request(Self.acquire, times: count)
+            #expect(server.written.occurrences(of: "TIME") == 1)
+        }
         server.answer(String(repeating: "+OK\r\n", count: 256) + server.time + "+OK\r\n")
         #expect(server.answers.count == 256)
         server.answer(String(repeating: "+OK\r\n", count: 43))

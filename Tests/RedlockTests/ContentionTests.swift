@@ -123,6 +123,23 @@ import Testing
         }
     }
 
+    /// Each batch ends with one clock check, and at most one role check.
+    @Test(arguments: [(nodes: 1, batches: 4), (nodes: 3, batches: 1)])
+    func `a burst is written in small batches only to a single node`(nodes: Int, batches: Int) async throws {
+        try await TestFleet.inVirtualTime(nodes: nodes) { fleet in
+            let redlock = try await fleet.connectedClient { $0.fencing = false }
+            let before = await fleet.commands()
+            await fleet.pause(redlock)
+            let calls = (0..<56).map { index in TimedCall(in: fleet) { try await redlock.acquire("r\(index)") } }
+            await fleet.settle()
+            await fleet.resume(redlock)
+            await fleet.settle()
+            #expect(calls.count(.granted) == calls.count)
+            let checks = (await fleet.commands() - before) / nodes - calls.count
+            #expect((batches...2 * batches).contains(checks))
+        }
+    }
+
     /// One call's end must not end the next recursively, which could overflow the stack.
     @Test func `thousands of calls that wait for one lock can give up at the same moment`() async throws {
         // Whoever has less time left than this ends without another attempt.
