@@ -10,7 +10,9 @@ struct PlainCommandTests {
     @Test("a reply of any kind is a value, an error too")
     func replies() async throws {
         try await withServerAndNode { _, node async throws in
-            func run(_ arguments: String...) async throws -> RESPValue { try await node.client.link.command(arguments, timeout: .seconds(30)) }
+            func run(_ arguments: String...) async throws -> RESPValue {
+                try await node.client.link.command(arguments, timeout: .seconds(30))
+            }
             #expect(try await run("PING") == .status("PONG"))
             #expect(try await run("GET", "none") == .null)
             #expect(try await run("INCR", "n") == .integer(1))

@@ -16,7 +16,8 @@ struct ScriptStoryTests {
                 var model = SimulatedNode(startedAt: now)
                 _ = try await node.client.link.command(["FLUSHALL"], timeout: .seconds(10))
                 for (number, (command, expected)) in steps.enumerated() {
-                    let reply = try await node.client.link.command(command.arguments { $0.withEntryLifetime() }, timeout: .seconds(10)).printed
+                    let reply = try await node.client.link.command(command.arguments { $0.withEntryLifetime() }, timeout: .seconds(10))
+                        .printed
                     #expect(expected.matches(reply), "\(name), step \(number + 1): \(command): the server says \(reply)")
                     let modelled = model.apply(command, at: now).text
                     #expect(expected.matches(modelled), "\(name), step \(number + 1): \(command): the model says \(modelled)")
