@@ -3,7 +3,7 @@ import RedlockNode
 
 /// The one account of which nodes can vote: each node's `NodeStatus`, and the outage that follows from them.
 ///
-/// It adds to what the node clients know only the detection of silence (Protocol.md#silent-nodes). It sends nothing.
+/// `NodeHealth` sends nothing. All facts come from the node clients, except silence (Protocol.md#silent-nodes).
 struct NodeHealth {
     /// How long a late timer waits for replies that may have arrived unread, before it judges a node silent.
     private static let timeToReadReplies = Nanoseconds.milliseconds(10)

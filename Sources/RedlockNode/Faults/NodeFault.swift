@@ -63,7 +63,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         self.causes = kind == .stalled || kind == .timedOut ? causes.union([.silence]) : causes
     }
 
-    /// The same fault in other words, which usually quote `detail`.
+    /// Returns a copy of this fault with a new `detail`, and with the same kind and causes.
     package func reworded(_ detail: String) -> NodeFault { NodeFault(kind, detail, causes: causes) }
 
     /// Leaves out the causes, because the detail says the same in words.
