@@ -84,24 +84,45 @@ public struct RedlockError: Error, Sendable {
         public var description: String { value.rawValue }
     }
 
+    private struct Details {
+        let code: Code
+        var message: String
+        var resource: String?
+        let nodes: [NodeReport]
+        let attempts: Int
+        let elapsed: Duration
+        var underlyingError: (any Error)?
+        /// What `message` was made from; nil if it was given as text.
+        var wording: ErrorWording?
+    }
+
+    /// Keeps the details on the heap, because every suspended call reserves room for each error that it may throw.
+    private final class Box: Sendable {
+        let details: Details
+
+        init(_ details: Details) { self.details = details }
+    }
+
+    private let box: Box
+
     /// The kind of failure, which says whether a retry can help.
-    public let code: Code
+    public var code: Code { box.details.code }
     /// What happened and what to do about it, in one sentence, without the answers of the nodes.
-    public let message: String
+    public var message: String { box.details.message }
     /// The name of the lock that this error concerns; nil if it concerns no lock, as for an invalid setting.
-    public let resource: String?
+    public var resource: String? { box.details.resource }
     /// How each node voted in the last attempt. Empty if no node was involved.
-    public let nodes: [NodeReport]
+    public var nodes: [NodeReport] { box.details.nodes }
     /// How many attempts were made to acquire the lock.
-    public let attempts: Int
+    public var attempts: Int { box.details.attempts }
     /// The time from the start of the call until the failure.
-    public let elapsed: Duration
+    public var elapsed: Duration { box.details.elapsed }
     /// The error of a `withLock` body that failed after its lease was lost; nil in all other cases.
     ///
     /// The description of a `RedlockError` names only the type of this error, because its text may contain secrets.
-    public let underlyingError: (any Error)?
-    /// What `message` was made from; nil if it was given as text.
-    private var wording: ErrorWording?
+    public var underlyingError: (any Error)? { box.details.underlyingError }
+
+    private init(_ details: Details) { box = Box(details) }
 
     /// Creates an error, for example for a fake in your tests.
     ///
@@ -121,13 +142,10 @@ public struct RedlockError: Error, Sendable {
         _ code: Code, _ message: String, resource: String? = nil, nodes: [NodeReport] = [], attempts: Int = 0, elapsed: Duration = .zero,
         underlyingError: (any Error)? = nil
     ) {
-        self.code = code
-        self.message = message
-        self.resource = resource
-        self.nodes = nodes
-        self.attempts = attempts
-        self.elapsed = elapsed
-        self.underlyingError = underlyingError
+        self.init(
+            Details(
+                code: code, message: message, resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
+                underlyingError: underlyingError))
     }
 }
 
@@ -140,7 +158,7 @@ extension RedlockError {
         case overload
     }
 
-    package var cause: Cause? { wording?.cause }
+    package var cause: Cause? { box.details.wording?.cause }
 
     /// Creates an error about the lock on `resource`, or about all locks if that is nil.
     ///
@@ -150,8 +168,10 @@ extension RedlockError {
         elapsed: Duration = .zero
     ) {
         let wording = wording ?? code.wording
-        self.init(code, wording.text(about: resource), resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed)
-        self.wording = wording
+        self.init(
+            Details(
+                code: code, message: wording.text(about: resource), resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
+                wording: wording))
     }
 
     /// Whether this error is worth retrying if the call has time left: true for `contended`, `unreachable` and
@@ -170,14 +190,15 @@ extension RedlockError {
     /// one permit.
     func naming(_ name: String) -> RedlockError { copy(wordingOrMessage, about: name, underlyingError: underlyingError) }
 
-    private var wordingOrMessage: ErrorWording { wording ?? ErrorWording(stringLiteral: message) }
+    private var wordingOrMessage: ErrorWording { box.details.wording ?? ErrorWording(stringLiteral: message) }
 
     private func copy(_ wording: ErrorWording, about resource: String?, underlyingError: (any Error)?) -> RedlockError {
-        var error = RedlockError(
-            code, wording.text(about: resource), resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
-            underlyingError: underlyingError)
-        error.wording = wording
-        return error
+        var details = box.details
+        details.message = wording.text(about: resource)
+        details.resource = resource
+        details.underlyingError = underlyingError
+        details.wording = wording
+        return RedlockError(details)
     }
 }
 
