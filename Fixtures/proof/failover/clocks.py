@@ -74,6 +74,26 @@ def a_promotion_never_passes_for_a_mere_change_of_id(
         checked < promoted + backlog_ttl / SERVER_RATE)
 
 
+def a_key_outlasts_its_lease_on_an_heir(ttl: Time, lead: Time, e: Time) -> Formula:
+    """F6: the clocks of all heirs during a lease are together `lead` ahead of the one that stored its key."""
+    validity = ttl - ttl / 13 - drift(ttl)
+    time_to_live = ttl + rule('F6 with E more time to live', e, 0)
+    return Implies(
+        And(ttl > 0, e >= 0, rule('F6 lead at most E', lead <= e)),
+        SERVER_RATE * validity + CLIENT_RATE * lead <= CLIENT_RATE * time_to_live)
+
+
+def the_measured_lead_is_an_upper_bound(lead: Time, former_read: Time, heir_read: Time) -> Formula:
+    """The heir's clock is `lead` ahead when the former primary's is read."""
+    measured = lead + (heir_read - former_read) * SERVER_RATE
+    return Implies(rule("F6 former primary's time first", former_read <= heir_read), measured >= lead)
+
+
+def the_gap_before_an_heir_ends_before_q_on_a_third_server(q: Time) -> Formula:
+    gap = q - rule('F6 gap less a thirteenth', q / 13, 0) - drift(q)
+    return Implies(q > 0, gap / CLIENT_RATE <= q / SERVER_RATE)
+
+
 LEMMAS: list[Claim] = [
     x_on_the_server_outlasts_the_last_lookup,
     q_on_the_server_outlasts_every_lease,
@@ -81,4 +101,7 @@ LEMMAS: list[Claim] = [
     a_client_waits_until_the_server_reaches_the_end_of_the_pause,
     proposals_after_the_pause_exceed_lost_tokens,
     a_promotion_never_passes_for_a_mere_change_of_id,
+    a_key_outlasts_its_lease_on_an_heir,
+    the_measured_lead_is_an_upper_bound,
+    the_gap_before_an_heir_ends_before_q_on_a_third_server,
 ]

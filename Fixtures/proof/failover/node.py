@@ -1,4 +1,4 @@
-"""One node keeps the contract of contract.py, although it fails over or restarts (rules F1 to F5 of Protocol.md).
+"""One node keeps the contract of contract.py, although it fails over or restarts (rules F1 to F6 of Protocol.md).
 
 A *term* is one server process with one data set under one epoch of the node's name. Terms are numbered in the order in
 which the name leads to them. Any number of them may be primaries at once and answer any client, which is split brain.
@@ -10,6 +10,11 @@ counting within X = W + D (F1), and its votes expire within X + Q. The later ter
 The model also covers a plain node. Its terms are its server processes, of which only one runs at a time (A1). It needs
 no lookups, so X is 0, and the pause is the restart quarantine (C3). That proves F5 for restarts.
 
+An *heir* needs no pause (F6). Its predecessor has ended and left it all data, so the keys of all earlier votes are
+there. That predecessor was an heir itself or has outlasted its pause, which dealt with all terms before it. The terms
+in between were superseded too soon for their pauses to end in time. A voter that only gets a new epoch is its own heir
+(F4c). The model leaves out a former primary's answers as a replica: those that count report a key that the heir has.
+
 Clients may start a term's pause again (F2b, F5b). That needs no step: they then count fewer of the answers that this
 model lets them count.
 
@@ -18,6 +23,8 @@ that real clocks keep the limits which this model states in true time. The model
 changes a term or a lookup, so the result holds for each lock, and so for each permit of a semaphore (C13).
 """
 from __future__ import annotations
+
+from typing import Any
 
 from z3 import And, Bool, If, Implies, Not, Or, Real
 
@@ -42,6 +49,18 @@ FIELDS = {
     # For the proof alone: whether a lookup has found a later term, and when that first happened.
     'superseded': ['Term', 'Flag'],
     'superseded_at': ['Term', 'Time'],
+    'heir': ['Term', 'Flag'],
+    # For the proof alone: the last predecessor of an heir that is none itself; whether a term lies between an heir and
+    # its predecessor, and which heir that is; and whether a client has counted one of its extensions during its pause.
+    'root': ['Term', 'Term'],
+    'skipped': ['Term', 'Flag'],
+    'skipper': ['Term', 'Term'],
+    'used_f5': ['Term', 'Flag'],
+    # Whether a term began with all data of its `source`, and whether the first term has passed its data on to the
+    # second in that way, directly or not.
+    'is_copy': ['Term', 'Flag'],
+    'source': ['Term', 'Term'],
+    'ancestor': ['Term', 'Term', 'Flag'],
     # The server. The data of a term that has ended stays as it was.
     'ended': ['Term', 'Flag'],
     'key': ['Term', 'Lease', 'Flag'],
@@ -61,8 +80,9 @@ def axioms() -> list[Formula]:
     return [Q > 0, APART > 0, rule('C11b', Q > 2 * APART), If(IS_PLAIN, And(W == 0, D == 0), And(W > 0, D >= 0))]
 
 
-def initial(s: State, term: Term, first: Lease, second: Lease, request: Request) -> Formula:
+def initial(s: State, term: Term, other: Term, first: Lease, second: Lease, request: Request) -> Formula:
     return And(
+        Not(Or(s.heir(term), s.skipped(term), s.used_f5(term), s.is_copy(term), s.ancestor(term, other))),
         Not(Or(s.found(term), s.superseded(term), s.sent(request), s.answered(request), s.counted(request))),
         keys_of_a_server_never_conflict(s, term, first, second))
 
@@ -136,8 +156,28 @@ def server_stops(s: State, term: Term) -> Step:
 def replica_changes(s: State, term: Term, lease: Lease, has_key: Flag, expiry: Time, counter: Time) -> Step:
     """Replication or a snapshot gives any data to a term that no client has found yet."""
     return Step(
-        Not(s.found(term)), Implies(has_key, admits(s, term, lease)),
+        Not(s.found(term)), Not(s.is_copy(term)), Implies(has_key, admits(s, term, lease)),
         key=[term, lease, has_key], expiry=[term, lease, expiry], counter=[term, counter])
+
+
+@model.step
+def hand_over_role(s: State, former: Term, term: Term) -> Step:
+    """A replica is promoted, and the former primary follows it by a partial synchronization.
+
+    A client learns of this later, from both servers' INFO. The rules here are what that INFO must show.
+    """
+    def copied(field: Any) -> Any:
+        return lambda at, *rest: If(
+            And(at == term, rule('F6 same offset', True, False)), field(former, *rest), field(at, *rest))
+
+    return Step(
+        Not(IS_PLAIN), s.found(former), former < term, Not(s.found(term)), Not(s.is_copy(term)),
+        rule('F6 follows this server', Not(s.ended(former))),
+        ended=[former, rule('F6 read-only replica', True, False)],
+        key=copied(s.key), expiry=copied(s.expiry), counter=copied(s.counter),
+        is_copy=[term, True], source=[term, former],
+        ancestor=lambda first, second: If(
+            second == term, Or(first == former, s.ancestor(first, former)), s.ancestor(first, second)))
 
 
 @model.step
@@ -223,13 +263,40 @@ def raise_token(s: State, term: Term, request: Request, token: Time) -> Step:
 
 # --- Clients ----------------------------------------------------------------------------------------------------------
 
+def has_outlasted_its_pause(s: State, term: Term) -> Formula:
+    last_seen = rule('F6 pause over at a lookup', s.looked(term), s.now)
+    return And(s.found(term), last_seen >= s.since(term) + X + Q)
+
+
+@model.step
+def declare_heir(s: State, term: Term) -> Step:
+    former = s.source(term)
+    longest_gap = Q - rule('F6 gap less D', D, 0)
+
+    def is_between(other: Term) -> Formula:
+        return And(former < other, other < term)
+
+    def gave_no_extension(other: Term) -> Formula:
+        return Implies(is_between(other), Not(s.used_f5(other)))
+
+    return Step(
+        s.found(term), s.is_copy(term), Not(s.heir(term)),
+        rule('F6 former pause over', Or(s.heir(former), has_outlasted_its_pause(s, former))),
+        rule('F6 short gap', s.since(term) < s.looked(former) + longest_gap),
+        rule('B6', for_all(gave_no_extension)),
+        heir=[term, True], root=[term, If(s.heir(former), s.root(former), former)],
+        skipped=lambda other: Or(s.skipped(other), is_between(other)),
+        skipper=lambda other: If(is_between(other), term, s.skipper(other)))
+
+
 @model.step
 def send(s: State, term: Term, request: Request, lease: Lease, valid_until: Time) -> Step:
     pause = rule('F3 with W', W, 0) + rule('F3 with D', D, 0) + rule('F3 with Q', Q, 0)
     return Step(
         s.found(term), Not(s.sent(request)), valid_until <= s.now + Q,
         sent=[request, True], term=[request, term], lease=[request, lease], valid_until=[request, valid_until],
-        sent_after_x=[request, s.now >= s.since(term) + X], sent_after_pause=[request, s.now >= s.since(term) + pause])
+        sent_after_x=[request, s.now >= s.since(term) + X],
+        sent_after_pause=[request, Or(s.heir(term), s.now >= s.since(term) + pause)])
 
 
 def has_valid_lookup(s: State, request: Request) -> Formula:
@@ -261,7 +328,8 @@ def count_during_pause(s: State, request: Request, previous: Request) -> Step:
         s.answered(request), s.is_vote(request), Not(s.is_grant(request)), has_valid_lookup(s, request),
         rule('F5 after X', s.sent_after_x(request)),
         rule('F5 for a valid lease on one node', And(binds(s, previous), s.lease(previous) == s.lease(request))),
-        counted=[request, True])
+        rule('B6', Not(s.skipped(s.term(request)))),
+        counted=[request, True], used_f5=[s.term(request), True])
 
 
 @model.step
@@ -281,6 +349,11 @@ def may_count(s: State, request: Request) -> Formula:
     term = s.term(request)
     is_too_late = And(Not(IS_PLAIN), s.superseded(term), s.now >= s.superseded_at(term) + X)
     return And(s.answered(request), Or(s.counted(request), Not(is_too_late)))
+
+
+def has_data_of(s: State, term: Term, request: Request) -> Formula:
+    """Whether the term has executed the request, or descends from the one that has."""
+    return Or(term == s.term(request), s.ancestor(s.term(request), term))
 
 
 def may_bind(s: State, request: Request) -> Formula:
@@ -317,26 +390,86 @@ def requests_wait_for_the_pause(s: State, request: Request) -> Formula:
         Implies(s.answered(request), And(s.sent(request), Implies(s.is_grant(request), s.is_vote(request)))),
         Implies(And(s.answered(request), s.is_vote(request), s.has_token(request)), s.is_grant(request)),
         Implies(And(s.counted(request), s.has_token(request)), s.sent_after_pause(request)),
+        Implies(s.counted(request), Or(s.sent_after_pause(request), s.used_f5(term))),
         Implies(s.sent(request), And(
             s.found(term), s.valid_until(request) <= s.now + Q,
-            Implies(Or(s.counted(request), s.sent_after_x(request)), s.now >= s.since(term) + X),
-            Implies(s.sent_after_pause(request), s.now >= s.since(term) + X + Q))))
+            Implies(Or(s.counted(request), s.sent_after_x(request)), Or(s.heir(term), s.now >= s.since(term) + X)),
+            Implies(s.sent_after_pause(request), Or(s.heir(term), s.now >= s.since(term) + X + Q)))))
 
 
 @model.invariant
-def a_server_keeps_the_key_of_its_vote(s: State, request: Request) -> Formula:
-    place = (s.term(request), s.lease(request))
+def data_pass_from_ended_terms_to_later_ones(s: State, first: Term, second: Term) -> Formula:
+    return And(
+        Implies(s.ancestor(first, second), And(s.found(first), s.ended(first), first < second, s.is_copy(second))),
+        Implies(s.is_copy(second), And(
+            Not(IS_PLAIN), s.ancestor(s.source(second), second),
+            s.ancestor(first, second) == Or(first == s.source(second), s.ancestor(first, s.source(second))))))
+
+
+@model.invariant
+def a_term_passes_its_data_on_only_once(s: State, copy: Term, descendant: Term) -> Formula:
     return Implies(
-        And(s.answered(request), is_unexpired_vote(s, request)),
+        And(s.is_copy(copy), s.ancestor(s.source(copy), descendant)),
+        Or(descendant == copy, s.ancestor(copy, descendant)))
+
+
+@model.invariant
+def an_heir_descends_from_a_term_that_outlasted_its_pause(s: State, heir: Term) -> Formula:
+    root = s.root(heir)
+    return Implies(s.heir(heir), And(
+        s.found(heir), s.ancestor(root, heir), has_outlasted_its_pause(s, root),
+        Or(s.source(heir) == root, s.heir(s.source(heir)))))
+
+
+@model.invariant
+def the_terms_since_that_one_are_ancestors_or_skipped(s: State, heir: Term, term: Term) -> Formula:
+    return Implies(
+        And(s.heir(heir), s.root(heir) <= term, term < heir),
+        And(Or(s.ancestor(term, heir), s.skipped(term)), Implies(s.source(heir) < term, s.skipped(term))))
+
+
+@model.invariant
+def an_heir_needs_no_pause_for_any_earlier_term(s: State, heir: Term, term: Term) -> Formula:
+    has_expired = And(s.superseded(term), s.now >= s.superseded_at(term) + X + Q)
+    return Implies(
+        And(s.heir(heir), s.found(term), term < heir), Or(s.ancestor(term, heir), s.skipped(term), has_expired))
+
+
+@model.invariant
+def a_skipped_term_is_between_an_heir_and_its_source(s: State, term: Term) -> Formula:
+    heir = s.skipper(term)
+    return Implies(s.skipped(term), And(s.heir(heir), s.source(heir) < term, term < heir))
+
+
+@model.invariant
+def no_vote_of_a_skipped_term_counts(s: State, term: Term) -> Formula:
+    return Implies(s.skipped(term), And(
+        term > FIRST_TERM, Not(s.heir(term)), Not(s.used_f5(term)), s.superseded(term),
+        Implies(s.found(term), s.superseded_at(term) <= s.since(term) + Q)))
+
+
+@model.invariant
+def a_counted_answer_had_a_lookup_near_the_end_of_the_pause(s: State, request: Request) -> Formula:
+    term = s.term(request)
+    return Implies(
+        And(s.counted(request), Not(s.used_f5(term)), Not(s.heir(term)), Not(IS_PLAIN)),
+        s.looked(term) + W > s.since(term) + X + Q)
+
+
+@model.invariant
+def a_server_keeps_the_key_of_its_vote(s: State, request: Request, term: Term) -> Formula:
+    place = (term, s.lease(request))
+    return Implies(
+        And(s.answered(request), has_data_of(s, term, request), is_unexpired_vote(s, request)),
         And(s.key(*place), s.expiry(*place) >= s.valid_until(request)))
 
 
 @model.invariant
-def a_server_keeps_its_tokens_until_the_clock_passes_them(s: State, request: Request) -> Formula:
+def a_server_keeps_its_tokens_until_the_clock_passes_them(s: State, request: Request, term: Term) -> Formula:
     token = s.token(request)
     return Implies(
-        And(s.answered(request), s.has_token(request)),
-        And(token <= s.now + APART, Or(token <= s.counter(s.term(request)), token < s.now - APART)))
+        And(s.answered(request), has_data_of(s, term, request), s.has_token(request)),
+        And(token <= s.now + APART, Or(token <= s.counter(term), token < s.now - APART)))
 
 
 @model.invariant

@@ -1,6 +1,6 @@
 """Runs of the model in node.py: one that breaks the contract without each rule, and some that all rules must allow.
 
-Terms are 0, 1 and 2, and leases are a and b. A request is named after its lease: a1 is the first request of a.
+Terms are numbered from 0, and leases are a and b. A request is named after its lease: a1 is the first request of a.
 """
 from __future__ import annotations
 
@@ -38,12 +38,21 @@ def restarts(term: int) -> list[Event]:
     return [('server_stops', term - 1), ('plain_node_starts', term)]
 
 
+def inherits(former: int, term: int) -> list[Event]:
+    """A planned failover, after which a client finds the new primary and proves that it is an heir."""
+    return [('hand_over_role', former, term), ('lookup', term), ('declare_heir', term)]
+
+
 STARTS: list[Event] = [('plain_node_starts', 0)]
 BOTH_TERMS_FOUND: list[Event] = [('lookup', 0), ('lookup', 1)]
 A_EXPIRES: list[Event] = [('key_expires', 0, 'a')]
 EXTENDS_AFTER_RESTART: list[Event] = [*asks(1, 'a2', 'extend'), ('count_during_pause', 'a2', 'a1')]
 ONE_GRANT_IN_EACH_TERM = takes(0, 'a') + takes(1, 'b')
 LATE_GRANT_IN_FORMER_TERM = BOTH_TERMS_FOUND + takes(0, 'a') + takes(1, 'b')
+OVERTAKEN_BY_AN_HEIR: list[Event] = [
+    *inherits(0, 2), ('lookup', 1), *asks(1, 'a1', 'acquire'), ('count', 'a1'), *takes(2, 'b')]
+LOCK_OF_A_THIRD_SERVER: list[Event] = [*BOTH_TERMS_FOUND, *OVERTAKEN_BY_AN_HEIR]
+LATE_LOCK_OF_A_THIRD_SERVER: list[Event] = [*BOTH_TERMS_FOUND, ('lookup', 0), *OVERTAKEN_BY_AN_HEIR]
 
 COUNTEREXAMPLES = {
     'B1': Scenario(
@@ -93,6 +102,30 @@ COUNTEREXAMPLES = {
         'a restarted node extends a lease that other nodes kept valid, and has forgotten its vote for another lease',
         [*STARTS, *takes_on_plain_node(0, 'a'), *A_EXPIRES, *takes_on_plain_node(0, 'b'), *restarts(1),
          *EXTENDS_AFTER_RESTART]),
+    'F6 same offset': Scenario(
+        'the former primary made one more grant than its successor has',
+        takes(0, 'a') + inherits(0, 1) + takes(1, 'b')),
+    'F6 read-only replica': Scenario(
+        'the former primary goes on granting',
+        [('lookup', 0), *inherits(0, 1), *takes(1, 'b'), *asks(0, 'a1', 'acquire'), ('count', 'a1')]),
+    'F6 follows this server': Scenario(
+        'a second replica, which had stopped at the same offset, passes for the heir too',
+        [('lookup', 0), *inherits(0, 1), *takes(1, 'a'), *inherits(0, 2), *takes(2, 'b')]),
+    'F6 former pause over': Scenario(
+        'a planned failover follows one that lost the lock',
+        [*takes(0, 'a'), ('lookup', 1), *inherits(1, 2), *takes(2, 'b')]),
+    'F6 pause over at a lookup': Scenario(
+        "a server's pause runs out after the name has moved on to the heir of an earlier one",
+        [*BOTH_TERMS_FOUND, *inherits(0, 2), ('hand_over_role', 1, 3), ('lookup', 3), *asks(2, 'a1', 'acquire'),
+         ('count', 'a1'), ('declare_heir', 3), *takes(3, 'b')]),
+    'F6 short gap': Scenario(
+        'the name has led to a third server for the whole of its pause', LOCK_OF_A_THIRD_SERVER),
+    'F6 gap less D': Scenario(
+        'the last lookup of the former primary came after the third server was found', LATE_LOCK_OF_A_THIRD_SERVER),
+    'B6': Scenario(
+        'a holder extends on a third server during its pause, and the heir has only the old expiry',
+        [*takes(0, 'a'), ('hand_over_role', 0, 2), *extends_during_pause(1), ('lookup', 2), ('declare_heir', 2),
+         ('key_expires', 2, 'a'), *takes(2, 'b')]),
     'A1': Scenario(
         'F5 is applied to a plain node whose former server still runs',
         [*STARTS, *takes_on_plain_node(0, 'a'), ('plain_node_starts', 1), *EXTENDS_AFTER_RESTART, *A_EXPIRES,
@@ -115,6 +148,10 @@ def outlasts_the_pause(s: State) -> Formula:
 
 
 EXAMPLES = [
+    Scenario(
+        'a reader keeps its lock through two planned failovers, and shares it before a pause would have ended',
+        [*takes(0, 'a'), ('downgrade', 'a'), *inherits(0, 1), *inherits(1, 2), *gets(2, 'b1', 'hand_over')],
+        lambda s: And(is_binding(s, 'a1'), is_binding(s, 'b1'), s.now < s.since(1) + X)),
     Scenario(
         'a holder keeps its lock through a failover that lost its key',
         [*takes(0, 'a'), ('replica_changes', 1, 'a'), *extends_during_pause(1)], outlasts_the_pause),
