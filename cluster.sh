@@ -281,10 +281,22 @@ admit_term() {
         return redis.call('SET', KEYS[1], term .. ' 0 0 first')" 1 "redlock.admitted:$2" "$3")" = OK ]
 }
 
-# Joins the running nodes to a group, and admits its primary for the default key prefix. That comes last, because a
+# The hash tags of a Cluster's three voters, as in ClusterVoter.swift.
+VOTER_TAGS=('{voter1-720}' '{voter2-719}' '{voter3-089}')
+
+# admit_slot TAG: admits the Cluster node that owns the slot of a hash tag, for that key prefix.
+admit_slot() {
+    local i
+    for i in $(node_numbers); do
+        ! admit_term "$i" "$1" "$(cli "$i" CLUSTER INFO | tr -d '\r' | sed -n 's/^cluster_my_epoch://p')" || return 0
+    done
+    return 1
+}
+
+# Joins the running nodes to a group, and admits its primaries for the default key prefix. That comes last, because a
 # primary's replication ID changes when its first replica attaches.
 form_group() {
-    local i output addresses=()
+    local i tag output addresses=()
     if [ "$KIND" = cluster ]; then
         for i in $(node_numbers); do addresses+=("127.0.0.1:$(port "$i")"); done
         output=$(cli 1 --cluster create "${addresses[@]}" --cluster-replicas 1 --cluster-yes) || fail "the Cluster cannot be formed: $output"
@@ -293,13 +305,11 @@ form_group() {
         wait_until is_ready "$i" || fail "node $i does not join the group; its log ends with: $(tail -n 20 "$DIR/node-$i/log")"
     done
     if [ "$KIND" = sentinel ]; then
-        ! admit_term 1 '' 0 || return 0
+        admit_term 1 '' 0 || fail "the primary could not be admitted"
     else
-        for i in $(node_numbers); do
-            ! admit_term "$i" '{redlock}' "$(cli "$i" CLUSTER INFO | tr -d '\r' | sed -n 's/^cluster_my_epoch://p')" || return 0
-        done
+        # The last one is for clients that leave voters out of the URL.
+        for tag in "${VOTER_TAGS[@]}" '{redlock}'; do admit_slot "$tag" || fail "the primary of $tag could not be admitted"; done
     fi
-    fail "the primary could not be admitted"
 }
 
 # group_url PASSWORD: prints the URL for clients, with this escaped password. It lists the Sentinels, or three Cluster nodes.
@@ -307,24 +317,28 @@ group_url() {
     local i hosts='' scheme=redis path='' query='' listed=(1 2 3)
     if [ "$KIND" = sentinel ]; then
         listed=(3 4 5) path=/redlock query=${1:+&sentinel_password=$1}
+    else
+        query='&voters=3'
     fi
     for i in "${listed[@]}"; do hosts+=",127.0.0.1:$(port "$i")"; done
     [ "$TLS" = no ] || scheme=rediss query+="&ca=$(escaped % "$DIR/tls/ca.crt")"
     echo "$scheme+$KIND://${1:+:$1@}${hosts#,}$path${query:+?${query#&}}"
 }
 
-# Prints what a node is in its group. In a Cluster, it also marks the primary that has the locks of the default key prefix.
+# Prints what a node is in its group. In a Cluster, it also names a primary's voters.
 role() {
+    local i voters=''
     if ! has_state "$1" up; then
         echo -
     elif is_sentinel "$1"; then
         echo sentinel
     elif ! answers "$1" role:master INFO replication; then
         echo replica
-    elif [ "$KIND" = cluster ] && [ "$(cli "$1" EXISTS '{redlock}')" = 0 ]; then
-        echo 'primary of {redlock}'
     else
-        echo primary
+        for i in 1 2 3; do
+            [ "$KIND" != cluster ] || [ "$(cli "$1" EXISTS "${VOTER_TAGS[i - 1]}")" != 0 ] || voters+=", voter $i"
+        done
+        echo "primary$voters"
     fi
 }
 

@@ -14,6 +14,8 @@ package struct NodeServer {
     package var overstatedUptime: Int64 = 0
     /// Whether the server is a replica, which refuses lock commands.
     package var isReplica = false
+    /// Whether the server takes lock commands even as a replica, as with `replica-read-only no`.
+    package var isWritableAsReplica = false
     /// Whether the first term marker on this server process needs no pause, as if an operator had run `redlock admit`.
     package var admitsFirstTerm = false
     /// What the server knows as a Sentinel; nil if it is none.
@@ -22,8 +24,10 @@ package struct NodeServer {
     package var cluster: SimulatedClusterNode?
     /// How often the server has got a new replication ID without restarting.
     var dataSetChanges = 0
-    /// The server process that was promoted last; nil if none was.
-    var promotedRun: Int?
+    /// How the server last changed its role; nil if it never has.
+    var roleChange: RoleChange?
+    /// The replication offset, which here counts the commands that may have written.
+    var offset: Int64 = 1
     /// The holder's name that followed each token on the wire. The model stores only tokens, so GET appends the name
     /// again.
     private var holderNames: [LockToken: [UInt8]] = [:]
@@ -73,7 +77,7 @@ package struct NodeServer {
         }
         guard let command = command(name, arguments) else { return Self.error("ERR unknown command '\(name)'") }
         if let complaint { return Self.error(complaint) }
-        if isReplica, name != "GET", name != "PTTL" { return Self.readOnlyError }
+        if name != "GET", name != "PTTL", !acceptWrite() { return Self.readOnlyError }
         if name.hasPrefix("EVAL"), let script = Self.scripts[String(decoding: arguments[1], as: UTF8.self)] {
             if name == "EVAL" { node.scripts.insert(script.digest) }
             guard node.scripts.contains(script.digest) else { return Self.error("NOSCRIPT No matching script. Please use EVAL.") }
@@ -99,11 +103,6 @@ package struct NodeServer {
         server_time_usec:\(now.nanoseconds / 1_000)\r\nuptime_in_seconds:\(node.uptime(at: now) + overstatedUptime)\r
         \(replicationInfo)maxmemory_policy:noeviction\r\naof_enabled:0\r\n
         """
-    }
-
-    private var replicationInfo: String {
-        let promotion = wasPromoted ? "second_repl_offset:1\r\n" : "second_repl_offset:-1\r\n"
-        return "role:\(isReplica ? "slave" : "master")\r\nmaster_replid:\(replicationID)\r\n\(promotion)connected_slaves:0\r\n"
     }
 
     // MARK: Subscriptions

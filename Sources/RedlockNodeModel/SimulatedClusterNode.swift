@@ -49,6 +49,8 @@ package struct SimulatedClusterNode: Sendable {
     private var shards: [Shard]
     private let myself: Int
     package var preferredEndpoint = PreferredEndpoint.ip
+    /// The slot whose keys are migrating to this node, if any.
+    package var importedSlot: Int?
 
     /// The view of the member with the index `myself`.
     package init(of myself: Int, members: [Member], shards: [Shard]) {
@@ -114,7 +116,9 @@ package struct SimulatedClusterNode: Sendable {
         let address = "\(member.ip):\(member.port)@\(member.busPort),\(member.hostname)"
         let role = isPrimary ? "master -" : "slave \(members[shard.primary].id)"
         let slots = isPrimary ? " \(shard.slots.lowerBound)-\(shard.slots.upperBound)" : ""
-        return "\(member.id) \(address) \(index == myself ? "myself," : "")\(role) 0 0 \(shard.epoch) connected\(slots)\n"
+        let migration = index == myself ? importedSlot.map { " [\($0)-<-\(members[shards[0].primary].id)]" } : nil
+        let flags = index == myself ? "myself," : ""
+        return "\(member.id) \(address) \(flags)\(role) 0 0 \(shard.epoch) connected\(slots)\(migration ?? "")\n"
     }
 
     /// A shard's element of `CLUSTER SLOTS`: its first and last slot, its primary, and its replicas.

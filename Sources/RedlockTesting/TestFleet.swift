@@ -147,6 +147,23 @@ public final class TestFleet: Sendable {
         await settle()
     }
 
+    /// Fails a node over as an operator does for an upgrade: a replica with all locks takes its address, and the former primary
+    /// follows it.
+    ///
+    /// Set `failover` in the client's configuration, well below `maxTTL`. A client that was connected before then proves the new
+    /// primary to be an *heir*, so locks go on without a pause.
+    ///
+    /// - Parameter number: the node, counted from 1. It must be running.
+    public func failOverAsPlanned(node number: Int) async throws {
+        guard let node = await node(number) else { throw noSuchNode(number) }
+        await settle()
+        guard await node.run({ $0.isUp && !$0.isPaused }) else {
+            throw TestFleetError(description: "node \(number) is killed or frozen, so it cannot hand its role over; call failOver(node:)")
+        }
+        await node.run { $0.handOver() }
+        await settle()
+    }
+
     /// Freezes a node, counted from 1. The node accepts connections, but executes no command until ``resume(node:)``.
     public func pause(node number: Int) async { await on(number) { $0.isPaused = true } }
 

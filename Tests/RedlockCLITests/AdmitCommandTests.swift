@@ -84,7 +84,7 @@ extension EndToEnd {
                 try await eventually("admit to find the server") { try await server.cli("GET", key).hasSuffix("first") }
                 admit.signal(SIGSTOP)
                 holder.process.signal(SIGCONT)
-                try await eventually("the holder to return") { try await server.cli("GET", key).hasSuffix("successor") }
+                try await eventually("the holder to return") { try await server.cli("GET", key).hasSuffix("reset") }
                 admit.signal(SIGCONT)
                 let refused = await admit.end
                 #expect(refused.status == 75 && refused.errors.contains("is not new"), "\(refused)")

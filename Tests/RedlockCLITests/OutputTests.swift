@@ -149,7 +149,7 @@ struct OutputTests {
         let term = Term(runID: server.runID, replicationID: "1", epoch: 2)
         let failover = FailoverStatus(
             location: PrimaryLocation(address: .host("10.0.0.5", port: 6379), epoch: term.epoch),
-            marker: TermMarker(term: term, since: .seconds(1), lookedUp: .zero, isFirst: false), votesFrom: .distantFuture)
+            marker: TermMarker(term: term, since: .seconds(1), lookedUp: .zero, origin: .reset), votesFrom: .distantFuture)
         let pause = Duration.milliseconds(58_300)
         let votingStatus = NodeVotingStatus(identity: server, quarantine: pause, failover: failover, pause: pause)
         let status = StatusReport(

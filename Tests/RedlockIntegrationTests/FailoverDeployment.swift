@@ -56,6 +56,26 @@ struct FailoverDeployment: Sendable {
     }
 }
 
+extension RedisCluster {
+    /// Promotes the replica of a slot's owner after that has made a write which the replica lacks.
+    func failOverWithLag(slot: Int) async throws {
+        let former = try await owner(ofSlot: slot)
+        let replica = try await replica(of: former)
+        try await replica.fallBehind(former)
+        try await failOver(slot: slot, .force)
+        _ = try await replica.cli("CONFIG", "SET", "masterauth", replica.options.password ?? "")
+    }
+}
+
+extension RedisServer {
+    /// Keeps this replica from synchronizing, and advances its primary's replication offset.
+    func fallBehind(_ primary: RedisServer) async throws {
+        _ = try await cli("CONFIG", "SET", "masterauth", "wrong")
+        _ = try await cli("CLIENT", "KILL", "TYPE", "master")
+        _ = try await primary.cli("SET", "{redlock}unreplicated", "1", "PX", "1000")
+    }
+}
+
 extension FailoverDeployment {
     init(_ group: ReplicatedServers, behind link: FaultLink) {
         let promote: @Sendable () async throws -> Void = {
@@ -84,7 +104,8 @@ extension FailoverDeployment {
         let slot = ClusterSlots.slot(of: "redlock".utf8)
         self.init(
             url: cluster.url, prefix: "{redlock}", primary: { try await cluster.owner(ofSlot: slot) },
-            failOver: { _ = try await cluster.failOver(slot: slot) },
+            // A planned failover would yield an heir, whereas this must cause a pause.
+            failOver: { try await cluster.failOverWithLag(slot: slot) },
             crash: {
                 let former = try await cluster.owner(ofSlot: slot)
                 await former.kill()

@@ -36,7 +36,7 @@ struct RESPWriterTests {
         let bytes = Array(text.utf8)
         #expect(written { $0.bulk(text) }.utf8.elementsEqual("$\(bytes.count)\r\n\(text)\r\n".utf8))
         #expect(written { $0.bulk(bytes) }.utf8.elementsEqual("$\(bytes.count)\r\n\(text)\r\n".utf8))
-        #expect(written { $0.bulk("pre:", text) }.utf8.elementsEqual("$\(bytes.count + 4)\r\npre:\(text)\r\n".utf8))
+        #expect(written { $0.bulk("pre:", key: LockKey(text)) }.utf8.elementsEqual("$\(bytes.count + 4)\r\npre:\(text)\r\n".utf8))
     }
 
     @Test("a text that is not stored as contiguous UTF-8 is written the same")

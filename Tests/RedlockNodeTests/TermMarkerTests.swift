@@ -11,10 +11,13 @@ import Testing
             let term = Term(runID: String(random.next(), radix: 16), replicationID: String(random.next(), radix: 16), epoch: random.next())
             let since = Int64.random(in: 0...(1 << 53), using: &random)
             let lookedUp = Int64.random(in: 0...(1 << 53), using: &random)
-            let isFirst = Bool.random(using: &random)
-            let text = "\(term.runID) \(term.replicationID) \(term.epoch) \(since) \(lookedUp) \(isFirst ? "first" : "successor")"
+            let origins =
+                [TermMarker.Origin.first, .reset, .heir, .candidate(nil)]
+                + HeirObstacle.allCases.flatMap { [.candidate($0), .successor($0)] }
+            let origin = origins[Int.random(in: origins.indices, using: &random)]
+            let text = "\(term.runID) \(term.replicationID) \(term.epoch) \(since) \(lookedUp) \(origin.word)"
             let expected = TermMarker(
-                term: term, since: Nanoseconds(since * 1000), lookedUp: Nanoseconds(lookedUp * 1000), isFirst: isFirst)
+                term: term, since: Nanoseconds(since * 1000), lookedUp: Nanoseconds(lookedUp * 1000), origin: origin)
             #expect(TermMarker(text) == expected)
         }
     }

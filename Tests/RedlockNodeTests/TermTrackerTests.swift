@@ -13,7 +13,7 @@ import Testing
 
     /// A reading at client time `now`, when the server's clock is 1,000 s ahead.
     private func reading(_ term: Term? = nil, since: Int64 = 1_000, lookedUp: Int64 = 0, now: Int64) -> TermReading {
-        let marker = TermMarker(term: term ?? self.term, since: .seconds(since), lookedUp: .seconds(lookedUp), isFirst: false)
+        let marker = TermMarker(term: term ?? self.term, since: .seconds(since), lookedUp: .seconds(lookedUp), origin: .reset)
         return TermReading(marker: marker, serverTime: .seconds(1_000 + now), askedAt: at(now), answeredAt: at(now))
     }
 

@@ -125,7 +125,23 @@ struct VoteVerifierTests {
         driver.receive(.granted())
         driver.verifier.discardOutstandingVotes(unanswered: 1)
         driver.receive(.granted(), to: .extend)
-        #expect(driver.deliver() == [.unknown, .ignored])
+        // Not `ignored`, which would say that no other client counts this server's votes.
+        #expect(driver.deliver() == [.unknown, .failed])
+    }
+
+    @Test("an extension in a pause waits for the marker, and its missing key raises doubt if that shows an heir", arguments: [false, true])
+    func unseenHeir(countsExtensions: Bool) {
+        var driver = Driver(verifiesExtensions: true)
+        let extensionsFrom = countsExtensions ? Self.start : Self.after(60)
+        driver.verifier.batchWasWritten(at: Self.start, unanswered: 3, restartQuarantineEnd: Self.after(60), extensionsFrom: extensionsFrom)
+        for (lease, vote) in [Vote.restored, .granted()].enumerated() {
+            let phase = driver.verifier.countReply()
+            driver.verifier.add(NodeAnswer(NodeTicket(.extend, lease: UInt32(lease), round: 1), vote), sentIn: phase)
+        }
+        #expect(driver.deliver() == [])
+        driver.verifier.discardOutstandingVotes(unanswered: 1)
+        driver.receive(.restored, to: .extend)
+        #expect(driver.deliver() == [.refused, .unknown, .refused])
     }
 
     // MARK: Holding grants

@@ -52,6 +52,63 @@ import Testing
         }
     }
 
+    @Test(arguments: [1, 3])
+    func `planned failovers cost no lock and no pause, and a release reaches the heir`(nodes: Int) async throws {
+        try await withVirtualClient(nodes: nodes, Self.failsOver) { fleet, redlock in
+            let held = try await redlock.acquire("held", ttl: .seconds(6), options: .extending)
+            var token: UInt64 = 0
+            for _ in 0..<3 {
+                let released = try await redlock.acquire("r", ttl: .seconds(20))
+                #expect(released.fencingToken > token)
+                token = released.fencingToken
+                for node in 1...nodes { try await fleet.failOverAsPlanned(node: node) }
+                let promotedAt = fleet.elapsed
+                await released.release()
+                try await redlock.withLock("r", ttl: .seconds(5)) {}
+                #expect(fleet.elapsed - promotedAt < .seconds(2))
+                await fleet.advance(by: .seconds(7))
+                try await withClient(of: fleet, Self.failsOver) { theirs in
+                    let lease = try await theirs.tryAcquire("held", ttl: .seconds(5))
+                    #expect(lease == nil)
+                }
+            }
+            #expect(held.isValid)
+            await held.release()
+        }
+    }
+
+    @Test(arguments: ["one lock", "several locks", "a permit"])
+    func `a call that a pause outlasts gives up at once, and says when to come back`(kind: String) async throws {
+        try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, redlock in
+            func lock(waiting: Duration) async throws {
+                switch kind {
+                case "one lock": try await redlock.withLock("r", ttl: .seconds(5), waiting: waiting) {}
+                case "several locks": try await redlock.withLock(["r", "s"], ttl: .seconds(5), waiting: waiting) {}
+                default: try await redlock.semaphore("p", permits: 2).withPermit(ttl: .seconds(5), waiting: waiting) { _ in }
+                }
+            }
+            try await lock(waiting: .seconds(10))
+            try await fleet.failOver(node: 1)
+            await fleet.advance(by: .seconds(5))
+            let askedAt = fleet.elapsed
+            let error = await #expect(throws: RedlockError.self) { try await lock(waiting: .seconds(10)) }
+            #expect(error?.code == .unreachable)
+            #expect(fleet.elapsed - askedAt < .seconds(1))
+            let retryAfter = try #require(error?.retryAfter)
+            await fleet.advance(by: retryAfter - .seconds(1))
+            #expect(redlock.outage != nil)
+            try await lock(waiting: .seconds(2))
+        }
+    }
+
+    @Test func `an outage without a known end has no retryAfter`() async throws {
+        try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, redlock in
+            await fleet.kill(node: 1)
+            let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(3)) }
+            #expect(error?.code == .unreachable && error?.retryAfter == nil)
+        }
+    }
+
     @Test func `one of three nodes that fails over causes no pause and no loss`() async throws {
         try await withVirtualClient(nodes: 3, Self.failsOver) { fleet, redlock in
             let held = try await redlock.acquire("held", ttl: .seconds(3), options: .extending)

@@ -30,9 +30,9 @@ final class CompositeCall: Sendable {
     func updateBudget(_ change: (inout CallBudget) -> Void) { sharedBudget.withLock { change(&$0) } }
 
     /// Whether `error` ends the call, however much of its wait for holders is left. A request throws `unreachable`
-    /// only when it has used up `waitingForNodes`, if that is set.
+    /// only when it has used up `waitingForNodes`, if that is set, or when a pause outlasts the whole call.
     func isEnded(by error: RedlockError) -> Bool {
-        !error.isRetryable || (error.code == .unreachable && budget.waitingForNodes != nil)
+        !error.isRetryable || error.cause == .longPause || (error.code == .unreachable && budget.waitingForNodes != nil)
     }
 
     /// Returns `request` as one of this call's requests, with a `waiting` of its own.

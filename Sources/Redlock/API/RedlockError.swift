@@ -32,6 +32,7 @@ public import Foundation
 /// - ``nodes``
 /// - ``attempts``
 /// - ``elapsed``
+/// - ``retryAfter``
 /// - ``underlyingError``
 ///
 /// ### Catching errors by code
@@ -48,6 +49,7 @@ public import Foundation
 /// ### Creating an error
 ///
 /// - ``init(_:_:resource:nodes:attempts:elapsed:underlyingError:)``
+/// - ``init(_:_:resource:nodes:retryAfter:)``
 public struct RedlockError: Error, Sendable {
     /// The kind of failure that a ``RedlockError`` reports.
     public struct Code: Sendable, Hashable, CustomStringConvertible {
@@ -91,6 +93,7 @@ public struct RedlockError: Error, Sendable {
         let nodes: [NodeReport]
         let attempts: Int
         let elapsed: Duration
+        var retryAfter: Duration?
         var underlyingError: (any Error)?
         /// What `message` was made from; nil if it was given as text.
         var wording: ErrorWording?
@@ -117,6 +120,11 @@ public struct RedlockError: Error, Sendable {
     public var attempts: Int { box.details.attempts }
     /// The time from the start of the call until the failure.
     public var elapsed: Duration { box.details.elapsed }
+    /// For `unreachable`, how long it will probably be until locks are granted again, as for a `Retry-After` header.
+    ///
+    /// The client knows that if it only waits for [quarantines or pauses](<doc:Pauses>) to end. The value is nil while too many
+    /// nodes are down, and for all other codes.
+    public var retryAfter: Duration? { box.details.retryAfter }
     /// The error of a `withLock` body that failed after its lease was lost; nil in all other cases.
     ///
     /// The description of a `RedlockError` names only the type of this error, because its text may contain secrets.
@@ -147,6 +155,19 @@ public struct RedlockError: Error, Sendable {
                 code: code, message: message, resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
                 underlyingError: underlyingError))
     }
+
+    /// Creates an error that has a ``retryAfter``, for example for a fake in your tests.
+    ///
+    /// - Parameters:
+    ///   - code: The kind of failure.
+    ///   - message: What happened and what to do about it.
+    ///   - resource: The name of the lock that the error concerns.
+    ///   - nodes: How each node voted.
+    ///   - retryAfter: How long it will be until locks are granted again.
+    public init(_ code: Code, _ message: String, resource: String? = nil, nodes: [NodeReport] = [], retryAfter: Duration?) {
+        self.init(
+            Details(code: code, message: message, resource: resource, nodes: nodes, attempts: 0, elapsed: .zero, retryAfter: retryAfter))
+    }
 }
 
 extension RedlockError {
@@ -156,6 +177,8 @@ extension RedlockError {
         case foreignKey
         /// The client had too many unanswered requests to ask for the lock in time.
         case overload
+        /// A pause will outlast the call, which has therefore given up early.
+        case longPause
     }
 
     package var cause: Cause? { box.details.wording?.cause }
@@ -165,13 +188,13 @@ extension RedlockError {
     /// - Parameter wording: Replaces the standard message for `code`.
     init(
         _ code: Code, about resource: String?, _ wording: ErrorWording? = nil, nodes: [NodeReport] = [], attempts: Int = 0,
-        elapsed: Duration = .zero
+        elapsed: Duration = .zero, retryAfter: Duration? = nil
     ) {
         let wording = wording ?? code.wording
         self.init(
             Details(
                 code: code, message: wording.text(about: resource), resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
-                wording: wording))
+                retryAfter: retryAfter, wording: wording))
     }
 
     /// Whether this error is worth retrying if the call has time left: true for `contended`, `unreachable` and
@@ -206,7 +229,7 @@ extension RedlockError: Equatable, Hashable {
     /// Compares all properties of two errors. Underlying errors are equal if their types and descriptions are.
     public static func == (a: RedlockError, b: RedlockError) -> Bool {
         a.code == b.code && a.message == b.message && a.resource == b.resource && a.nodes == b.nodes && a.attempts == b.attempts
-            && a.elapsed == b.elapsed && a.underlyingText == b.underlyingText
+            && a.elapsed == b.elapsed && a.retryAfter == b.retryAfter && a.underlyingText == b.underlyingText
     }
 
     private var underlyingText: String? { underlyingError.map { "\(type(of: $0)): \($0)" } }

@@ -5,8 +5,9 @@ extension RedlockConfiguration {
     /// The key prefix for a Cluster if the user has set none. Its hash tag puts all keys of all locks into one slot.
     package static let defaultClusterPrefix = "{redlock}"
 
-    /// Copies the `failover` delay to the nodes that need one, and chooses the key prefix for a Redis Cluster. Throws
-    /// if a node that fails over lacks what it requires, such as scripts or the restart quarantine.
+    /// Copies the `failover` delay to the nodes that need one, divides a Cluster into its voters, and chooses the key
+    /// prefix for a Cluster. A second call changes nothing. Throws if a node that fails over lacks what it requires, such as
+    /// scripts or the restart quarantine.
     package mutating func applyFailover(to endpoints: inout [NodeEndpoint]) throws(RedlockError) {
         let delay = failover.map { Nanoseconds($0) }
         if let delay, !(Nanoseconds.zero...NodeEndpoint.Failover.longestDelay).contains(delay) {
@@ -15,7 +16,8 @@ extension RedlockConfiguration {
         for index in endpoints.indices {
             let own = endpoints[index].failover
             if let delay, own?.delay == nil, own?.hasEnoughWitnesses != true {
-                endpoints[index].failover = NodeEndpoint.Failover(own?.discovery ?? .address, delay: delay)
+                endpoints[index].failover = own ?? NodeEndpoint.Failover(.address)
+                endpoints[index].failover?.delay = delay
             }
             if let fault = endpoints[index].failover?.missingLimit {
                 throw RedlockError(.invalidConfiguration, "node \(index + 1) \(fault)")
@@ -32,7 +34,27 @@ extension RedlockConfiguration {
                     + "To lock on new servers at once, as in CI, run `redlock admit --yes` after starting them"
             )
         }
+        try divideIntoVoters(&endpoints)
         try requireHashTag(for: endpoints)
+    }
+
+    /// Replaces a URL with `voters` by one endpoint for each, and puts the first voter's tag in front of the key prefix.
+    private mutating func divideIntoVoters(_ endpoints: inout [NodeEndpoint]) throws(RedlockError) {
+        guard let voters = endpoints.lazy.compactMap(\.voters).first else { return }
+        guard endpoints.count == 1 else {
+            throw RedlockError(
+                .invalidConfiguration, "a URL with voters is a whole quorum, but there are other nodes; remove them, or remove voters")
+        }
+        endpoints = voters
+        keyPrefix = (voters[0].voter?.firstTag ?? "") + keyPrefix
+    }
+
+    /// The key prefix by which clients know that they mean the same locks. With voters, it is the prefix that a client would
+    /// have without them, so that a mix of both is noticed.
+    package func comparablePrefix(on endpoints: [NodeEndpoint]) -> String {
+        guard let tag = endpoints.first?.voter?.firstTag else { return keyPrefix }
+        let own = String(decoding: keyPrefix.utf8.dropFirst(tag.utf8.count), as: UTF8.self)
+        return own.isEmpty ? Self.defaultClusterPrefix : own
     }
 
     /// Makes sure that the key prefix has a hash tag if a node is a Cluster, because a script can use only keys of one slot.

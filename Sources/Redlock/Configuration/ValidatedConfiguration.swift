@@ -56,7 +56,7 @@ struct ValidatedConfiguration: Sendable {
 
         fences = settings.fences
         sharedSettings = settings.sharedSettings(of: endpoints)
-        client = try Self.nodeClientOptions(settings, sharedSettings)
+        client = try Self.nodeClientOptions(settings, sharedSettings, nodeCount: endpoints.count)
         if settings.fencing { try requireScripts(for: "a fencing token", otherwise: "set fencing to false") }
     }
 
@@ -86,7 +86,7 @@ struct ValidatedConfiguration: Sendable {
     }
 
     private static func nodeClientOptions(
-        _ settings: RedlockConfiguration, _ shared: SharedSettings
+        _ settings: RedlockConfiguration, _ shared: SharedSettings, nodeCount: Int
     ) throws(RedlockError) -> NodeClientOptions {
         let connection = settings.connection
         var client = NodeClientOptions()
@@ -108,7 +108,7 @@ struct ValidatedConfiguration: Sendable {
         client.drift = settings.drift
         client.usesScripts = settings.usesScripts
         client.keyPrefix = settings.keyPrefix
-        client.isOnlyNode = settings.nodes.count == 1
+        client.isOnlyNode = nodeCount == 1
         return client
     }
 
@@ -273,6 +273,7 @@ extension RedlockConfiguration {
     /// The `SharedSettings` of a client with these nodes.
     package func sharedSettings(of nodes: [NodeEndpoint]) -> SharedSettings {
         SharedSettings(
-            maxTTL: Nanoseconds(maxTTL), drift: drift, nodes: nodes, prefix: keyPrefix, quarantines: quarantinesRestartedNodes)
+            maxTTL: Nanoseconds(maxTTL), drift: drift, nodes: nodes, prefix: comparablePrefix(on: nodes),
+            quarantines: quarantinesRestartedNodes)
     }
 }

@@ -149,11 +149,18 @@ extension CoordinatorState {
         coordinator.onLoop { $0.tick { state in state.restoreHeldKeys(at: state.environment.now()) } }
     }
 
-    /// Logs and counts a failover. Every coordinator of a client sees it, and only the first reports it.
-    func reportFailover(of id: NodeID, _ status: FailoverStatus) {
+    /// Counts a failover. Every coordinator of a client sees it, and only the first reports it.
+    func countFailover(of id: NodeID) {
+        if nodeGroup.log.isReporting { metrics?.note(.failedOver(id)) }
+    }
+
+    /// Logs and counts what a failover has cost.
+    func reportFailover(of id: NodeID, _ outcome: FailoverOutcome) {
+        // An heir may end an outage. The tick comes later, because the voter may be in the middle of a new connection.
+        if outcome == .heir { coordinator.onLoop { $0.tick() } }
         guard nodeGroup.log.isReporting else { return }
-        metrics?.note(.failedOver(id))
-        nodeGroup.log.reportFailover(of: id, status, at: environment.now())
+        metrics?.note(.failoverEnded(id, outcome))
+        nodeGroup.log.reportFailover(of: id, outcome, at: environment.now())
     }
 
     /// Sends a reconnected node all releases that it has not confirmed.

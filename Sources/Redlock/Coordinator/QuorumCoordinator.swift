@@ -143,8 +143,12 @@ extension QuorumCoordinator: NodeClientDelegate {
         enter { $0.clockStepped(on: id, by: step) }
     }
 
-    func node(_ id: NodeID, didFailOver status: FailoverStatus) {
-        enter { $0.reportFailover(of: id, status) }
+    func nodeDidFailOver(_ id: NodeID) {
+        enter { $0.countFailover(of: id) }
+    }
+
+    func node(_ id: NodeID, failoverEndedIn outcome: FailoverOutcome) {
+        enter { $0.reportFailover(of: id, outcome) }
     }
 
     func node(_ id: NodeID, isMisconfigured warning: String) {

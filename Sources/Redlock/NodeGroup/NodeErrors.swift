@@ -16,22 +16,26 @@ struct NodeErrors {
     func error(_ code: RedlockError.Code, _ record: LeaseRecord, wording: ErrorWording? = nil, at now: Instant) -> RedlockError {
         let tally = record.runtime.machine.lastTally
         let attempts = record.runtime.machine.attempts
-        let wording = wording ?? (code == .unreachable ? unreachableMessage(at: now) : code.wording)
+        var wording = wording ?? (code == .unreachable ? unreachableMessage(at: now) : code.wording)
+        if code == .unreachable, record.runtime.machine.parameters.budget?.isAbandoned == true { wording = wording.blaming(.longPause) }
         let listsNodes = attempts > 0 || code == .unreachable
         let reports = listsNodes ? nodes.map { NodeReport($0, fault: health.fault(of: $0), in: tally) } : []
         return RedlockError(
-            code, about: record.resource, wording, nodes: reports, attempts: attempts, elapsed: (now - record.startedAt).duration)
+            code, about: record.resource, wording, nodes: reports, attempts: attempts, elapsed: (now - record.startedAt).duration,
+            retryAfter: code == .unreachable ? health.timeUntilQuorum(at: now)?.duration : nil)
     }
 
     /// The error that describes the current outage; nil if a quorum can vote.
     func outage(at now: Instant) -> RedlockError? {
-        health.outageSince == nil ? nil : nodeReport(unreachableMessage(at: now).text(about: nil))
+        guard health.outageSince != nil else { return nil }
+        return nodeReport(unreachableMessage(at: now).text(about: nil), retryAfter: health.timeUntilQuorum(at: now))
     }
 
     /// An `unreachable` error with this message that lists each node's current fault.
-    func nodeReport(_ message: String) -> RedlockError {
+    func nodeReport(_ message: String, retryAfter: Nanoseconds? = nil) -> RedlockError {
         let nobody = VotingRound(id: RoundID(0), quorum: configuration.quorum, asked: .empty)
-        return RedlockError(.unreachable, message, nodes: nodes.map { NodeReport($0, fault: health.fault(of: $0), in: nobody) })
+        let reports = nodes.map { NodeReport($0, fault: health.fault(of: $0), in: nobody) }
+        return RedlockError(.unreachable, message, nodes: reports, retryAfter: retryAfter?.duration)
     }
 
     /// The message of an `unreachable` error. It names the cause if that is only an overload, a busy client machine or a quarantine.

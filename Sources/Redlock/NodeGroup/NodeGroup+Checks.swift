@@ -57,6 +57,8 @@ extension NodeGroup {
     ///
     /// The earlier node counts even while it is disconnected, because it may already have voted in an open round.
     private func refusalOfSecondName(_ node: NodeClient, _ server: ServerIdentity) -> NodeFault? {
+        // Voters have keys of their own, even on one server.
+        guard node.endpoint.voter == nil else { return nil }
         for other in nodes.prefix(node.id.index) {
             guard let otherServer = other.identity else { continue }
             if let refusal = Preflight.refusal(of: server, beside: otherServer, named: other.endpoint.description) { return refusal }

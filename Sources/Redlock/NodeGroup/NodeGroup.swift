@@ -14,6 +14,8 @@ struct NodeGroup {
     let nodes: [NodeClient]
     let handovers: HandoverSubscription
     let configuration: ValidatedConfiguration
+    /// The voter that each node is; empty unless a Cluster is the whole quorum.
+    private let voters: [ClusterVoter]
 
     /// The commands since the last write. They go out together, with one write to each node.
     var batch: CommandBatch
@@ -44,7 +46,11 @@ struct NodeGroup {
         log = NodeLog(of: nodes, configuration, to: coordinator.logger, isFirst: isFirst)
         comparesClients = isFirst
         let settings = configuration.settings
-        batch = CommandBatch(allocator: ByteBufferAllocator(), holder: settings.holderName?.text, usesScripts: settings.usesScripts)
+        voters = configuration.endpoints.compactMap(\.voter)
+        let failsOver = configuration.endpoints.contains { $0.failover != nil }
+        batch = CommandBatch(
+            allocator: ByteBufferAllocator(), holder: settings.holderName?.text, usesScripts: settings.usesScripts,
+            ttlMargin: failsOver ? FailoverTiming.greatestLead : .zero, hasVoters: !voters.isEmpty)
         handovers = HandoverSubscription(id: coordinator.id)
     }
 
@@ -75,7 +81,10 @@ struct NodeGroup {
     mutating func write() {
         guard !batch.isEmpty else { return }
         batch.end()
-        for node in nodes { node.write(batch) }
+        for node in nodes {
+            if !voters.isEmpty { batch.address(to: voters[node.id.index]) }
+            node.write(batch)
+        }
         batch.clear()
     }
 
@@ -128,6 +137,7 @@ struct NodeGroup {
         availability = .nobody
         availability.subscribed = handovers.subscribed
         availability.outageSince = health.outageSince
+        if health.outageSince != nil { availability.pausedUntil = health.settledPauseEnd(at: now) }
         let skipped = health.skippedNodes(at: now)
         var voters = 0
         var promptVoters = 0

@@ -94,6 +94,18 @@ struct NodeHealth {
         return silent
     }
 
+    /// How long it will probably be until a quorum can vote, if only quarantines and pauses stand in the way; otherwise nil.
+    func timeUntilQuorum(at now: Instant) -> Nanoseconds? {
+        let delays = nodes(where: \.serves, at: now).compactMap { $0.votingDelay(at: now)?.remaining }
+        return delays.sorted().dropFirst(configuration.quorum.needed - 1).first.flatMap { $0 > .zero ? $0 : nil }
+    }
+
+    /// Until when pauses after failovers rule out a quorum, whatever the other nodes do; nil if they do not.
+    func settledPauseEnd(at now: Instant) -> Instant? {
+        let timesLeft = nodes.filter { $0.failoverStatus?.isPauseSettled == true }.compactMap { $0.expectedQuarantineLeft(at: now) }
+        return timesLeft.sorted(by: >).dropFirst(configuration.quorum.spare).first.map { now + $0 }
+    }
+
     /// The current gauges of each node, for the metrics backend.
     func metrics(at now: Instant) -> [MetricsReport.Node] {
         nodes.map { node in

@@ -87,12 +87,19 @@ struct NodeLog {
         logger.log(.warning, "a node is not safe to lock on", node: nodes[id.index].endpoint, reason: warning)
     }
 
-    func reportFailover(of id: NodeID, _ status: FailoverStatus, at now: Instant) {
-        guard isReporting else { return }
-        let pause = max(status.votesFrom - now, .zero)
+    func reportFailover(of id: NodeID, _ outcome: FailoverOutcome, at now: Instant) {
+        let node = nodes[id.index]
+        let primary = "the primary is \(node.failoverStatus?.location.address.text ?? "unknown")"
+        guard case .pause(let obstacle) = outcome else {
+            logger.log(
+                .notice, "a node has failed over to an heir, which has all locks and votes at once", node: node.endpoint, reason: primary)
+            return
+        }
+        let pause = node.expectedQuarantineLeft(at: now) ?? .zero
+        let cause = obstacle.map { "; it is no heir, because \($0.explanation)" } ?? ""
         logger.log(
-            .warning, "a node has failed over, and grants no locks until those of its former primary are over",
-            node: nodes[id.index].endpoint, reason: "the primary is \(status.location.address.text); \(pause.rounded) left")
+            .warning, "a node has failed over, and grants no locks until those of its former primary are over", node: node.endpoint,
+            reason: "\(primary); \(pause.rounded) left\(cause)")
     }
 
     /// Logs a warning if other clients of a node have different settings, because two such clients can hold the same lock.

@@ -41,6 +41,8 @@ struct MetricsRecorder: Sendable {
         let quarantine: Meter
         let roundTrip: Timer
         let failovers: Counter
+        /// Empty for a plain node.
+        let failoverOutcomes: [FailoverOutcome: Counter]
 
         init(_ endpoint: NodeEndpoint) {
             let dimensions = [("node", endpoint.description)]
@@ -49,6 +51,11 @@ struct MetricsRecorder: Sendable {
             quarantine = Meter(label: "redlock_node_quarantine_seconds", dimensions: dimensions)
             roundTrip = Timer(label: "redlock_node_round_trip_seconds", dimensions: dimensions)
             failovers = Counter(label: "redlock_node_failovers_total", dimensions: dimensions)
+            let outcomes = [FailoverOutcome.heir, .pause(nil)] + HeirObstacle.allCases.map { .pause($0) }
+            failoverOutcomes = metricsByKey(endpoint.failover == nil ? [] : outcomes) { outcome in
+                guard case .pause(let obstacle) = outcome else { return Counter(label: "redlock_node_heirs_total", dimensions: dimensions) }
+                return Counter(label: "redlock_node_pauses_total", dimensions: dimensions + [("cause", obstacle?.name ?? "reset")])
+            }
         }
     }
 
@@ -93,6 +100,7 @@ struct MetricsRecorder: Sendable {
         case .jobAbandoned: abandonedJobs.increment()
         case .jobMissed(let periods): missedPeriods.increment(by: periods)
         case .failedOver(let node): nodes[node.index].failovers.increment()
+        case .failoverEnded(let node, let outcome): nodes[node.index].failoverOutcomes[outcome]?.increment()
         case .answered(let node, let time): nodes[node.index].roundTrip.recordNanoseconds(time.count)
         }
     }

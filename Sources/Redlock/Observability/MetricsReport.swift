@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockNode
 
 /// One coordinator's input to the metrics: the events since its previous report, and the current values of its gauges.
 struct MetricsReport: Sendable {
@@ -21,6 +22,8 @@ struct MetricsReport: Sendable {
         case raised
         /// A node is served by another primary than before, or by one that has restarted.
         case failedOver(NodeID)
+        /// It is known whether that primary pauses.
+        case failoverEnded(NodeID, FailoverOutcome)
         /// The body of a periodic job has returned, or else has thrown, after running for the given time.
         case jobEnded(isCompleted: Bool, after: Nanoseconds)
         /// A process has found that the previous run of a periodic job left no result.

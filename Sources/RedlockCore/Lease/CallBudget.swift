@@ -16,8 +16,15 @@ package struct CallBudget: Hashable, Sendable {
         fileprivate var giveUpAt: Instant
     }
 
+    /// How long a call still takes once it is known to be hopeless. A caller that retries at once would otherwise spin.
+    package static let timeToAbandon = Nanoseconds.milliseconds(100)
+
     /// The end of the wait for the holder, if the current outage took no time.
     private var waitEndsAt: Instant
+    /// In a loan, the deadline of the call that has lent it.
+    private var lenderGivesUpAt = Instant.distantPast
+    /// When the call gives up because the outage will outlast it; `distantFuture` unless that is known.
+    private var abandonedAt = Instant.distantFuture
     /// The total length of the outages that are over.
     package private(set) var timeInOutages = Nanoseconds.zero
     /// How long each outage may last; nil if outages use up the wait for the holder.
@@ -31,14 +38,17 @@ package struct CallBudget: Hashable, Sendable {
     }
 
     /// The call's deadline, unless an outage begins or ends before it.
-    package var giveUpAt: Instant { outage?.giveUpAt ?? waitEndsAt }
+    package var giveUpAt: Instant { min(outage?.giveUpAt ?? waitEndsAt, abandonedAt) }
+
+    /// Whether the deadline was brought forward, because the outage will outlast the call.
+    package var isAbandoned: Bool { abandonedAt < .distantFuture }
 
     /// How much longer the call may wait for the holder.
     package func waiting(at now: Instant) -> Nanoseconds { max(waitEndsAt - (outage?.since ?? now), .zero) }
 
     /// Postpones the call's deadline to `instant`, unless it is later already.
     package mutating func giveUp(notBefore instant: Instant) {
-        guard instant > giveUpAt else { return }
+        guard instant > outage?.giveUpAt ?? waitEndsAt else { return }
         if outage == nil {
             waitEndsAt = instant
         } else {
@@ -58,10 +68,17 @@ package struct CallBudget: Hashable, Sendable {
         outage = Outage(since: since, giveUpAt: since + max(waitingForNodes, minimum))
     }
 
+    /// Brings the deadline forward if the current outage is known to last until after it.
+    package mutating func abandon(ifOutageLastsUntil end: Instant, at now: Instant) {
+        guard !isAbandoned, end > outage?.giveUpAt ?? max(waitEndsAt, lenderGivesUpAt) else { return }
+        abandonedAt = now + Self.timeToAbandon
+    }
+
     /// Resumes the wait for the holder. Does nothing outside an outage.
     ///
     /// - Parameter minimum: the least time that is left for that wait.
     package mutating func endOutage(at now: Instant, leaving minimum: Nanoseconds = .zero) {
+        abandonedAt = .distantFuture
         guard let since = outage.take()?.since else { return }
         timeInOutages = timeInOutages + (now - since)
         waitEndsAt = max(waitEndsAt + (now - since), now + minimum)
@@ -79,6 +96,7 @@ package struct CallBudget: Hashable, Sendable {
     /// with the call's outage.
     package func lend(waiting: Nanoseconds, at now: Instant) -> CallBudget {
         var loan = self
+        loan.lenderGivesUpAt = giveUpAt
         loan.waitEndsAt = (outage?.since ?? now) + waiting
         // The outage may be over, so the request gets its attempt even if the limit is used up.
         loan.giveUp(notBefore: now)

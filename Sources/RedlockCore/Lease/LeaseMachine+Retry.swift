@@ -60,6 +60,7 @@ extension LeaseMachine {
         if !attempt.isCutShort || outage != nil || isInOutage(step) {
             enterOutage(since: max(start(of: attempt), lastContactAt), hadContact: lostAnswers || isHeadOfLocalQueue)
         }
+        if let end = step.availability.pausedUntil { parameters.budget?.abandon(ifOutageLastsUntil: end, at: step.now) }
         // A node that was too busy for this attempt may replace one that has failed in it.
         let voters = reachableVoters(step)
         let hasUnaskedVoters = voters.count >= parameters.quorum.needed && !voters.isSubset(of: attempt.round.asked)

@@ -16,6 +16,8 @@ package struct NodeAvailability: Hashable, Sendable {
     package var subscribed: NodeSet
     /// When the current outage began, during which too few nodes can vote; nil if there is none.
     package var outageSince: Instant?
+    /// Until when that outage will last because of pauses after failovers; nil if it may end at any moment.
+    package var pausedUntil: Instant?
 
     /// Creates an availability in which `nodes` accept every kind of request, and the others none.
     package init(_ nodes: NodeSet) {

@@ -29,6 +29,10 @@ package struct CommandBatch {
     /// The `LockValue.suffix` that follows every token.
     private let suffix: [UInt8]
     private let usesScripts: Bool
+    /// What is added to each lock's time to live.
+    private let marginMs: Int64
+    /// Where the tags of the keys are in `buffer`; nil unless the nodes are `ClusterVoter`s.
+    private var tagOffsets: [Int]?
 
     /// Creates an empty batch.
     ///
@@ -36,13 +40,27 @@ package struct CommandBatch {
     ///   - holder: the holder's name, which is stored with every lock; nil for none.
     ///   - usesScripts: false to send only `SET` (Protocol.md#without-scripts). That rules out shared locks, fencing,
     ///     the wait queue, and extensions to a longer ttl.
-    package init(allocator: ByteBufferAllocator, holder: String? = nil, usesScripts: Bool = true) {
+    ///   - ttlMargin: how much longer than its ttl each key is to live.
+    ///   - hasVoters: whether the batch will be addressed to `ClusterVoter`s.
+    package init(
+        allocator: ByteBufferAllocator, holder: String? = nil, usesScripts: Bool = true, ttlMargin: Nanoseconds = .zero,
+        hasVoters: Bool = false
+    ) {
+        marginMs = ttlMargin.wholeMilliseconds
+        tagOffsets = hasVoters ? [] : nil
         buffer = allocator.buffer(capacity: 4096)
         suffix = LockValue.suffix(holder)
         self.usesScripts = usesScripts
     }
 
     package var isEmpty: Bool { runs.isEmpty }
+
+    var hasExtensions: Bool { tickets.contains { $0.kind == .extend } }
+
+    /// Gives all keys the tag of the voter that gets the batch next. All tags have the same length.
+    package mutating func address(to voter: ClusterVoter) {
+        for offset in tagOffsets ?? [] { buffer.setString(voter.tag, at: offset) }
+    }
 
     /// Appends `TIME` and `INFO replication` to the last run, if that run acquires locks.
     ///
@@ -64,6 +82,7 @@ package struct CommandBatch {
         buffer.clear()
         runs.removeAll(keepingCapacity: true)
         tickets.removeAll(keepingCapacity: true)
+        tagOffsets?.removeAll(keepingCapacity: true)
     }
 
     /// How a request names its script: by the digest (EVALSHA), or by the source (EVAL) if the node has forgotten it.
@@ -83,25 +102,26 @@ package struct CommandBatch {
         to nodes: NodeSet, _ ticket: NodeTicket
     ) {
         let suffix = suffix
+        let marginMs = marginMs
         switch request {
         case .acquire(let token, let ttl, _) where isShared:
             appendScript(LockScripts.acquireShared, form, key, arguments: 2, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
-                out.bulk(ttl.wholeMilliseconds)
+                out.bulk(ttl.wholeMilliseconds + marginMs)
             }
         case .acquire(let token, let ttl, fencing: false):
             // The command that every Redlock library uses.
             write(to: nodes, ticket, capacity: key.name.utf8.count + suffix.count + 160) { out in
                 out.literal("*6\r\n$3\r\nSET\r\n")
-                out.bulk(key.name)
+                out.bulk(key: key)
                 out.bulk(token, suffix)
                 out.literal("$2\r\nNX\r\n$2\r\nPX\r\n")
-                out.bulk(ttl.wholeMilliseconds)
+                out.bulk(ttl.wholeMilliseconds + marginMs)
             }
         case .acquire(let token, let ttl, fencing: true):
             appendScript(LockScripts.acquire, form, key, fenced: true, arguments: 5, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
-                out.bulk(ttl.wholeMilliseconds)
+                out.bulk(ttl.wholeMilliseconds + marginMs)
                 out.bulk(hint)
                 out.bulk(fences.hintClamp.count / 1_000)
                 out.bulk(fences.timeToLive.wholeMilliseconds)
@@ -110,7 +130,7 @@ package struct CommandBatch {
             guard let position else { preconditionFailure("an enqueue request needs a position") }
             appendScript(LockScripts.enqueue, form, key, arguments: 9, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
-                out.bulk(ttl.wholeMilliseconds)
+                out.bulk(ttl.wholeMilliseconds + marginMs)
                 out.bulk(position.member, suffix)
                 out.bulk(position.since)
                 if let oldToken { out.bulk(oldToken, suffix) } else { out.emptyBulk() }
@@ -129,7 +149,7 @@ package struct CommandBatch {
         case .probeHolder:
             write(to: nodes, ticket, capacity: key.name.utf8.count + 40) { out in
                 out.literal("*2\r\n$3\r\nGET\r\n")
-                out.bulk(key.name)
+                out.bulk(key: key)
             }
         case .extend(let token, let ttl) where !usesScripts:
             let plainTicket = NodeTicket(.plainExtend, lease: ticket.lease, round: ticket.round)
@@ -139,7 +159,7 @@ package struct CommandBatch {
             let extendsCounter = fence > 0
             appendScript(script, form, key, arguments: extendsCounter ? 4 : 2, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
-                out.bulk(ttl.wholeMilliseconds)
+                out.bulk(ttl.wholeMilliseconds + marginMs)
                 if extendsCounter {
                     out.bulk(fences.timeToLive.wholeMilliseconds)
                     out.bulk(Int64(clamping: fence))
@@ -195,7 +215,7 @@ package struct CommandBatch {
         let suffix = suffix
         write(to: nodes, ticket, capacity: key.name.utf8.count + 2 * suffix.count + (newValue?.count ?? 0) + 240) { out in
             out.literal("*7\r\n$3\r\nSET\r\n")
-            out.bulk(key.name)
+            out.bulk(key: key)
             if let newValue { out.bulk(newValue) } else { out.bulk(token, suffix) }
             out.literal("$4\r\nIFEQ\r\n")
             out.bulk(token, suffix)
@@ -225,8 +245,8 @@ package struct CommandBatch {
             out.literal(form == .source ? "$4\r\nEVAL\r\n" : "$7\r\nEVALSHA\r\n")
             out.bulk(body)
             out.bulk(Int64(keys))
-            out.bulk(key.name)
-            if fenced { out.bulk(LockKey.fencePrefix, key.name) }
+            out.bulk(key: key)
+            if fenced { out.bulk(LockKey.fencePrefix, key: key) }
             writeArguments(&out)
         }
     }
@@ -240,7 +260,14 @@ package struct CommandBatch {
             let firstTicket = tickets.count
             runs.append(Run(nodes: nodes, bytes: firstByte..<firstByte, tickets: firstTicket..<firstTicket))
         }
-        buffer.writeRESP(capacity: capacity, body)
+        let start = buffer.writerIndex
+        var offsets: (first: Int?, second: Int?) = (nil, nil)
+        buffer.writeRESP(capacity: capacity) { out in
+            body(&out)
+            offsets = out.lockNameOffsets
+        }
+        if let first = offsets.first { tagOffsets?.append(start + first) }
+        if let second = offsets.second { tagOffsets?.append(start + second) }
         tickets.append(ticket)
         let last = runs.count - 1
         runs[last].bytes = runs[last].bytes.lowerBound..<buffer.writerIndex

@@ -46,7 +46,7 @@ package final class CommandClient: NodeLinkOwner, @unchecked Sendable {
     /// Asks every witness once which primary it names, and returns the answers in the order of the URL. The link need not
     /// have been started. May be called from any thread.
     package func askWitnesses() async -> [WitnessAnswer] {
-        guard link.endpoint.failover?.witnesses.isEmpty == false else { return [] }
+        guard link.endpoint.hasWitnesses else { return [] }
         return await withCheckedContinuation { continuation in
             link.eventLoop.execute {
                 guard let follower = self.follower else { return continuation.resume(returning: []) }

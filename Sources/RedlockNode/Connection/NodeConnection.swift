@@ -123,9 +123,10 @@ package final class NodeConnection {
     func writeCommands(_ commands: [[[UInt8]]], as request: RequestPipeline.Request) {
         guard let wire else { return }
         var buffer = ByteBufferAllocator().buffer(capacity: 256)
+        let voter = link.endpoint.voter
         for arguments in commands {
             pipeline.append(request, at: now)
-            buffer.writeCommand(arguments)
+            buffer.writeCommand(voter.map { arguments.map($0.translating) } ?? arguments)
         }
         wire.write(buffer)
         wire.flush()

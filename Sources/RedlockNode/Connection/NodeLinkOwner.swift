@@ -2,7 +2,7 @@ import RedlockCore
 
 /// What a `NodeLink` is used for. All calls are made on the link's event loop.
 ///
-/// The owners are `NodeClient`, `HandoverSubscriber`, `CommandClient` and `ServerQuery`.
+/// The owners are `NodeClient`, `HandoverSubscriber`, `CommandClient`, `ServerQuery` and `StandingConnection`.
 protocol NodeLinkOwner: AnyObject {
     /// Chooses the server for the link's next connection.
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void)

@@ -7,6 +7,10 @@ extension NodeEndpoint {
         /// How long one client may still be directed to a former primary after another was directed to the new one (D
         /// in assumption B1). Nil if the user has stated none, which means zero and requires `fewestWitnesses`.
         package var delay: Nanoseconds?
+        /// How many `ClusterVoter`s the URL stands for; nil if it is one node.
+        package var voterCount: Int?
+        /// Which of them this endpoint is.
+        package var voter: ClusterVoter?
 
         /// How many witnesses a URL must list so that their majority can be relied on, and it needs no `delay`.
         package static let fewestWitnesses = 3
@@ -70,6 +74,9 @@ extension NodeEndpoint {
         /// hash slot.
         case cluster([Address])
     }
+
+    /// Whether Sentinels or Cluster nodes name the primary, so that each server has an address of its own.
+    var hasWitnesses: Bool { failover?.witnesses.isEmpty == false }
 
     /// Whether the node is one hash slot of a Redis Cluster.
     package var isCluster: Bool {

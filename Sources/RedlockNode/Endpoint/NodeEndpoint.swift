@@ -5,7 +5,7 @@ package import NIOSSL
 /// - `redis://[[user]:password@]host[:port][/db]`, also written `valkey://`
 /// - `rediss://…` or `valkeys://…` for TLS, with the optional parameters `?ca=…&cert=…&key=…&servername=…&tls=…`
 /// - `redis+sentinel://[[user]:password@]host,host,host/name[/db]` or `redis+cluster://…host,host,host`, also with `rediss`
-/// - `…?failover=20s` for an address whose server can change
+/// - `…?failover=20s` for an address whose server can change, and `…?voters=3` for a Cluster that is a quorum by itself
 /// - `redis+unix://[[user]:password@]/path/to.sock[?db=1]`, also `unix://`
 ///
 /// `URLQuery` has the spellings of other Redis clients.
@@ -180,7 +180,7 @@ extension HostSyntax {
 
 extension NodeEndpoint: CustomStringConvertible, CustomDebugStringConvertible {
     /// The URL without user, password and query, which is safe to show and still a valid URL. The user is omitted
-    /// because a mistyped URL can have the password in its place.
+    /// because a mistyped URL can have the password in its place. The name of a `ClusterVoter` ends in `#voter` and its number.
     package var description: String {
         let scheme = tls == nil ? "redis" : "rediss"
         let path = database == 0 ? "" : "/\(database)"
@@ -188,7 +188,7 @@ extension NodeEndpoint: CustomStringConvertible, CustomDebugStringConvertible {
         case (.sentinel(let hosts, let name, _)?, _):
             return "\(scheme)+sentinel://\(Self.authority(hosts))/\(Self.percentEncoded(name, alsoEscaping: "/="))\(path)"
         case (.cluster(let hosts)?, _):
-            return "\(scheme)+cluster://\(Self.authority(hosts))"
+            return "\(scheme)+cluster://\(Self.authority(hosts))\(voter.map { "#voter\($0.number)" } ?? "")"
         case (_, .host):
             return "\(scheme)://\(Self.authority([address]))\(path)"
         case (_, .unixSocket(let path)):
@@ -243,6 +243,7 @@ extension NodeEndpoint {
         let hosts = witnesses.map(Self.identity).sorted { $0.lexicographicallyPrecedes($1) }
         var identity = Array(hosts.joined(separator: ",".utf8))
         if case .sentinel(_, let name, _)? = failover?.discovery { identity += "/\(name)".utf8 }
+        if let voter { identity += voter.tag.utf8 }
         return identity
     }
 

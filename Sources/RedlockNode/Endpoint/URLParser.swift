@@ -82,6 +82,8 @@ private struct URLParser {
         endpoint.acceptedWarnings = try AcceptableWarning.all(in: query[.accept])
         let delay = try failoverDelay(query[.failover])
         if discovery != nil || delay != nil { endpoint.failover = NodeEndpoint.Failover(discovery ?? .address, delay: delay) }
+        let voterCount = try voterCount(query[.voters])
+        endpoint.failover?.voterCount = voterCount
         return endpoint
     }
 
@@ -207,6 +209,13 @@ private struct URLParser {
             return nil
         }
         return NodeEndpoint.Credentials(user: query[.sentinelUser], password: password)
+    }
+
+    private func voterCount(_ text: String?) throws(NodeEndpointError) -> Int? {
+        guard let text else { return nil }
+        guard scheme.isCluster else { throw .votersWithoutCluster }
+        guard let count = text.utf8.decimal, ClusterVoter.all(count: count) != nil else { throw .voterCount }
+        return count
     }
 
     private func failoverDelay(_ text: String?) throws(NodeEndpointError) -> Nanoseconds? {

@@ -9,7 +9,7 @@ struct URLQuery {
         case database = "the database"
         case user = "the user"
         case password = "the password"
-        case failover, accept
+        case failover, voters, accept
         case sentinelName = "the name of the primary"
         case sentinelUser = "sentinel_username"
         case sentinelPassword = "sentinel_password"
@@ -20,7 +20,7 @@ struct URLQuery {
         "db": .database, "database": .database,
         "username": .user, "user": .user,
         "password": .password, "pass": .password,
-        "failover": .failover, "accept": .accept,
+        "failover": .failover, "voters": .voters, "accept": .accept,
         "sentinelMasterId": .sentinelName, "sentinel_username": .sentinelUser, "sentinel_password": .sentinelPassword,
     ]
 

@@ -4,6 +4,9 @@ package import RedlockCore
 /// ignored. They are derived from the client's settings (Protocol.md#nodes-that-fail-over).
 package struct FailoverTiming: Sendable {
     private static let longestLookupValidity = Nanoseconds.seconds(5)
+    /// How far an heir's clock may be ahead of the one by which a lock was stored (E in rule F6). Keys get that much more
+    /// time to live.
+    package static let greatestLead = Nanoseconds.milliseconds(50)
 
     /// How long a server's votes count after the start of a lookup that confirmed it as the node's current primary
     /// (W in rule F1).
@@ -16,6 +19,7 @@ package struct FailoverTiming: Sendable {
     package let pause: Nanoseconds
     /// The longest time that D can take on the client's clock.
     let longestDelay: Nanoseconds
+    private let longestLock: Nanoseconds
     private let drift: DriftBound
 
     /// Derives the failover durations for one node.
@@ -25,6 +29,7 @@ package struct FailoverTiming: Sendable {
     ///   - longestLock: the longest time that any client's lock can last (Q).
     package init(delay: Nanoseconds, longestLock: Nanoseconds, drift: DriftBound) {
         self.drift = drift
+        self.longestLock = longestLock
         lookupValidity = min(Self.longestLookupValidity, longestLock / 4)
         let trueOverlap = lookupValidity + delay
         overlap = trueOverlap + drift.divergence(over: trueOverlap)
@@ -51,6 +56,17 @@ package struct FailoverTiming: Sendable {
         guard span > .zero else { return .zero }
         return span / 13 * 12 - drift.drift(over: span)
     }
+
+    /// How soon after the last lookup of a term its heir must be found, on the client's clock: Q - D, with Q on the fast
+    /// clock of a third server (F6). Not positive if no heir can be proved.
+    package var longestGapBeforeHeir: Nanoseconds { leastClientTime(forServerTime: longestLock) - longestDelay }
+
+    /// How long an heir's lead counts against later heirs: longer than any lease that it has inherited.
+    var leadLifetime: Nanoseconds { longestLock * 2 + Self.greatestLead }
+
+    /// How recently a voter must have been confirmed, on its own clock, for a new epoch not to count as a failover (F4c).
+    /// Half of the gap allows for a slow clock.
+    var epochWindow: Nanoseconds { max(min(lookupValidity, (longestGapBeforeHeir - drift.drift(over: longestLock)) / 2), .zero) }
 
     /// How recently a server must have been confirmed as the primary, on its own clock, for a change of its
     /// replication id not to count as a failover (rule F4b).

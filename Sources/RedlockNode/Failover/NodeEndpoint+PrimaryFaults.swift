@@ -39,6 +39,4 @@ extension NodeEndpoint {
             }
         return NodeFault(.notServing, detail)
     }
-
-    private var hasWitnesses: Bool { failover?.witnesses.isEmpty == false }
 }

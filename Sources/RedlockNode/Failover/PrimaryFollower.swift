@@ -31,12 +31,12 @@ final class PrimaryFollower {
 
     /// Makes the follower of a node; nil for a plain node.
     ///
-    /// - Parameter slot: the hash slot whose owner is followed in a Cluster.
+    /// - Parameter slot: the hash slot whose owner is followed in a Cluster, unless the node is a voter, which has its own.
     init?(_ access: NodeAccess, slot: Int, warn: @escaping (String) -> Void = { _ in }) {
         guard let failover = access.endpoint.failover else { return nil }
         self.access = access
         self.warn = warn
-        check = PrimaryCheck(endpoint: access.endpoint, slot: slot)
+        check = PrimaryCheck(endpoint: access.endpoint, slot: failover.voter?.slot ?? slot)
         timing = FailoverTiming(delay: failover.delay ?? .zero, longestLock: access.options.longestLock, drift: access.options.drift)
     }
 

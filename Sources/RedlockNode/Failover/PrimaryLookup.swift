@@ -68,7 +68,7 @@ final class PrimaryLookup {
     /// Finds out which server the node's name stands for: the endpoint's own address, or the primary that a majority
     /// of the witnesses names.
     func name(then completion: @escaping (Result<NamedPrimary, NodeFault>) -> Void) {
-        guard access.endpoint.failover?.witnesses.isEmpty == false else {
+        guard access.endpoint.hasWitnesses else {
             completion(.success(NamedPrimary(epoch: 0, addresses: [access.endpoint.address])))
             return
         }

@@ -5,14 +5,22 @@ import RedlockCore
 ///
 /// A new connection takes requests once its server is recorded in the marker. From then on, the keeper polls the marker,
 /// and lets its `PrimaryFollower` repeat the lookup unless another client just has. If a lookup finds another server, or
-/// none succeeds in time, the keeper ends the connection, and the link's reconnection finds the new primary. Confined to
-/// the node's event loop.
+/// none succeeds in time, the keeper ends the connection, and the link's reconnection finds the new primary. A `Succession`
+/// then tries to end that server's pause. Confined to the node's event loop.
 final class TermKeeper {
+    /// After this long, a pause is expected to run its course. Most heirs are proved in a tenth of that.
+    private static let timeToProveHeir = Nanoseconds.seconds(2)
+
     let follower: PrimaryFollower
     private weak var voter: NodeClient?
     private let link: NodeLink
     /// The term of the connected primary. While there is no connection, that of the last one.
     private var tracker: TermTracker?
+    /// Where the server of `tracker` was found.
+    private var location: PrimaryLocation?
+    /// A second connection to that server; nil on a node with witnesses, which tell the address of each server.
+    private var standingConnection: StandingConnection?
+    private var succession: Succession?
     private var rivals = RivalWatch()
     /// Whether the current connection owes the reply to a poll of the marker.
     private var isReadingMarker = false
@@ -36,7 +44,17 @@ final class TermKeeper {
     private var prefix: String { link.access.options.keyPrefix }
     private var now: Instant { link.access.environment.now() }
 
+    /// Ends all lookups and connections of the keeper, because the voter is closed.
+    func close() {
+        follower.cancel()
+        succession.take()?.cancel()
+        standingConnection.take()?.close()
+    }
+
     // MARK: Status
+
+    /// The latest marker of the connected primary, or of the last one.
+    var marker: TermMarker? { tracker?.marker }
 
     /// See `RivalWatch.hasRival`.
     var hasRival: Bool { rivals.hasRival }
@@ -49,9 +67,11 @@ final class TermKeeper {
         guard let tracker, let location = session.connection.location else { return nil }
         // Sentinels begin with epoch 0, whereas a new Cluster numbers its primaries. A marker may not have been replicated.
         let hasFailedOver = session.connection.server?.wasReplica == true || (!link.endpoint.isCluster && location.epoch > 0)
+        let isFirstTerm = tracker.marker.isFirst && !tracker.isPauseRepeated && !hasFailedOver
         return FailoverStatus(
-            location: location, marker: tracker.marker, votesFrom: tracker.window.votesFrom,
-            isFirstTerm: tracker.marker.isFirst && !tracker.isPauseRepeated && !hasFailedOver)
+            location: location, marker: tracker.marker, votesFrom: tracker.window.votesFrom, isFirstTerm: isFirstTerm,
+            isPauseSettled: !isFirstTerm && tracker.serverTime - tracker.marker.since >= Self.timeToProveHeir,
+            voterSlot: link.endpoint.voter?.slot)
     }
 
     func recordClockStep(at now: Instant) { tracker?.recordClockStep(at: now) }
@@ -101,13 +121,73 @@ final class TermKeeper {
     /// Makes the term of a session that has just been put into use the current one, and begins to poll the marker.
     func adoptTerm(of session: VotingSession) {
         guard let next = session.takeEstablishedTerm() else { return }
-        let previous = tracker?.marker
+        let previous = tracker
         follower.stopLookingAgain()
         isReadingMarker = false
+        let isOtherServer = previous.map { $0.marker.term.runID != next.marker.term.runID } ?? false
+        if isOtherServer { prepareSuccession(to: next, over: session.connection) }
         tracker = next
+        location = session.connection.location
         session.follow(next, isNewPause: false)
-        publishWindow(after: previous, in: session)
+        publishWindow(after: previous?.marker, in: session)
         schedulePoll(in: session)
+        keepStandingConnection()
+        guard isOtherServer else { return }
+        // The voter must be up before the marker is amended over its connection.
+        let bound = NIOLoopBound(succession, eventLoop: link.eventLoop)
+        link.eventLoop.execute { bound.value?.begin() }
+    }
+
+    // MARK: Heirs
+
+    /// Hands what is known of the former primary to a `Succession`, before `next` replaces it.
+    private func prepareSuccession(to next: TermTracker, over connection: NodeConnection) {
+        succession.take()?.cancel()
+        guard let tracker, let location, let server = connection.server, let newLocation = connection.location else { return }
+        let rule = HeirRule(former: tracker.marker, heir: server.history, gap: now - tracker.lastLookupAt, timing: timing)
+        let former = FormerPrimary(at: location, over: standingConnection.take(), succeededBy: newLocation, rule: rule, follower: follower)
+        succession = Succession(to: next.marker.term, from: former, rule: rule, keeper: self)
+    }
+
+    /// Opens or pings the `StandingConnection`.
+    private func keepStandingConnection() {
+        guard !link.endpoint.hasWitnesses, timing.longestGapBeforeHeir > .zero, let runID = tracker?.marker.term.runID else { return }
+        if standingConnection?.isClosed != false { standingConnection = StandingConnection(to: runID, link.access) }
+        standingConnection?.keepAlive(every: timing.lookupValidity, at: now)
+    }
+
+    /// Sends a command that returns the marker, and applies that marker.
+    ///
+    /// - Parameter completion: gets the marker, or nil if the reply is none of the connected server. It is never called if
+    ///   the connection ends first.
+    func amendMarker(with command: [String], then completion: @escaping (TermMarker?) -> Void) {
+        guard let session = voter?.session else { return completion(nil) }
+        readMarker(with: command, on: session.connection) { result in
+            guard self.link.isCurrent(session.connection) else { return }
+            guard case .success(let reading) = result, self.tracker?.describesServer(reading.marker) == true else {
+                return completion(nil)
+            }
+            self.record(reading, in: session)
+            completion(reading.marker)
+        }
+    }
+
+    /// Reads the marker for the sake of the server's time. `completion` gets nil, or is never called, as in `amendMarker`.
+    func readServerTime(then completion: @escaping (Nanoseconds?) -> Void) {
+        amendMarker(with: ["GET", TermMarker.key(prefix: prefix)]) { marker in completion(marker == nil ? nil : self.tracker?.serverTime) }
+    }
+
+    /// Reads the marker behind the extensions that were just written to a paused server. Their votes are judged as those of a
+    /// pause only if it still goes on, because another client may have proved an heir (F6b).
+    func confirmPause(in session: VotingSession) {
+        amendMarker(with: ["GET", TermMarker.key(prefix: prefix)]) { marker in
+            if marker == nil { session.discardOutstandingVotes() }
+        }
+    }
+
+    func reportPause(because obstacle: HeirObstacle?) {
+        guard let voter else { return }
+        voter.delegate?.node(voter.id, failoverEndedIn: .pause(obstacle))
     }
 
     // MARK: Polling the marker
@@ -119,6 +199,7 @@ final class TermKeeper {
             guard keeper.link.isCurrent(session.connection) else { return }
             keeper.pollMarker(in: session)
             keeper.voter?.keepSubscriberOnPrimary()
+            keeper.keepStandingConnection()
             keeper.schedulePoll(in: session)
         }
     }
@@ -176,8 +257,17 @@ final class TermKeeper {
         guard let voter, let tracker, let status = status(in: session) else { return }
         if now >= tracker.window.votesFrom { rivals.pauseIsOver() }
         voter.recordWindow(tracker.window, isFirstTerm: status.isFirstTerm)
-        guard let previous, previous.term != tracker.marker.term, previous.since != tracker.marker.since else { return }
-        voter.delegate?.node(voter.id, didFailOver: status)
+        guard let previous else { return }
+        let marker = tracker.marker
+        let isOtherServer = previous.term.runID != marker.term.runID
+        // A server that keeps its start under another replication id or epoch stays in its term (F4b, F4c).
+        let hasFailedOver = isOtherServer || (previous.term != marker.term && previous.since != marker.since)
+        if hasFailedOver { voter.delegate?.nodeDidFailOver(voter.id) }
+        if marker.origin == .heir, hasFailedOver || previous.origin != .heir {
+            voter.delegate?.node(voter.id, failoverEndedIn: .heir)
+        } else if hasFailedOver, !isOtherServer {
+            reportPause(because: marker.obstacle)
+        }
     }
 
     // MARK: Repeating the lookup
@@ -219,6 +309,7 @@ final class TermKeeper {
             return
         }
         connection.serverWasFound(at: location)
+        self.location = location
         // This needs no marker, which is unreadable while its hash slot migrates.
         extendWindow(byLookupOf: term, startedAt: start.instant, in: session)
         if let warning = rivals.recordLookup(of: term, marked: known), let voter {
@@ -257,6 +348,8 @@ final class TermKeeper {
     private func evidence(for term: Term, of server: ServerIdentity) -> TermMarker.Evidence {
         var evidence = TermMarker.Evidence()
         evidence.renameWindow = server.hasFormerData ? .zero : timing.renameWindow
+        evidence.epochWindow = link.endpoint.voter == nil ? .zero : timing.epochWindow
+        evidence.pause = timing.pause
         evidence.knowsEarlierMarker = tracker?.provesEarlierUse(before: term) == true
         return evidence
     }

@@ -65,6 +65,9 @@ struct TermTracker {
         window.countsUntil = max(window.countsUntil, startedAt + timing.lookupValidity)
     }
 
+    /// When the latest lookup that found this term began.
+    var lastLookupAt: Instant { window.countsUntil == .distantPast ? .distantPast : window.countsUntil - timing.lookupValidity }
+
     /// Whether a marker, which another client may have written, has the run id and the replication id of the connected
     /// server.
     func describesServer(_ other: TermMarker) -> Bool {
@@ -118,11 +121,17 @@ struct TermTracker {
     /// Whether a new connection's marker is too old to be believed, because this tracker's term was still confirmed more
     /// than D after that pause began. The name has then returned to an earlier term, against assumption B1, and the pause
     /// must start again (rule F2b).
+    ///
+    /// An heir's marker has no start, so its last lookup stands in for that.
     func outdates(_ reading: TermReading) -> Bool {
         guard !isSameTerm(reading.marker), window.countsUntil > .distantPast else { return false }
-        let lastConfirmedAt = window.countsUntil - timing.lookupValidity
-        let pauseAge = timing.leastClientTime(forServerTime: reading.serverTime - reading.marker.since)
-        return pauseAge > reading.answeredAt - lastConfirmedAt + timing.longestDelay
+        let next = reading.marker
+        let isOnlyNewEpoch = describesServer(next) && next.since == marker.since
+        let isNewHeir = next.origin == .heir && next.lookedUp == .zero
+        guard !isOnlyNewEpoch, !isNewHeir else { return false }
+        let start = next.origin == .heir ? next.lookedUp : next.since
+        let pauseAge = timing.leastClientTime(forServerTime: reading.serverTime - start)
+        return pauseAge > reading.answeredAt - lastLookupAt + timing.longestDelay
     }
 
     /// Records that the server's clock was stepped, so that for a while it cannot be compared with the times in the

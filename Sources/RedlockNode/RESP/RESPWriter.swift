@@ -7,6 +7,8 @@ struct RESPWriter {
     private let capacity: Int
     private let start: UnsafeMutablePointer<UInt8>
     private(set) var count = 0
+    /// Where the names of the command's locks begin: in its first key, and in its second one.
+    private(set) var lockNameOffsets: (first: Int?, second: Int?)
 
     fileprivate init(into memory: UnsafeMutableRawBufferPointer) {
         // Skipping the command is no option: every later reply would be matched with the wrong request.
@@ -31,11 +33,12 @@ struct RESPWriter {
         newline()
     }
 
-    /// Writes one bulk string that consists of `prefix` and `text`.
-    mutating func bulk(_ prefix: StaticString, _ text: String) {
-        header(UInt8(ascii: "$"), prefix.utf8CodeUnitCount + text.utf8.count)
+    /// Writes one bulk string that consists of `prefix` and the name of a lock's key.
+    mutating func bulk(_ prefix: StaticString = "", key: LockKey) {
+        header(UInt8(ascii: "$"), prefix.utf8CodeUnitCount + key.name.utf8.count)
         literal(prefix)
-        utf8(text)
+        if lockNameOffsets.first == nil { lockNameOffsets.first = count } else { lockNameOffsets.second = count }
+        utf8(key.name)
         newline()
     }
 

@@ -39,6 +39,8 @@ struct VoteVerifier {
         case quarantine
         /// Only a vote on an extension counts: this is the only node, and no other client can have a lock from it (F5).
         case extensionsOnly
+        /// No vote counts, but other clients may have counted the server's, because the pause has changed since.
+        case discarded
         case noQuarantine
     }
 
@@ -62,6 +64,12 @@ struct VoteVerifier {
     /// How many of the next replies belong to requests that were written so early in the quarantine that not even
     /// votes on extensions count. They are a part of `repliesFromQuarantine`.
     private var repliesBeforeExtensionsCount = 0
+    /// How many of the next replies belong to requests that were written before the pause changed. They are a part of
+    /// `repliesFromQuarantine`.
+    private var discardedReplies = 0
+    /// The held answers to extensions that were judged as those of a pause, and whether the server lacked the key. They
+    /// stand only if the marker that is read behind them still shows that pause (F6b).
+    private var extensionsInPause: [NodeTicket: Bool] = [:]
     /// How many requests for new locks the server has refused since its last grant.
     private var consecutiveRefusals = 0
     /// Whether a lock request was sent without `Checks` since the last verification began.
@@ -120,13 +128,18 @@ struct VoteVerifier {
     }
 
     /// Discards every vote that awaits verification or has not arrived yet, because it was requested before the client
-    /// learned of a new epoch or pause.
+    /// learned that the epoch or the pause has changed. A missing key then raises doubt (C20), as outside a pause.
     mutating func discardOutstandingVotes(unanswered: Int) {
         repliesFromQuarantine = unanswered
         repliesBeforeExtensionsCount = unanswered
-        if isPauseRepeated, let firstHeld {
-            for index in firstHeld..<answers.count where answers[index].vote == .restored {
-                answers[index] = NodeAnswer(answers[index].ticket, .refused)
+        discardedReplies = unanswered
+        for index in (firstHeld ?? answers.count)..<answers.count {
+            let ticket = answers[index].ticket
+            let lackedKey = extensionsInPause.removeValue(forKey: ticket)
+            if lackedKey == true || (isPauseRepeated && answers[index].vote == .restored) {
+                answers[index] = NodeAnswer(ticket, .refused)
+            } else if lackedKey == false {
+                answers[index] = NodeAnswer(ticket, .unknown)
             }
         }
         releaseHeldGrants(as: .unknown)
@@ -140,7 +153,9 @@ struct VoteVerifier {
         repliesFromQuarantine -= 1
         guard repliesBeforeExtensionsCount > 0 else { return .extensionsOnly }
         repliesBeforeExtensionsCount -= 1
-        return .quarantine
+        guard discardedReplies > 0 else { return .quarantine }
+        discardedReplies -= 1
+        return .discarded
     }
 
     /// Queues the answer to a lock request for delivery. A grant of a new lock is held back until it is verified.
@@ -149,6 +164,10 @@ struct VoteVerifier {
     mutating func add(_ answer: NodeAnswer, sentIn phase: Phase) {
         var answer = answer
         if phase != .noQuarantine, answer.isSubjectToQuarantine {
+            if reliesOnPause(answer, sentIn: phase) {
+                extensionsInPause[answer.ticket] = answer.vote == .restored || answer.vote == .refused
+                if firstHeld == nil { firstHeld = answers.count }
+            }
             answer = NodeAnswer(answer.ticket, voteInQuarantine(for: answer, sentIn: phase))
         }
         if needsVerification(answer) {
@@ -190,6 +209,7 @@ struct VoteVerifier {
     ) throws(NodeFault) -> Bool {
         guard let head = reply.head, head.kind == .bulk else {
             releaseHeldGrants(as: .ignored)
+            extensionsInPause = [:]
             return false
         }
         let isKnownReply = lastRoleReply.map { reply.isText(head, $0) } ?? false
@@ -205,6 +225,9 @@ struct VoteVerifier {
 
     /// Turns the held grants into `unknown` votes, because their `Checks` will never be answered (C8).
     mutating func connectionClosed() {
+        for index in answers.indices where extensionsInPause[answers[index].ticket] != nil {
+            answers[index] = NodeAnswer(answers[index].ticket, .unknown)
+        }
         releaseHeldGrants(as: .unknown)
     }
 
@@ -235,17 +258,22 @@ struct VoteVerifier {
     /// The vote that takes the place of an answer whose request was written during the server's quarantine.
     private func voteInQuarantine(for answer: NodeAnswer, sentIn phase: Phase) -> Vote {
         if answer.ticket.kind.isAcquisitionStep { return .ignored }
-        guard isPauseRepeated else {
+        guard isPauseRepeated || phase == .discarded else {
             guard phase == .extensionsOnly else { return .ignored }
             // Nobody else can have held the lock since the server lost its keys. So a restored key raises no doubt (C20), and
             // after a failover, another client's key may be one whose release was not replicated.
             guard answer.vote == .refused else { return .granted() }
             return verifiesExtensions ? .ignored : .refused
         }
-        // Other clients counted this server's votes until they saw the pause (F5b). So a missing key raises doubt, and no vote
-        // is `ignored`, which would remove that doubt.
+        // Other clients have counted this server's votes, until they saw the pause (F5b) or since they proved an heir (F6b). So
+        // a missing key raises doubt, and no vote is `ignored`, which would remove that doubt.
         guard case .granted? = answer.vote else { return .refused }
         return phase == .extensionsOnly ? .granted() : .failed
+    }
+
+    /// Whether `voteInQuarantine` takes for granted that no other client counts the votes of a node that fails over.
+    private func reliesOnPause(_ answer: NodeAnswer, sentIn phase: Phase) -> Bool {
+        verifiesExtensions && !answer.ticket.kind.isAcquisitionStep && !isPauseRepeated && phase != .discarded
     }
 
     /// Whether an answer grants a new lock or part of one, or extends a lease on a node that fails over. On a plain node,
@@ -283,6 +311,7 @@ struct VoteVerifier {
         } else {
             firstHeld = nil
         }
+        if !extensionsInPause.isEmpty { extensionsInPause = [:] }
     }
 
     /// Replaces every held grant by `vote`, and releases it together with the answers behind it.

@@ -24,6 +24,12 @@ package struct ClusterView {
         }
 
         var isMyself: Bool { flags.contains("myself") }
+        var isReplica: Bool { flags.contains("slave") }
+
+        func owns(_ slot: Int) -> Bool { slots.contains { $0.contains(slot) } }
+
+        /// Whether the node takes keys of a slot that it does not own yet. Only its own line shows that.
+        func isImporting(_ slot: Int) -> Bool { slotFields.contains { $0.hasPrefix("[\(slot)-<-") } }
 
         /// The hash slots of this node. A migrating slot belongs to its old node until the migration is complete.
         package var slots: [ClosedRange<Int>] { slotFields.compactMap(Self.range) }
@@ -64,5 +70,5 @@ package struct ClusterView {
     /// The node that has answered; nil if the reply is malformed.
     package var myself: Member? { members.first(where: \.isMyself) }
 
-    func owner(ofSlot slot: Int) -> Member? { members.first { $0.slots.contains { $0.contains(slot) } } }
+    func owner(ofSlot slot: Int) -> Member? { members.first { $0.owns(slot) } }
 }

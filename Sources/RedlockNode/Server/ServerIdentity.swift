@@ -49,6 +49,8 @@ package struct ServerIdentity: Hashable, Sendable {
     package var connectedClients = 0
     /// The id of the server's data set. It changes when the server becomes a replica, and when it is promoted again.
     package var replicationID: String?
+    /// Where the server's data come from, for the proof of an heir.
+    package var history = ReplicationHistory()
     /// Whether the server's data may have come from another primary or from an RDB file. True if it does not say.
     package var hasFormerData = false
     /// Whether the server does not say where its data came from, so that any new replication id may mean a promotion.
@@ -126,6 +128,7 @@ extension ServerIdentity {
         mode = info["redis_mode"] ?? info["server_mode"] ?? "standalone"
         role = info["role"] ?? "unknown"
         replicationID = info["master_replid"]
+        history = ReplicationHistory(info)
         hasFormerData = info.hasSecondReplicationOffset
         hidesPromotions = info.continuesReplicationHistory == nil
         // A primary that loaded an RDB file has read no replication bytes. Nor has a replica that had nothing new to

@@ -190,6 +190,6 @@ extension NodeClient: NodeLinkOwner {
 
     func linkIsClosed() {
         session = nil
-        termKeeper?.follower.cancel()
+        termKeeper?.close()
     }
 }

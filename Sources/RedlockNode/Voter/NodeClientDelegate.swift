@@ -14,9 +14,10 @@ package protocol NodeClientDelegate: AnyObject {
     func nodeChanged(_ id: NodeID, isUp: Bool)
     /// Reports that the node's wall clock was stepped: forward if `step` is positive, back if it is negative.
     func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds)
-    /// Reports that a failover node's primary has changed or restarted since this client last saw it, so that the
-    /// node is paused.
-    func node(_ id: NodeID, didFailOver status: FailoverStatus)
+    /// Reports that a failover node's primary has changed or restarted since this client last saw it.
+    func nodeDidFailOver(_ id: NodeID)
+    /// Reports whether the node pauses after that, as soon as this is known.
+    func node(_ id: NodeID, failoverEndedIn outcome: FailoverOutcome)
     /// Reports a set-up that lookups have shown to be wrong. `warning` is the rest of a sentence that begins with the node's name.
     func node(_ id: NodeID, isMisconfigured warning: String)
     /// Delivers the clients of this library that are connected to the node, after `NodeClient.requestClientList`.
@@ -27,7 +28,8 @@ extension NodeClientDelegate {
     package func node(_ id: NodeID, isLockedWith value: [UInt8], _ ticket: NodeTicket) {}
     package func node(_ id: NodeID, hasForeignKey ticket: NodeTicket) {}
     package func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds) {}
-    package func node(_ id: NodeID, didFailOver status: FailoverStatus) {}
+    package func nodeDidFailOver(_ id: NodeID) {}
+    package func node(_ id: NodeID, failoverEndedIn outcome: FailoverOutcome) {}
     package func node(_ id: NodeID, isMisconfigured warning: String) {}
     package func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) {}
 }

@@ -49,37 +49,42 @@ final class VotingSession: ConnectionReader {
 
     /// Applies what the `TermTracker` has concluded from a `TermMarker`.
     ///
-    /// - Parameter isNewPause: whether a pause has begun, so that the votes requested so far must not count.
+    /// - Parameter isNewPause: whether a pause has begun or ended early, so that the votes requested so far must not count.
     func follow(_ tracker: TermTracker, isNewPause: Bool) {
         verifier.isPauseRepeated = tracker.isPauseRepeated
-        if isNewPause { verifier.discardOutstandingVotes(unanswered: connection.pipeline.count) }
+        if isNewPause { discardOutstandingVotes() }
     }
+
+    func discardOutstandingVotes() { verifier.discardOutstandingVotes(unanswered: connection.pipeline.count) }
 
     // MARK: Writing
 
     /// Writes and flushes those lock requests of a batch that are addressed to this node.
     func write(_ batch: borrowing CommandBatch) {
         let now = voter.environment.now()
+        let mustConfirmPause = now < voter.quarantine.restartQuarantineEnd && voter.termKeeper != nil && batch.hasExtensions
         for run in batch.runs where run.nodes.contains(voter.id) {
             connection.expectReplies(to: batch.tickets[run.tickets], at: now)
             guard connection.isOpen else { continue }
             let start = run.bytes.lowerBound
-            let end = addChecks(behind: run, at: now)
+            // No check may release an extension's vote before the pause is confirmed.
+            let end = addChecks(behind: run, isAllowed: !mustConfirmPause, at: now)
             guard let bytes = batch.buffer.getSlice(at: start, length: end - start) else { continue }
             connection.write(bytes)
         }
         verifier.batchWasWritten(
             at: now, unanswered: connection.pipeline.count, restartQuarantineEnd: voter.quarantine.restartQuarantineEnd,
             extensionsFrom: voter.quarantine.extensionsFrom)
+        if mustConfirmPause { voter.termKeeper?.confirmPause(in: self) }
         connection.flush()
     }
 
     /// Chooses which of the checks that follow `run` in its batch are sent to this node, and registers them.
     ///
     /// - Returns: the offset in the batch's buffer at which the bytes for this node end.
-    private func addChecks(behind run: CommandBatch.Run, at now: Instant) -> Int {
+    private func addChecks(behind run: CommandBatch.Run, isAllowed: Bool, at now: Instant) -> Int {
         let hasEncodedChecks = run.timeCommandEnd > 0
-        guard hasEncodedChecks, verifier.wantsChecksBehindRequests else {
+        guard hasEncodedChecks, isAllowed, verifier.wantsChecksBehindRequests else {
             if run.hasAcquisitions { verifier.checksWereSkipped() }
             return run.bytes.upperBound
         }
@@ -167,7 +172,9 @@ final class VotingSession: ConnectionReader {
         throws(NodeFault)
     {
         var error: NodeFault?
-        let answer = NodeAnswer(ticket, reply: reply, of: spelling, fault: &error)
+        var answer = NodeAnswer(ticket, reply: reply, of: spelling, fault: &error)
+        // An heir has the key too, so the release stays pending for the next connection.
+        if error != nil, ticket.kind.isRelease, voter.termKeeper != nil, hasLostItsRole(reply) { answer = NodeAnswer(ticket, .unknown) }
         if ticket.kind == .probeHolder { reportHolder(in: reply, to: ticket) }
         updateAvailability(after: answer, isError: error != nil, at: now)
         if isRefusedByForeignKey(answer, reply) { voter.delegate?.node(voter.id, hasForeignKey: ticket) }
@@ -209,8 +216,14 @@ final class VotingSession: ConnectionReader {
         guard let head = reply.head else { return }
         let text = reply.text(head)
         if NodeFault.stopsAllWrites(text) { voter.recordWriteFault(fault) }
-        if NodeFault.indicatesDemotion(text) { throw fault }
-        if voter.endpoint.isCluster, NodeFault.indicatesMovedSlot(text) { throw fault }
+        if hasLostItsRole(reply) { throw fault }
+    }
+
+    /// Whether an error reply shows that the server is no longer the primary.
+    private func hasLostItsRole(_ reply: ReplyTape) -> Bool {
+        guard let head = reply.head else { return false }
+        let text = reply.text(head)
+        return NodeFault.indicatesDemotion(text) || (voter.endpoint.isCluster && NodeFault.indicatesMovedSlot(text))
     }
 
     // MARK: Replies to checks

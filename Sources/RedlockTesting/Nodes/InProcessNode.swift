@@ -21,6 +21,8 @@ final class InProcessNode: @unchecked Sendable {
     private var listener: (any Channel)?
     private var port = 0
     var server: NodeServer
+    /// The server that has handed its role over in the latest planned failover, and still answers its old connections.
+    private var formerPrimary: NodeServer?
     /// The open connections, oldest first, so that every run visits them in the same order.
     private var connections: [ServerConnection] = []
     private var prefixes = KeyPrefixes()
@@ -108,6 +110,7 @@ final class InProcessNode: @unchecked Sendable {
     /// Executes one command, publishes any handovers that it causes, and returns the encoded reply.
     func reply(to command: [[UInt8]], from connection: ServerConnection) -> [UInt8] {
         commands += 1
+        if connection.leadsToFormerPrimary, let reply = formerPrimary?.reply(to: command, at: clock()) { return reply }
         learnPrefix(from: command, of: connection)
         if let channel = NodeServer.inbox(subscribedBy: command) {
             connection.handoverChannel = channel
@@ -184,6 +187,21 @@ final class InProcessNode: @unchecked Sendable {
             node.server.node.restart(at: node.clock(), with: nil)
             node.server.promote(with: copy)
         }
+    }
+
+    /// Replaces the server by a promoted replica that has all of its data, and lets the former one follow that.
+    func handOver() {
+        for connection in connections {
+            // Like a real primary, the former one announces no more handovers. The one before it is gone.
+            if connection.leadsToFormerPrimary || connection.handoverChannel != nil { connection.close() }
+            connection.handoverChannel = nil
+            connection.leadsToFormerPrimary = true
+        }
+        var former = server
+        server.node.restart(at: clock(), with: nil)
+        server.promote(with: former.node, at: former.position)
+        former.follow(server)
+        formerPrimary = former
     }
 
     /// Kills the node asynchronously. May be called from any thread.

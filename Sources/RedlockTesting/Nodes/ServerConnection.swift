@@ -16,6 +16,8 @@ final class ServerConnection {
     var handoverChannel: UInt64?
     /// The hash of the client's key prefix; see `KeyPrefixes`.
     var prefixHash: String?
+    /// Whether the connection was opened before a planned failover, and so leads to the former primary.
+    var leadsToFormerPrimary = false
     /// The number of delayed replies that have not been sent yet.
     private var delayedReplies = 0
     /// When the most recent delayed reply is due.

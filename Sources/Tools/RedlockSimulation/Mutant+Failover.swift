@@ -9,7 +9,17 @@ extension Mutant {
     func alter(recording arguments: [[UInt8]]) -> [[UInt8]] {
         let requiredArguments = 9
         let keepsEarlyPause = [.oldMarkerBelieved, .pauseOfFormerTerm, .pauseWithoutQuarantine, .failbackUnnoticed].contains(self)
+        if self == .everyEpochPauses { return arguments.dropLast(2) }
         return keepsEarlyPause ? Array(arguments.prefix(requiredArguments)) : arguments
+    }
+
+    /// The command that this mutant executes in place of one that declares an heir.
+    func alter(endingSuccession arguments: [[UInt8]]) -> [[UInt8]] {
+        let greatestLeadIndex = 8
+        guard arguments.count > greatestLeadIndex, self == .heirNeverProved || self == .heirsLeadIgnored else { return arguments }
+        var arguments = arguments
+        arguments[greatestLeadIndex] = Array((self == .heirNeverProved ? "-1" : "1000000000000").utf8)
+        return arguments
     }
 
     /// The marker that this mutant stores when `marker` begins a new term; nil if it stores the right one.
@@ -22,15 +32,16 @@ extension Mutant {
         case .failbackUnnoticed where old.term.runID == marker.term.runID: since = old.since
         default: return nil
         }
-        return TermMarker(term: marker.term, since: since, lookedUp: marker.lookedUp, isFirst: false)
+        return TermMarker(term: marker.term, since: since, lookedUp: marker.lookedUp, origin: .reset)
     }
 
-    /// The reply with which this mutant answers a reading of the term marker; nil for the right reply, and for other commands.
+    /// The reply with which this mutant answers a reading or an amendment of the term marker; nil for the right reply, and for other commands.
     func replyAboutTerm(to arguments: [[UInt8]], on server: inout NodeServer, at now: Instant) -> [UInt8]? {
+        if NodeServer.endsSuccession(arguments) { return server.reply(to: alter(endingSuccession: arguments), at: now) }
         guard self == .lookupNeverExpires, arguments.first == Array("GET".utf8), let marker = server.termMarker() else { return nil }
         // Every client believes that another one has just made a lookup.
         let lookedUp = now - Instant(nanoseconds: 0)
-        server.setTermMarker(TermMarker(term: marker.term, since: marker.since, lookedUp: lookedUp, isFirst: marker.isFirst))
+        server.setTermMarker(TermMarker(term: marker.term, since: marker.since, lookedUp: lookedUp, origin: marker.origin))
         return server.reply(to: arguments, at: now)
     }
 }

@@ -106,6 +106,31 @@ extension Mutant {
             options.useWitnesses(.cluster, drawing: &random)
             options.deployment.serversMove = true
             options.deployment.preferredEndpoint = self == .ownAddressBelieved ? .ip : .hostname
+        case .fullSyncHidden:
+            failsOverWhileHeld(&options, &random)
+            options.deployment.trouble = .lookalikes
+            options.usesFamily = random.chance(1, in: 2)
+        case .importHidden:
+            failsOverWhileHeld(&options, &random)
+            options.useWitnesses(.cluster, drawing: &random)
+            options.deployment.trouble = .lookalikes
+        case .heirsLeadIgnored:
+            // The key of a holder that does not extend expires early, and a client that saw no clock step takes the lock.
+            failsOverWhileHeld(&options, &random)
+            options.deployment.trouble = .lookalikes
+            options.nodeSpread = 3_000_000_000
+            options.faults = [.kill]
+            options.faultCount = 40
+            options.extendsItself = 0
+            options.extendsByHand = 0
+        case .heirNeverProved:
+            options.letNodesFailOver(drawing: &random)
+            options.failoverNodes = options.nodes
+            options.upgradeServers(drawing: &random)
+        case .everyEpochPauses:
+            options.letNodesFailOver(drawing: &random)
+            options.useVoters(drawing: &random)
+            options.upgradeServers(drawing: &random)
         case .extensionsCountTooEarly:
             // The holder's key expires on the former primary before the other clients have left that.
             failsOverWhileHeld(&options, &random)

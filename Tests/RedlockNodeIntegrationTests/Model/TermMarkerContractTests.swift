@@ -15,7 +15,7 @@ struct TermMarkerContractTests {
             let term = Term(runID: "b", replicationID: "z", epoch: 1)
             let commands = [
                 Self.record("a", "x", "0", lookedUp: "0"), Self.record("a", "x", "0", lookedUp: "7"),
-                Self.record("a", "x", "0", lookedUp: "7") + ["0", "successor"], Self.record("a", "x", "0", lookedUp: "5"),
+                Self.record("a", "x", "0", lookedUp: "7") + ["0", "reset"], Self.record("a", "x", "0", lookedUp: "5"),
                 Self.record("a", "y", "0", lookedUp: "9", renameWindow: "1"),
                 Self.record("b", "y", "0", lookedUp: "\(Self.recentLookup)"),
                 Self.record("b", "z", "0", lookedUp: "0", renameWindow: anyAge),
@@ -37,6 +37,42 @@ struct TermMarkerContractTests {
                 previous = real
             }
             #expect(previous?.since == .zero)
+        }
+    }
+
+    @Test("A simulated server declares heirs and keeps a voter's term like a real one", .timeLimit(.minutes(2)))
+    func heirs() async throws {
+        try await withRedisServer { server in
+            let timing = FailoverTiming(delay: .zero, longestLock: .seconds(60), drift: DriftBound())
+            let term = Term(runID: "b", replicationID: "y", epoch: 0)
+            // A former primary's clock that is far ahead leaves no lead, and one in 1970 leaves too much.
+            let heir = TermMarker.command(declaringHeir: term, formerTime: .seconds(4_000_000_000), timing, prefix: "")
+            let tooEarly = TermMarker.command(declaringHeir: term, formerTime: .zero, timing, prefix: "")
+            let afterPause = "4000000000000000"
+            let anyAge = ["0", "reset", "\(Self.recentLookup)", "1"]
+            let steps: [(command: [String], origin: TermMarker.Origin)] = [
+                (Self.record("b", "y", "0", lookedUp: "0"), .first), (heir, .first),
+                (Self.record("a", "x", "0", lookedUp: afterPause), .successor(.formerPaused)),
+                (Self.record("b", "y", "0", lookedUp: afterPause), .candidate(nil)),
+                (TermMarker.command(noting: .clockAhead, of: term, prefix: ""), .successor(.clockAhead)), (heir, .successor(.clockAhead)),
+                (Self.record("a", "x", "0", lookedUp: afterPause), .candidate(nil)),
+                (Self.record("b", "y", "0", lookedUp: "\(Self.recentLookup)"), .candidate(nil)), (tooEarly, .candidate(nil)),
+                (TermMarker.command(noting: .clockUnproved, of: term, prefix: ""), .candidate(.clockUnproved)),
+                (["SET", TermMarker.leadKey(prefix: ""), "50001"], .candidate(.clockUnproved)), (heir, .candidate(.clockUnproved)),
+                (["SET", TermMarker.leadKey(prefix: ""), "50000"], .candidate(.clockUnproved)), (heir, .heir),
+                (TermMarker.command(noting: .tooLate, of: term, prefix: ""), .heir),
+                (Self.record("b", "y", "1", lookedUp: "0") + anyAge, .heir), (Self.record("b", "y", "0", lookedUp: "0"), .reset),
+                (heir, .reset), (Self.record("b", "y", "2", lookedUp: "0") + anyAge, .reset),
+            ]
+            var model = NodeServer(SimulatedNode(startedAt: Instant(nanoseconds: 0)), number: 0)
+            for (index, step) in steps.enumerated() {
+                _ = try await server.command(step.command)
+                _ = model.reply(to: step.command.map { Array($0.utf8) }, at: Instant(nanoseconds: (Self.recentLookup + 1) * 1_000))
+                for marker in [TermMarker(try await server.cli("GET", Self.key)), model.termMarker()] {
+                    #expect(marker?.origin == step.origin, "step \(index)")
+                    #expect((marker?.since == .zero) == (step.origin == .heir), "step \(index)")
+                }
+            }
         }
     }
 

@@ -111,7 +111,7 @@ struct ClusterScriptTests {
         func cluster(_ arguments: String...) async throws -> String {
             try await bash.run([Self.script, "--dir", directory] + arguments, seconds: 300)
         }
-        let role = kind == "cluster" ? "primary of {redlock}" : "primary"
+        let role = kind == "cluster" ? "primary, voter 1" : "primary"
         /// The number of the node that `status` shows as the locks' primary.
         func primary() async throws -> Int? {
             let row = try await cluster("status").split(separator: "\n").first { $0.hasSuffix(role) }
@@ -122,14 +122,14 @@ struct ClusterScriptTests {
         do {
             let listed = kind == "cluster" ? 0..<3 : 2..<5
             let hosts = listed.map { "127.0.0.1:\(port + $0)" }.joined(separator: ",")
-            let url = "redis+\(kind)://\(hosts)" + (kind == "cluster" ? "" : "/redlock")
+            let url = "redis+\(kind)://\(hosts)" + (kind == "cluster" ? "?voters=3" : "/redlock")
             #expect(output.hasSuffix("URL: \(url)"))
             #expect(try await cluster("env") == "export REDLOCK_NODES='\(url)'")
 
             let first = try #require(try await primary())
             let redis = try Program("redis-cli")
             let address = ["-p", "\(port + first - 1)"]
-            let key = TermMarker.key(prefix: kind == "cluster" ? "{redlock}" : "")
+            let key = TermMarker.key(prefix: kind == "cluster" ? "{voter1-720}" : "")
             let markerText = try await redis.run(address + ["GET", key])
             let marker = try #require(TermMarker(markerText))
             let info = try await redis.run(address + ["INFO"])

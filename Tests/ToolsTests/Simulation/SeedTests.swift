@@ -73,7 +73,9 @@ struct SeedTests {
         let runs = (1...2_000 as ClosedRange<UInt64>).map { "\(Simulation(seed: $0).options)" }
         let lookups = ["sentinel witnesses prefer ip", "sentinel witnesses prefer hostname", "cluster witnesses prefer hostname"]
         let troubles = ["unknown-endpoint", "servers move", "lateDNS", "slowDNS", "deletedMarkers", "flushes", "returningName"]
-        for feature in lookups + troubles { #expect(runs.contains { $0.contains(feature) }, "no run with \(feature)") }
+        for feature in lookups + troubles + ["upgrades", "lookalikes", "voters"] {
+            #expect(runs.contains { $0.contains(feature) }, "no run with \(feature)")
+        }
     }
 
     @Test("A step of a node's clock or a flush is outside the model, whatever comes of it")

@@ -92,11 +92,12 @@ struct AdmitCommand: AsyncParsableCommand {
     /// The indices of the nodes that were named as arguments, or of all nodes if none was named.
     private func positions(in endpoints: [NodeEndpoint]) throws -> [Int] {
         guard !chosen.isEmpty else { return Array(endpoints.indices) }
-        return try chosen.map { text in
+        return try chosen.flatMap { text -> [Int] in
             let wanted = try? NodeEndpoint(text.contains("://") ? text : "redis://\(text)")
-            if let wanted, let position = endpoints.firstIndex(where: { $0.identity == wanted.identity }) {
-                return position
-            }
+            // The URL of a Cluster stands for all of its voters, and the name of a voter for that one.
+            let identities = wanted.map { ($0.voters ?? [$0]).map(\.identity) } ?? []
+            let positions = endpoints.indices.filter { identities.contains(endpoints[$0].identity) || endpoints[$0].description == text }
+            if !positions.isEmpty { return positions }
             throw CommandFailure(
                 ExitStatus.usage,
                 "\(wanted?.description ?? "an argument") is not one of the nodes; name one of these, or none for all:",

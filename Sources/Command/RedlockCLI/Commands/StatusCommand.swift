@@ -32,7 +32,8 @@ struct StatusCommand: AsyncParsableCommand {
               nodes        for each: node, state, round_trip_us, flavour, version, role,
                            mode, uptime_ms, quarantine_ms, reason, eviction_warning,
                            warnings; if it fails over: primary, run_id, epoch,
-                           pause_ms, pause_cause
+                           pause_ms, pause_cause, last_failover (heir or paused),
+                           no_heir_cause, no_heir_reason; for a voter: slot
               odd_clients  clients whose settings differ from the others', so that two can
                            hold the same lock; for each kind: clients, differences
               The state is votes, quarantined, unfit or unreachable. An unfit node answers

@@ -62,8 +62,10 @@ struct ACLProbe: Sendable {
         database = 0
     }
 
-    /// - Parameter discovery: how the node's primary is found; nil for a plain node.
-    init(prefix: String, database: Int, usesScripts: Bool = true, discovery: NodeEndpoint.Discovery? = nil) {
+    /// - Parameters:
+    ///   - discovery: how the node's primary is found; nil for a plain node.
+    ///   - voter: the voter that the node is, if any. The patterns then allow the keys of all voters.
+    init(prefix: String, database: Int, usesScripts: Bool = true, discovery: NodeEndpoint.Discovery? = nil, voter: ClusterVoter? = nil) {
         self.database = database
         let key = LockKey("\(prefix)redlock.doctor:\(String(UInt64.random(in: .min ... .max), radix: 16))")
         let probeLock = ProbeLock(prefix: prefix, usesScripts: usesScripts)
@@ -81,7 +83,8 @@ struct ACLProbe: Sendable {
 
         // A space would end the ACL rule, so the pattern matches it with a wildcard.
         func keys(_ beginning: StaticString = "") -> String {
-            "~\("\(beginning)\(prefix)".asPattern.replacing(" ", with: "?"))*"
+            let pattern = "\(beginning)\(prefix)".asPattern.replacing(" ", with: "?")
+            return "~\(voter.map { pattern.replacing($0.firstTag, with: ClusterVoter.tagPattern, maxReplacements: 1) } ?? pattern)*"
         }
         let patterns = [
             name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.waitQueuePrefix),

@@ -75,6 +75,12 @@ extension Diagnosis {
         }
         guard isRequired else { return nil }
         let exposed = shards.othersWithoutReplica
+        if exposed == 0, deployment.hasVoters {
+            return Finding(
+                .failover, .ok,
+                "\(setting) is yes, so all voters refuse locks from when the Cluster declares a primary failed until its replica is elected; "
+                    + "with no, the other voters go on", why: why)
+        }
         guard exposed > 0 else { return Finding(.failover, .ok, "\(setting) is yes, so \(effect); each has a replica", why: why) }
         return Finding(
             .failover, .warning, "\(setting) is yes, so \(effect), and \(exposed) of them \(exposed == 1 ? "has" : "have") no replica",

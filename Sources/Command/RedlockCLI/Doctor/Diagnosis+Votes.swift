@@ -1,4 +1,5 @@
 import CommandOutput
+import Redlock
 import RedlockCore
 import RedlockNode
 
@@ -12,7 +13,7 @@ extension Diagnosis {
             let remedy = "use 3 or 5 independent servers, in the file for --config or in REDLOCK_NODES"
             return [Finding(.nodes, .warning, detail, remedy)]
         }
-        let survives = "\(count) nodes survive the loss of \(count - needed)"
+        let survives = "\(count) \(deployment.hasVoters ? "voters" : "nodes") survive the loss of \(count - needed)"
         if count % 2 == 1 { return ok(.nodes, survives) }
         let remedy = "add or remove one node, in the settings of every client"
         return [Finding(.nodes, .warning, "\(survives), the same as \(count - 1)", remedy)]
@@ -64,8 +65,11 @@ extension Diagnosis {
     var quorum: [Finding] {
         let statuses = facts.filter { $0.voteFault == nil }.compactMap(votingStatus)
         // A server that is listed twice has one vote.
-        let votes = Set(statuses.filter { $0.quarantine == nil }.map(\.identity.runID)).count
-        let eventualVotes = Set(statuses.filter { $0.endlessQuarantineReason == nil }.map(\.identity.runID)).count
+        func countVotes(of statuses: [NodeVotingStatus]) -> Int {
+            deployment.hasVoters ? statuses.count : Set(statuses.map(\.identity.runID)).count
+        }
+        let votes = countVotes(of: statuses.filter { $0.quarantine == nil })
+        let eventualVotes = countVotes(of: statuses.filter { $0.endlessQuarantineReason == nil })
         let count = "\(NodeShare(votes, of: facts.count)) can vote" + (facts.count == 1 ? "" : ", the quorum is \(needed)")
         if votes < needed {
             let repair = facts.count == 1 ? "fix the other errors shown here" : "fix the nodes shown here until \(needed) can vote"
@@ -90,10 +94,19 @@ extension Diagnosis {
             guard let server = node.server, let first = facts.first(where: { $0.server?.runID == server.runID }),
                 first.name != node.name
             else { return nil }
+            if let voter = node.failover?.settings.voter { return sharedShardFinding(of: voter, with: first) }
             return Finding(
                 .distinct, .error, "is the same server as \(first.name)",
                 "replace it by the URL of another server, in every client")
         }
+    }
+
+    private func sharedShardFinding(of voter: ClusterVoter, with other: NodeFacts) -> Finding {
+        Finding(
+            .distinct, .warning, "is on the same shard as \(other.name)",
+            "move its slot to a shard without a voter, and add one if there is none: `CLUSTER SETSLOT \(voter.slot) IMPORTING SOURCE_ID` "
+                + "on the target, `CLUSTER SETSLOT \(voter.slot) MIGRATING TARGET_ID` on the source, then `redis-cli --cluster fix HOST:PORT`",
+            why: "Locks are safe all the same, but both voters fail together, and may then leave no quorum.")
     }
 
     var clients: [Finding] {
@@ -128,11 +141,12 @@ extension Diagnosis {
     /// locks than theirs.
     private func differences(from comparison: ClientSettingsComparison) -> [String] {
         let own = deployment.sharedSettings
+        let prefix = deployment.configuration.comparablePrefix(on: deployment.endpoints)
         guard let majority = comparison.majority[own.prefix] else {
             // Running without a prefix is taken as deliberate if there are several services with different prefixes.
             let isDeliberate = deployment.prefix.isEmpty && comparison.majority.count > 1
             return comparison.hosts == 0 || isDeliberate
-                ? [] : ["none of them uses its prefix \"\(Escaping.name(deployment.prefix))\""]
+                ? [] : ["none of them uses its prefix \"\(Escaping.name(prefix))\""]
         }
         let found = own.differences(from: majority)
         // A different node list may only use other host names. It is reported if some node has no client with our

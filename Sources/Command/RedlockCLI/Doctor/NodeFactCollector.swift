@@ -196,7 +196,7 @@ struct NodeFactCollector: Sendable {
             try await readServer(node, &facts)
             let probe = ACLProbe(
                 prefix: deployment.prefix, database: endpoint.database, usesScripts: deployment.usesScripts,
-                discovery: endpoint.failover?.discovery)
+                discovery: endpoint.failover?.discovery, voter: endpoint.voter)
             let replies = try await node.replies(to: probe.attempts.map(\.arguments))
             (facts.missing, facts.writeFault) = probe.read(replies, of: node.spelling)
             try await readRoundTrips(node, &facts, until: end)
@@ -296,7 +296,7 @@ struct NodeFactCollector: Sendable {
         let ttls = try await node.replies(to: keys.map { [Array("PTTL".utf8), $0] })
         let longLived = zip(keys, ttls).filter { key, ttl in
             if ttl == .integer(-1) { return !key.starts(with: deployment.prefix.utf8) }
-            return ttl.number ?? 0 > deployment.maxTTL.wholeMilliseconds
+            return ttl.number ?? 0 > deployment.longestKeyTTL.wholeMilliseconds
         }
         return try await unexplained(longLived.map(\.0), on: node).first.map { Escaping.name(Escaping.text($0)) }
     }

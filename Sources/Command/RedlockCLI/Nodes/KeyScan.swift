@@ -31,7 +31,8 @@ struct KeyScan: Sendable {
         }
         self.cursor = next == "0" ? nil : next
         if next == "0" { rounds += 1 }
-        return items.compactMap { if case .bulk(let key) = $0, !LockKey.isReserved(key) { key } else { nil } }
+        let keys = items.compactMap { if case .bulk(let key) = $0, !LockKey.isReserved(key) { key } else { nil } }
+        return node.link.endpoint.voter.map { keys.map($0.translating) } ?? keys
     }
 }
 

@@ -64,7 +64,8 @@ extension KeyUse {
                 // A string whose ttl the ACL hides may expire at any moment, as a lock would.
                 let ttlMs = replies[2 * index + 1].number ?? 0
                 return KeyUse(
-                    key: key, value: value, ttlMs: ttlMs, prefix: deployment.prefix, longestLock: deployment.longestLock)
+                    key: key, value: value, ttlMs: ttlMs, prefix: deployment.prefix,
+                    longestLock: deployment.longestLock + FailoverTiming.greatestLead)
             case .error(let text) where !text.hasPrefix("WRONGTYPE") && key.starts(with: deployment.prefix.utf8):
                 throw NodeFault(errorReply: text, of: node.spelling)
             default: return .other

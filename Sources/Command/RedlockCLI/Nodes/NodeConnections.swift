@@ -134,7 +134,8 @@ extension Connections where Client == NodeClient {
                 return (votingStatus, .failure(error))
             }
         }
-        let refusals = NodeVotingStatus.refusals(answers.map { try? $0.get().0 }, named: deployment.nodes)
+        let statuses = answers.map { try? $0.get().0 }
+        let refusals = NodeVotingStatus.refusals(statuses, named: deployment.nodes, mayShareServers: deployment.hasVoters)
         return zip(answers, refusals).map { answer, refusal in
             NodeResponse(votingStatus: try? answer.get().0, refusal: refusal, answer: answer.flatMap(\.1))
         }

@@ -13,6 +13,12 @@ struct NodeRow: Encodable, Sendable {
     /// The configuration epoch of a Sentinel group or of a Cluster's slot. Nil while it is 0, as behind one address.
     var epoch: UInt64?
     var pauseMs: Int64?
+    /// The hash slot of a voter.
+    var slot: Int?
+    /// What the change to the current primary has cost: `heir` for nothing, or `paused`. Nil if it took over from no other server.
+    var lastFailover: String?
+    /// Why that primary was not proved to be an heir, as a name and as a sentence.
+    var noHeirCause, noHeirReason: String?
     /// Why the server may evict locks, with the remedy. Nil if it never evicts.
     var evictionWarning: String?
     /// What else cannot be checked on the server, with the remedies. Nil if there is nothing.
@@ -55,6 +61,18 @@ struct NodeRow: Encodable, Sendable {
         primary = failover.location.address.text
         runId = NodeFault.safe(failover.marker.term.runID)
         if failover.location.epoch > 0 { epoch = failover.location.epoch }
+        slot = failover.voterSlot
+        switch failover.marker.origin {
+        case .heir:
+            lastFailover = "heir"
+        case .candidate, .successor:
+            let obstacle = failover.marker.obstacle
+            lastFailover = "paused"
+            noHeirCause = obstacle?.name ?? "untried"
+            noHeirReason = obstacle?.explanation ?? "no client has tried to prove that; keep a client connected through a planned failover"
+        case .first, .reset:
+            break
+        }
     }
 
     /// A row with what the node stores for one lock.
@@ -90,6 +108,12 @@ struct NodeRow: Encodable, Sendable {
         guard let primary else { return [] }
         let term = epoch.map { "epoch \($0)" } ?? "run id \(runId?.prefix(8) ?? "")"
         var lines = [node] + wrapped("\(primary), \(term)", width: width, after: "  primary  ")
+        if let slot { lines.append("  slot     \(slot)") }
+        if lastFailover != nil {
+            let heir = "the last one lost nothing, so this primary is an heir and did not pause"
+            let text = noHeirReason.map { "the last one paused this node: its primary is no heir, because \($0)" } ?? heir
+            lines += wrapped(text, width: width, after: "  failover ")
+        }
         if let pauseMs {
             let cause = PauseCause.explanation(isFirstUse: pauseCause == "first_use")
             let left = Duration.milliseconds(pauseMs).countdown

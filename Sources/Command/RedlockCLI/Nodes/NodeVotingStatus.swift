@@ -57,10 +57,13 @@ struct NodeVotingStatus: Sendable, Hashable {
 
     /// For each node, why it is unfit to vote, including being the same server as an earlier node. Nil if it is fit or
     /// its status is unknown.
-    static func refusals(_ votingStatuses: [NodeVotingStatus?], named names: [String]) -> [NodeFault?] {
+    ///
+    /// - Parameter mayShareServers: whether the nodes are voters, which have keys of their own even on one server.
+    static func refusals(_ votingStatuses: [NodeVotingStatus?], named names: [String], mayShareServers: Bool = false) -> [NodeFault?] {
         votingStatuses.indices.map { index in
             guard let own = votingStatuses[index]?.identity else { return nil }
             if let refusal = Preflight.refusal(of: own) { return refusal }
+            if mayShareServers { return nil }
             return (0..<index).lazy.compactMap { earlier in
                 votingStatuses[earlier].flatMap {
                     Preflight.refusal(of: own, beside: $0.identity, named: names[earlier])

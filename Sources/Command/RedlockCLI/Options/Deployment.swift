@@ -15,7 +15,10 @@ struct Deployment: Sendable {
 
     var nodes: [String] { endpoints.map(\.description) }
     var quorum: Int { Quorum(nodes: endpoints.count).needed }
+    /// What is in front of each resource's name. With voters, it begins with the first one's tag.
     var prefix: String { configuration.keyPrefix }
+    /// Whether the nodes are the voters of one Cluster.
+    var hasVoters: Bool { endpoints.first?.voter != nil }
     /// Whether any node is a name whose server can change: a managed address, a Sentinel group or a Cluster.
     var failsOver: Bool { endpoints.contains { $0.failover != nil } }
     var usesScripts: Bool { configuration.usesScripts }
@@ -23,6 +26,8 @@ struct Deployment: Sendable {
     var attemptTimeout: Nanoseconds { Nanoseconds(configuration.attemptTimeout) }
     var drift: DriftBound { configuration.drift }
     var longestLock: Nanoseconds { configuration.longestLock }
+    /// The longest time to live that a client gives to the key of a lock.
+    var longestKeyTTL: Nanoseconds { maxTTL + (failsOver ? FailoverTiming.greatestLead : .zero) }
     var quarantine: Nanoseconds? { configuration.quarantine }
     var fences: FencingParameters { configuration.fences }
     var clockTolerance: Nanoseconds { configuration.clockTolerance }

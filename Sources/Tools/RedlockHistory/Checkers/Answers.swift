@@ -54,12 +54,12 @@ extension Checker {
     ///
     /// Its time is `waiting`. With `waitingForNodes`, that is the time for `unreachable`, outages do not count as waiting, and the call
     /// outlasts none of them by more than that time. Pauses of the process never count. `tryAcquire` has no waiting time, except for its
-    /// turn while the nodes are in doubt.
+    /// turn while the nodes are in doubt. A call may give up early as `unreachable` if a pause may outlast it.
     static let punctuality = Checker("calls keep their time", isLiveness: true) { search in
         guard let truth = search.truth else { return }
         for call in truth.calls where call.isJudged && call.outcome != .unknown {
             let took = call.interval.length
-            let least = call.shortestDuration(truth.settings)
+            let least = call.shortestDuration(truth.settings, truth.availability[call.process])
             let most = call.longestDuration(truth.settings, truth.availability[call.process])
             // The process measures time with a clock that may be off by a hundredth.
             if took < least - least / 100 - truth.settings.slack {
@@ -103,11 +103,17 @@ extension Checker {
 
 extension Call {
     /// How long the call must have lasted to end as it did.
-    fileprivate func shortestDuration(_ settings: RunSettings) -> Nanoseconds {
+    fileprivate func shortestDuration(_ settings: RunSettings, _ view: Availability.View) -> Nanoseconds {
         switch outcome {
-        case .refused("contended"): waiting ?? .zero
-        case .refused("unreachable"): settings.waitingForNodes ?? waiting ?? .zero
-        default: .zero
+        case .refused("contended"):
+            return waiting ?? .zero
+        case .refused("unreachable"):
+            let limit = settings.waitingForNodes ?? waiting ?? .zero
+            let rest = min(endedAt, startedAt + limit)...startedAt + limit
+            let mayBePaused = settings.failoverOverlap != nil && view.doubts.gaps(in: rest).isEmpty
+            return mayBePaused ? .zero : limit
+        default:
+            return .zero
         }
     }
 

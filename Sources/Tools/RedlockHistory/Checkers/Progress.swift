@@ -25,9 +25,10 @@ extension Checker {
     }
 
     /// While a majority of the nodes serves, no client is told that they are unreachable, and no lease that extends itself is lost. After the
-    /// faults, that is so in every run.
+    /// faults, that is so in every run. A lossless failover may make a node unreachable for a moment, but costs no lease either.
     static let steadiness = Checker("nothing lost without a fault", isLiveness: true, needs: [.steps]) { search in
         var serves = false
+        var mayBeUnreachable = false
         var keepThemselves: Set<Int> = []
         var over: Set<Int> = []
         var shutDown: Set<Int> = []
@@ -35,7 +36,9 @@ extension Checker {
             let id = operation.lease
             switch operation.what {
             case .quiet, .majorityServes: serves = true
+            case .failoversAreLossless: (serves, mayBeUnreachable) = (true, true)
             case .healed:
+                mayBeUnreachable = false
                 if !serves { (search.evidence, keepThemselves) = ([], []) }
                 serves = true
             case .shutsDown: shutDown.insert(operation.process)
@@ -44,7 +47,7 @@ extension Checker {
             case .released: over.insert(id)
             case .mustStop where keepThemselves.contains(id) && !over.contains(id) && !shutDown.contains(operation.process):
                 search.found("lease \(id) was lost, although a majority of the nodes served", in: operation)
-            case .refused("unreachable"):
+            case .refused("unreachable") where !mayBeUnreachable:
                 let process = operation.process
                 search.found("process \(process) was told that the nodes are unreachable, although a majority served", in: operation)
             default: break
@@ -131,4 +134,5 @@ extension Checker {
 
 extension Operation.What {
     package static let allAskAtOnce = Operation.What.note("all clients ask at once")
+    package static let failoversAreLossless = Operation.What.note("all failovers lose nothing")
 }

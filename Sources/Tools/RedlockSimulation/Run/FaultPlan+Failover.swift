@@ -24,6 +24,25 @@ extension Fault {
         /// The state of the witnesses that do not learn of the failover, who are a minority.
         enum Minority: String, Hashable, Sendable { case dead, silent, uninformed }
 
+        /// What keeps a planned failover from yielding an heir, although the former primary steps down in time.
+        enum Twist: String, Hashable, Sendable {
+            case writableReplica = "stays writable"
+            /// The name moves on to a second replica, which had stopped at the same offset as the heir.
+            case twin = "a twin takes over"
+            /// A replica that lacks writes has the name for longer than its pause. Then one that lacks none takes over, and only
+            /// now does the former primary follow.
+            case detour = "follows after a detour"
+            case migration = "the locks are migrating"
+            /// No server changes its role. A voter gets a new epoch, as in a resharding.
+            case newEpoch = "only the epoch changes"
+        }
+
+        var twist: Twist?
+        /// When the twin of a `twin` or a `detour` takes over.
+        var twinAfter: Int64 = 0
+        /// How long the former primary needs to synchronize, once it is a replica.
+        var followsAfter: Int64 = 0
+
         package var formerPrimary = FormerPrimary.goesOn
         package var data = ReplicatedData.lagging
         /// For how long the name still leads the fault's process to the former primary. At most D (B1).
@@ -41,7 +60,9 @@ extension Fault {
         package init() {}
 
         package var description: String {
-            let servers = "the replica has \(data.rawValue), the former primary \(formerPrimary.rawValue)"
+            let servers =
+                "the replica has \(data.rawValue), the former primary \(formerPrimary.rawValue)"
+                + (twist.map { " (\($0.rawValue))" } ?? "")
             guard spreadsWithin > 0 else { return "\(servers) and keeps its name for \(staleFor / 1_000_000) ms" }
             return "\(servers), most witnesses know within \(spreadsWithin / 1_000_000) ms, the others are \(minority) for "
                 + "\(dissentsFor / 1_000_000) ms, replicas synchronize for \(synchronizesFor / 1_000_000) ms"
@@ -58,15 +79,52 @@ extension Fault {
             synchronizesFor = random.between(0, random.pick([pause / 4, pause * 8, pause * 8]))
         }
 
+        /// Makes this a planned failover that loses nothing, and that the witnesses learn of at once.
+        fileprivate mutating func plan(_ options: SimulationOptions, drawing random: inout PRNG) {
+            formerPrimary = .stepsDown
+            data = .current
+            followsAfter = random.between(0, random.pick([1_000_000, 200_000_000]))
+            spreadsWithin = min(spreadsWithin, 20_000_000)
+            minority = .uninformed
+            if options.deployment.hasVoters, random.chance(1, in: 3) { twist = .newEpoch }
+        }
+
+        /// Breaks one condition for an heir in a planned failover, or none.
+        fileprivate mutating func spoil(_ options: SimulationOptions, drawing random: inout PRNG) {
+            guard twist == nil else { return }
+            let pause = options.failoverTiming.pause.count
+            let discovery = options.deployment.discovery
+            switch random.below(8) {
+            case 0: data = .lagging
+            case 1: formerPrimary = .goesOn
+            case 2: twist = .writableReplica
+            case 3 where discovery == .address:
+                twist = .twin
+                twinAfter = random.between(pause / 20, pause / 2)
+            case 4 where discovery == .address:
+                twist = .detour
+                data = .lagging
+                twinAfter = random.between(pause * 3 / 2, pause * 2)
+            case 3, 4:
+                if discovery == .cluster, !options.deployment.hasVoters { twist = .migration }
+            default: break
+            }
+        }
+
         /// The longest `spreadsWithin`: the period of a Sentinel's hello messages.
         static let longestSpread: Int64 = 2_000_000_000
     }
+
+    /// Enough for every client to reach an heir, and to look it up again.
+    private static let timeBetweenUpgrades: Int64 = 3_000_000_000
 
     /// The failovers of a run. Most are far enough apart for a pause to end, and some are followed by a quick failback.
     static func failovers(_ options: SimulationOptions, drawing random: inout PRNG) -> [Fault] {
         let pause = options.failoverTiming.pause.count
         var faults: [Fault] = []
         var at = random.between(0, pause) + (options.admitsFirstTerms ? 0 : pause)
+        let trouble = options.deployment.trouble
+        if trouble == .upgrades { at += Self.timeBetweenUpgrades }
         while at < options.hostile {
             // Two holders need a quorum that has lost the lock, so nodes often fail over together.
             let first = random.below(options.failoverNodes)
@@ -79,6 +137,14 @@ extension Fault {
             var lasts = random.between(1_000_000, pause * 2)
             let hasWitnesses = options.deployment.witnesses > 0
             if hasWitnesses { failover.involveWitnesses(options, drawing: &random) }
+            if trouble == .upgrades || trouble == .lookalikes { failover.plan(options, drawing: &random) }
+            if trouble == .lookalikes { failover.spoil(options, drawing: &random) }
+            // Voters share their witnesses, so a former primary that stays away would add to the faults of the other voters.
+            if options.deployment.hasVoters { lasts = min(lasts, Failover.longestSpread) }
+            if failover.twinAfter > 0 {
+                // This process misses the term in between, and so takes the twin for the successor of the former primary.
+                faults.append(Fault(kind: .pause, at: at, lasts: failover.twinAfter + options.failoverDelay + 1, process: process, node: 0))
+            }
             // A late reply does harm only if it leads to a server that still acts as the primary.
             if options.deployment.trouble == .lateDNS { lasts += pause }
             let query = dnsQuery(around: failover, at: at, options, drawing: &random)
@@ -87,6 +153,11 @@ extension Fault {
                 fault.failover = failover
                 faults.append(fault)
                 if let query { faults.append(Fault(kind: .lateDNS, at: query.at, lasts: query.lasts, process: process, node: fault.node)) }
+            }
+            at += failover.twinAfter
+            guard trouble != .upgrades else {
+                at += random.between(Self.timeBetweenUpgrades, pause)
+                continue
             }
             // A name may return to an old marker only after every client has seen the other server.
             let isFailback = options.deployment.trouble != .returningName && random.chance(1, in: 4)
@@ -106,7 +177,7 @@ extension Fault {
         return switch options.deployment.trouble {
         case .lateDNS: (at: max(start - random.between(1, pause / 10), 0), lasts: random.between(pause / 2, pause * 3 / 2))
         case .slowDNS: (at: max(start + failover.staleFor - 1, 0), lasts: random.between(validity / 4, validity))
-        case .ordinary, .deletedMarkers, .flushes, .returningName: nil
+        case .ordinary, .deletedMarkers, .flushes, .returningName, .upgrades, .lookalikes: nil
         }
     }
 }

@@ -1,4 +1,5 @@
 import Redlock
+import RedlockNode
 import RedlockNodeModel
 
 extension SimulationOptions {
@@ -18,6 +19,10 @@ extension SimulationOptions {
             case flushes
             /// A former primary never steps down, so the name returns to a server whose term marker still fits.
             case returningName
+            /// Every failover is planned and loses nothing, and nothing else goes wrong. So no node may pause.
+            case upgrades
+            /// Failovers look planned. Some lose nothing, and the others break one condition for an heir each.
+            case lookalikes
         }
 
         var discovery = Discovery.address
@@ -27,16 +32,22 @@ extension SimulationOptions {
         var preferredEndpoint = SimulatedClusterNode.PreferredEndpoint.ip
         /// Whether a Cluster node gets a new IP address at each restart.
         var serversMove = false
+        /// Whether the three nodes are the voters of one Cluster.
+        var hasVoters = false
         var trouble = Trouble.ordinary
 
         var description: String {
             let lookups = discovery == .address ? "" : ", \(witnesses) \(discovery) witnesses prefer \(preferredEndpoint.rawValue)"
-            return lookups + (serversMove ? ", servers move" : "") + (trouble == .ordinary ? "" : ", \(trouble)")
+            let cluster = (hasVoters ? ", voters" : "") + (serversMove ? ", servers move" : "")
+            return lookups + cluster + (trouble == .ordinary ? "" : ", \(trouble)")
         }
     }
 
     /// The clients' `keyPrefix`.
-    var keyPrefix: String { deployment.discovery == .cluster ? RedlockConfiguration.defaultClusterPrefix : "" }
+    var keyPrefix: String { deployment.discovery == .cluster && !deployment.hasVoters ? RedlockConfiguration.defaultClusterPrefix : "" }
+
+    /// What a node has in front of each resource's name.
+    func keyPrefix(on node: Int) -> String { deployment.hasVoters ? Simulator.voters[node].tag : keyPrefix }
 
     /// Puts the nodes that fail over behind Sentinels or into a Cluster, or leaves them one address. Then adds trouble.
     mutating func drawDeployment(_ random: inout PRNG) {
@@ -48,8 +59,38 @@ extension SimulationOptions {
         case 2: deleteMarkers()
         case 3: flushNodes(drawing: &random)
         case 4 where discovery == .address: letNamesReturn()
+        case 5: upgradeServers(drawing: &random)
+        case 6: deployment.trouble = .lookalikes
         default: break
         }
+        if discovery == .cluster, random.chance(1, in: 2) { useVoters(drawing: &random) }
+    }
+
+    mutating func useVoters(drawing random: inout PRNG) {
+        if deployment.trouble == .returningName { deployment.trouble = .ordinary }
+        useWitnesses(.cluster, drawing: &random)
+        deployment.hasVoters = true
+        deployment.witnesses = Simulator.voters.count
+        deployment.serversMove = false
+        nodes = Simulator.voters.count
+        failoverNodes = nodes
+        // Slewing moves the clocks of different nodes further apart than lost fencing counters allow (A5).
+        if clocksAreCorrected { fencing = .never }
+    }
+
+    /// Makes all failovers lossless, under settings with which every one of them must yield an heir.
+    mutating func upgradeServers(drawing random: inout PRNG) {
+        removeOtherFaults()
+        deployment.trouble = .upgrades
+        admitsFirstTerms = true
+        maxTTL = 10_000_000_000
+        shortestTTL = maxTTL
+        failoverDelay = random.pick([0, maxTTL / 20])
+        attemptTimeout = 500_000_000
+        retryCap = 200_000_000
+        hostile = maxTTL * 4
+        nodeSpread = 0
+        gainMax = 0
     }
 
     mutating func useWitnesses(_ discovery: Deployment.Discovery, drawing random: inout PRNG) {

@@ -9,7 +9,7 @@ import VirtualTime
 // every second one is a failback.
 //
 // Replication is modelled only by its result: at its promotion, the replica gets the primary's current data, an older
-// snapshot, or nothing. A connection stays with its server, so a former primary that goes on serves its old clients
+// snapshot, or nothing. Its INFO says truthfully which. A connection stays with its server, so a former primary that goes on serves its old clients
 // until they leave by themselves. For up to D, the name also leads new connections there. `Simulator+Witnesses.swift` has
 // the Sentinels and Cluster nodes that can take the place of that name.
 
@@ -50,6 +50,7 @@ extension Simulator {
     func failOver(_ fault: Fault) {
         guard !isCalm else { return }
         guard options.deployment.trouble != .returningName else { return repoint(fault) }
+        guard fault.failover.twist != .newEpoch else { return announceVoter(fault) }
         let successor = standbys[fault.node].server
         start(successor)
         demote(successor)
@@ -63,7 +64,10 @@ extension Simulator {
         handOverName(fault)
         announceFailover(fault, from: former)
         retire(former, by: fault)
-        recordPause(after: fault)
+        applyTwist(of: fault, to: former)
+        // With all data, the new primary is an heir if the former one happens to write no more.
+        let mayYieldHeir = fault.failover.data == .current && fault.failover.formerPrimary != .crashes
+        if !mayYieldHeir, fault.failover.twist == nil { recordPause(after: fault) }
     }
 
     /// Points a node's name to its standby, and leaves the former primary as it is, with its term marker.
@@ -76,7 +80,7 @@ extension Simulator {
         recordPause(after: fault)
     }
 
-    private func handOverName(_ fault: Fault) {
+    func handOverName(_ fault: Fault) {
         let former = servers[fault.node]
         servers[fault.node] = standbys[fault.node].server
         let staleFor = mutant == .nameOutlastsDelay ? fault.lasts : fault.failover.staleFor
@@ -86,8 +90,8 @@ extension Simulator {
 
     private func promote(_ successor: SimulatedServer, after former: SimulatedServer, with data: Fault.Failover.ReplicatedData) {
         switch data {
-        case .current: successor.server.promote(with: former.node)
-        case .lagging: successor.server.promote(with: former.snapshot ?? former.node)
+        case .current: successor.server.promote(with: former.node, at: former.server.position)
+        case .lagging: successor.server.promote(with: former.snapshot ?? former.node, at: former.server.position.earlier)
         case .own: successor.server.promote(with: successor.node)
         }
         successor.snapshot = successor.node
@@ -99,14 +103,27 @@ extension Simulator {
             crash(former, fault)
             demote(former)
         case .stepsDown:
-            demote(former)
+            stepDown(former, by: fault)
         case .goesOn:
-            end(fault) { if self.standbys[fault.node].server === former { self.demote(former) } }
+            end(fault) { if self.standbys[fault.node].server === former { self.stepDown(former, by: fault) } }
         }
     }
 
+    /// Makes a former primary a replica, and lets it synchronize with its successor.
+    private func stepDown(_ former: SimulatedServer, by fault: Fault) {
+        demote(former)
+        guard fault.failover.twist != .detour else { return }
+        let successor = servers[fault.node]
+        queue.push(at: now + fault.failover.followsAfter) { self.synchronize(former, with: successor) }
+    }
+
+    func synchronize(_ replica: SimulatedServer, with primary: SimulatedServer) {
+        guard replica.isUp, replica.server.isReplica, primary.isUp, !primary.server.isReplica else { return }
+        replica.server.follow(primary.server, claimsPartialSync: mutant == .fullSyncHidden)
+    }
+
     /// Makes a server a replica. Its connections stay open, as after `REPLICAOF`.
-    private func demote(_ server: SimulatedServer) {
+    func demote(_ server: SimulatedServer) {
         guard !server.server.isReplica else { return }
         server.server.isReplica = true
         server.demotedAt = now
@@ -126,7 +143,7 @@ extension Simulator {
 
     /// Deletes a primary's term marker. An admission is lost with it.
     func deleteMarker(of server: SimulatedServer) {
-        let key = LockKey(TermMarker.key(prefix: options.keyPrefix))
+        let key = LockKey(TermMarker.key(prefix: options.keyPrefix(on: server.number)))
         _ = server.node.apply(.delete(.lock(key)), at: server.clock.reading(at: now))
         server.server.admitsFirstTerm = false
     }
@@ -134,7 +151,7 @@ extension Simulator {
     /// Executes a command that records a term, or whose reply a mutant of the failover rules changes; nil for other commands.
     func replyAboutTerm(to arguments: [[UInt8]], on server: SimulatedServer, at wall: Instant) -> [UInt8]? {
         guard NodeServer.recordsTerm(arguments) else { return mutant?.replyAboutTerm(to: arguments, on: &server.server, at: wall) }
-        let prefix = options.keyPrefix
+        let prefix = options.keyPrefix(on: server.number)
         let before = server.server.termMarker(prefix: prefix)
         let reply = server.server.reply(to: mutant?.alter(recording: arguments) ?? arguments, at: wall)
         guard let after = server.server.termMarker(prefix: prefix), after.term != before?.term else { return reply }

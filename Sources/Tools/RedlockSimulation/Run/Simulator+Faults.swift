@@ -280,7 +280,7 @@ extension Simulator {
     }
 
     func configuration(of process: Int) -> RedlockConfiguration {
-        var configuration = RedlockConfiguration(nodes: servers.indices.map(url(of:)))
+        var configuration = RedlockConfiguration(nodes: urls)
         configuration.keyPrefix = options.keyPrefix
         configuration.maxTTL = .nanoseconds(maxTTL(of: process))
         configuration.driftFactor = mutant == .noDrift ? 0 : Double(options.drift.partsPerMillion) / 1_000_000

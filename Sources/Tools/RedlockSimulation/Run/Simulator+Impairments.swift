@@ -60,6 +60,9 @@ extension Simulator {
         case .failOver:
             // The name may lead a client back and forth for D, and that client may stay with the former primary for W more.
             let known = now + Self.shortestTimeAsReplica + fault.failover.spreadsWithin
+            if options.deployment.trouble == .upgrades {
+                return impair([fault.node], .degraded, until: known + fault.failover.followsAfter + options.failoverDelay)
+            }
             impair([fault.node], .restarting, until: known + options.failoverTiming.overlap.count)
         // The reply may lead to a former primary, which the client leaves after its next lookup.
         case .lateDNS: impair([fault.node], .degraded, until: end + options.failoverTiming.lookupValidity.count, for: fault.process)

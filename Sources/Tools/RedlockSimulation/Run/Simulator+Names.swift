@@ -10,8 +10,15 @@ struct Destination {
 
 /// The URLs of the nodes, and where their hosts lead.
 extension Simulator {
+    /// The URLs in the clients' configuration.
+    var urls: [String] {
+        guard options.deployment.hasVoters else { return servers.indices.map(url(of:)) }
+        let url = url(of: 0)
+        return [url + (url.contains("?") ? "&" : "?") + "voters=\(servers.count)"]
+    }
+
     /// The URL under which clients know a node.
-    func url(of node: Int) -> String {
+    private func url(of node: Int) -> String {
         let hosts = listedHosts(of: node).map { "\($0):\(Self.port)" }.joined(separator: ",")
         guard node < options.failoverNodes else { return "redis://\(hosts)" }
         let delay = mutant == .extensionsCountTooEarly ? 0 : options.failoverDelay
@@ -24,7 +31,10 @@ extension Simulator {
     }
 
     /// The host names in a node's URL.
-    func listedHosts(of node: Int) -> [String] { node < groups.count ? groups[node].listed.map(\.hostname) : ["node\(node)"] }
+    func listedHosts(of node: Int) -> [String] {
+        if options.deployment.hasVoters { return votingServers.filter { $0.member == 0 }.map(\.hostname) }
+        return node < groups.count ? groups[node].listed.map(\.hostname) : ["node\(node)"]
+    }
 
     /// What the DNS tells a process now about a host name; nil if there is no such name.
     func resolve(_ host: String, for process: Int) -> Destination? {
@@ -41,7 +51,8 @@ extension Simulator {
     }
 
     private func member(where matches: (SimulatedServer) -> Bool) -> Destination? {
-        groups.flatMap(\.members).first(where: matches).map { Destination(node: $0.number, server: $0) }
+        let members = options.deployment.hasVoters ? allServers : groups.flatMap(\.members)
+        return members.first(where: matches).map { Destination(node: $0.number, server: $0) }
     }
 
     /// Begins a DNS query in a process for each host in a node's URL. The replies say what is true now, and arrive when the

@@ -108,7 +108,9 @@ extension Simulator {
     /// Sends a server's pending handover messages to their subscribers.
     private func deliver(from server: SimulatedServer) {
         for message in server.server.takeMessages() {
-            for listener in server.listeners where listener.inbox == message.inbox { answer(message.bytes, over: listener) }
+            // A Cluster passes each message on to all of its servers.
+            let listeners = options.deployment.hasVoters ? allServers.flatMap(\.listeners) : server.listeners
+            for listener in listeners where listener.inbox == message.inbox { answer(message.bytes, over: listener) }
         }
     }
 

@@ -19,6 +19,8 @@ struct WitnessedGroup {
     let listed: [SimulatedServer]
     /// The epoch of the latest failover.
     var epoch: UInt64
+    /// The epoch in which the locks' slot last began to migrate.
+    var lastMigrationEpoch: UInt64?
 
     /// The members that never store a lock.
     var bystanders: [SimulatedServer] { Array(members.dropFirst(2)) }
@@ -105,6 +107,7 @@ extension Simulator {
 
     /// Begins a new epoch with the node's current primary, and plans when each witness learns of it.
     func announceFailover(_ fault: Fault, from former: SimulatedServer) {
+        if options.deployment.hasVoters { return announceVoter(fault) }
         guard fault.node < groups.count else { return }
         let bystanders = groups[fault.node].bystanders.rotated(by: fault.failover.leader)
         // Dissent from an earlier failover ends, or two minorities could add up to a majority.
@@ -153,12 +156,13 @@ extension Simulator {
 
     /// Schedules the end of a state that must not keep clients from their locks. One that lasts into the calm stays, so
     /// that the final liveness test meets it.
-    private func unlessCalm(after span: Int64, _ body: @escaping () -> Void) {
+    func unlessCalm(after span: Int64, _ body: @escaping () -> Void) {
         queue.push(at: now + span) { if !self.isCalm { body() } }
     }
 
     /// Tells a Sentinel or a Cluster node the current primary of its group. Does nothing to other servers.
     func inform(_ witness: SimulatedServer) {
+        if options.deployment.hasVoters { return informVoter(witness) }
         guard witness.number < groups.count else { return }
         let primary = servers[witness.number]
         let address = announcedAddress(of: primary)

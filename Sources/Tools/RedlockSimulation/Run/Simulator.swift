@@ -34,6 +34,10 @@ final class Simulator: @unchecked Sendable {
     var standbys: [Standby] = []
     /// The witnesses of each node that fails over; empty if these have a single address.
     var groups: [WitnessedGroup] = []
+    /// The epoch of each voter's primary; empty without voters.
+    var voterEpochs: [UInt64] = []
+    /// How many second replicas have been promoted.
+    var twinCount = 0
     var processes: [SimulatedProcess] = []
     /// The dead processes, whose tasks end when the run is over.
     var deadProcesses: [SimulatedProcess] = []
@@ -87,7 +91,11 @@ final class Simulator: @unchecked Sendable {
             servers.append(server)
         }
         for number in 0..<options.failoverNodes { addStandby(to: number, drawing: &machineTraits) }
-        for number in 0..<options.failoverNodes where options.deployment.witnesses > 0 { addWitnesses(to: number, drawing: &machineTraits) }
+        if options.deployment.hasVoters {
+            formVotingCluster()
+        } else if options.deployment.witnesses > 0 {
+            for number in 0..<options.failoverNodes { addWitnesses(to: number, drawing: &machineTraits) }
+        }
         for fault in faults where fault.kind == .arrive { servers[fault.node].isUp = false }
     }
 
@@ -101,6 +109,7 @@ final class Simulator: @unchecked Sendable {
             recordSettings()
             if isQuiet { record(.quiet(cleanWithin: Nanoseconds(options.attemptTimeout) + .milliseconds(200))) }
             if sparesMajority { record(.majorityServes) }
+            if options.deployment.trouble == .upgrades { record(.failoversAreLossless) }
             if options.asksAtOnce, isQuiet || sparesMajority { record(.allAskAtOnce) }
             queue.push(at: 0) { self.takeSnapshots() }
             queue.push(at: options.hostile) { self.calmDown() }
@@ -202,7 +211,7 @@ final class Simulator: @unchecked Sendable {
         for process in processes where !process.clients.isEmpty { record(.hangs, process: process.index) }
         for (index, server) in servers.enumerated() {
             for resource in 0..<max(options.resources, 2) {
-                let key = LockKey(options.keyPrefix + SimulatedClient.resource(resource))
+                let key = LockKey(options.keyPrefix(on: index) + SimulatedClient.resource(resource))
                 for token in server.node.holders(of: key, at: server.clock.reading(at: now)) {
                     record(.left(node: index, token: token.low))
                 }

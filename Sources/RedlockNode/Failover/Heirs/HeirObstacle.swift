@@ -1,0 +1,52 @@
+/// Why a new primary could not be proved to be an heir, and so pauses (F6).
+///
+/// The raw values are stored in the `TermMarker`, so they must stay, and consist of letters.
+package enum HeirObstacle: String, CaseIterable, Error, Sendable {
+    case formerPaused = "FormerPaused"
+    case tooLate = "TooLate"
+    case hiddenReplication = "HiddenReplication"
+    case otherHistory = "OtherHistory"
+    case formerSilent = "FormerSilent"
+    case formerRestarted = "FormerRestarted"
+    case notFollowing = "NotFollowing"
+    case lostWrites = "LostWrites"
+    case formerWritable = "FormerWritable"
+    case shardSilent = "ShardSilent"
+    case migration = "Migration"
+    case clockUnproved = "ClockUnproved"
+    case clockAhead = "ClockAhead"
+    case otherVersion = "OtherVersion"
+
+    /// Whether another try may succeed.
+    var isTemporary: Bool { [.formerSilent, .notFollowing, .shardSilent, .clockUnproved].contains(self) }
+
+    /// Whether no client may try again. A clock that was ahead has expired keys, also if it is corrected before the next try.
+    var rulesOutHeir: Bool { self == .clockAhead }
+
+    /// The name in JSON and in metrics, such as `lost_writes`.
+    package var name: String { String(rawValue.flatMap { $0.isUppercase ? "_" + $0.lowercased() : String($0) }.dropFirst()) }
+
+    /// The cause, and what avoids the pause next time.
+    package var explanation: String {
+        switch self {
+        case .formerPaused: "the former primary was still paused itself; let a pause end before the next failover"
+        case .tooLate:
+            "no client had confirmed the former primary recently enough; keep a client connected, and maxTTL well above failover"
+        case .hiddenReplication: "the servers hide fields of INFO replication, so no failover of theirs can be proved lossless"
+        case .otherHistory: "the new primary did not replicate the former one up to its promotion; promote a replica that is in sync"
+        case .formerSilent: "the former primary did not answer; in a planned failover, keep it running and its connections open"
+        case .formerRestarted: "the former primary has restarted; in a planned failover, restart it only after it follows the new one"
+        case .notFollowing: "the former primary does not replicate the new one; make it a replica of that server"
+        case .lostWrites: "the former primary had writes that the new one lacks; stop its writes before the promotion, as FAILOVER does"
+        case .formerWritable: "the former primary accepts writes as a replica; set replica-read-only yes"
+        case .shardSilent: "a primary of the Cluster did not say whether it imports the locks' slot; repair it, or CLUSTER FORGET it"
+        case .migration: "the locks' slot was migrating; complete a migration before a failover"
+        case .clockUnproved:
+            "the new primary's clock may be over \(FailoverTiming.greatestLead) ahead of an earlier one's; let chrony set all clocks, "
+                + "and keep a client close to the servers"
+        case .clockAhead:
+            "the new primary's clock was over \(FailoverTiming.greatestLead) ahead of the former one's; let chrony set all clocks"
+        case .otherVersion: "a client of another version found the new primary first; upgrade all clients"
+        }
+    }
+}

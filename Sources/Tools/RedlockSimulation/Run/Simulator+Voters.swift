@@ -1,0 +1,52 @@
+import RedlockCore
+import RedlockNode
+import RedlockNodeModel
+import VirtualTime
+
+// With voters, the run's three nodes are the shards of one Cluster, and clients have one URL. It lists the first server of
+// each shard, so the nodes' own servers are the witnesses of all of them.
+
+extension Simulator {
+    static let voters = ClusterVoter.all(count: 3) ?? []
+
+    /// The Cluster's six servers, in the order of its members.
+    var votingServers: [SimulatedServer] { allServers.sorted { ($0.number, $0.member) < ($1.number, $1.member) } }
+
+    private func clusterIndex(of server: SimulatedServer) -> Int { server.number * 2 + server.member }
+
+    /// Divides the slots evenly among the nodes.
+    func formVotingCluster() {
+        voterEpochs = servers.indices.map { UInt64($0 + 1) }
+        let shards = servers.indices.map { node in
+            SimulatedClusterNode.Shard(
+                slots: node * ClusterSlots.count / servers.count...(node + 1) * ClusterSlots.count / servers.count - 1,
+                primary: clusterIndex(of: servers[node]), epoch: voterEpochs[node])
+        }
+        let members = votingServers.map { server in
+            SimulatedClusterNode.Member(
+                id: server.server.runID, ip: server.ip, port: Self.port, busPort: Self.port + 10_000, hostname: server.hostname,
+                shard: server.number)
+        }
+        for server in votingServers {
+            server.server.cluster = SimulatedClusterNode(of: clusterIndex(of: server), members: members, shards: shards)
+            server.server.cluster?.preferredEndpoint = options.deployment.preferredEndpoint
+        }
+    }
+
+    /// Gives a voter's current primary a new epoch, and plans when the other shards learn of it. A former primary learns
+    /// when it steps down.
+    func announceVoter(_ fault: Fault) {
+        voterEpochs[fault.node] = (voterEpochs.max() ?? 0) + 1
+        informVoter(servers[fault.node])
+        for server in votingServers where server.number != fault.node || server.server.isReplica {
+            queue.push(at: now + network.between(0, fault.failover.spreadsWithin)) { self.informVoter(server, about: [fault.node]) }
+        }
+    }
+
+    /// Tells a server the current primaries of these nodes, or of all.
+    func informVoter(_ server: SimulatedServer, about nodes: [Int]? = nil) {
+        for node in nodes ?? Array(servers.indices) {
+            server.server.cluster?.learn(primary: clusterIndex(of: servers[node]), epoch: voterEpochs[node])
+        }
+    }
+}

@@ -1,0 +1,152 @@
+import FaultyLinks
+import RedisServers
+import Redlock
+import RedlockCore
+import RedlockNode
+import TestSupport
+import Testing
+
+/// Failovers on real servers that yield an heir, and ones that only look so (Protocol.md#heirs).
+///
+/// With a `maxTTL` of ten minutes, no pause ends during a test, and no machine is too slow for a proof.
+@Suite(.timeLimit(.minutes(4))) struct HeirTests: FailoverSuite {
+    private static let maxTTL = Duration.seconds(600)
+
+    enum Mishap: CaseIterable { case lostWrite, writableReplica, twin }
+
+    private func origin(on server: RedisServer, prefix: String) async throws -> TermMarker.Origin? {
+        guard let marker = TermMarker(try await server.cli("GET", TermMarker.key(prefix: prefix))) else { return nil }
+        return try await server.cli("INFO", "server").contains(marker.term.runID) ? marker.origin : nil
+    }
+
+    private func waitFor(_ expected: TermMarker.Origin, on server: RedisServer, prefix: String = "") async throws {
+        try await eventually("the marker says \(expected.word)", within: .seconds(60)) {
+            try await origin(on: server, prefix: prefix) == expected
+        }
+    }
+
+    /// Runs `body` with a primary and two replicas behind one address, and a client that holds the lock `held`.
+    private func withHolder(_ body: (ReplicatedServers, FaultLink, Redlock, Lease) async throws -> Void) async throws {
+        try await withReplicatedServers(replicas: 2, RedisServer.Options(extra: ["repl-ping-replica-period 3600"])) { group in
+            let proxy = try await FaultProxy(clients: 1, nodePorts: [group[0].port])
+            let node = FailoverDeployment(group, behind: proxy.links[0][0])
+            try await withClients([node.url], maxTTL: Self.maxTTL) { mine, theirs in
+                try await node.admit()
+                let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                try await eventually("both clients have their standing connection") {
+                    try await group[0].cli("CLIENT", "LIST").split(separator: "\n").count { $0.contains("name=redlock;") } >= 4
+                }
+                try await body(group, proxy.links[0][0], theirs, lease)
+            }
+            await proxy.stop()
+        }
+    }
+
+    /// Stops the primary's writes, and waits until both replicas have them all.
+    private func catchUp(_ group: ReplicatedServers) async throws {
+        _ = try await group[0].cli("CLIENT", "PAUSE", "120000", "WRITE")
+        for replica in group.servers.dropFirst() { try await replica.waitUntilSynced(with: group[0]) }
+    }
+
+    @Test func `behind one address, a lossless failover keeps locks, and new ones are granted at once`() async throws {
+        try await withHolder { group, link, theirs, lease in
+            try await catchUp(group)
+            try await group[1].promoteToPrimary()
+            try await group[0].replicate(group[1])
+            _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            await link.forwardNewConnections(to: group[1].port)
+            try await waitFor(.heir, on: group[1])
+            try await theirs.withLock("free") {}
+            #expect(try await theirs.tryAcquire("held") == nil)
+            await lease.release()
+            #expect(try await theirs.withLock("held") { $0.fencingToken } > lease.fencingToken)
+        }
+    }
+
+    @Test(arguments: Mishap.allCases)
+    func `a failover that only looks lossless pauses, and the marker says why`(mishap: Mishap) async throws {
+        try await withHolder { group, link, theirs, _ in
+            if mishap == .lostWrite { try await group[1].fallBehind(group[0]) } else { try await catchUp(group) }
+            if mishap == .writableReplica { _ = try await group[0].cli("CONFIG", "SET", "replica-read-only", "no") }
+            try await group[1].promoteToPrimary()
+            if mishap == .twin { try await group[2].promoteToPrimary() }
+            try await group[0].replicate(group[mishap == .twin ? 2 : 1])
+            _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            await link.forwardNewConnections(to: group[1].port)
+            let obstacle: HeirObstacle = mishap == .lostWrite ? .lostWrites : mishap == .twin ? .notFollowing : .formerWritable
+            try await waitFor(.candidate(obstacle), on: group[1])
+            try await outage(of: theirs, says: "failed over")
+            #expect(theirs.outage?.retryAfter ?? .zero > Self.maxTTL / 2)
+        }
+    }
+
+    @Test func `a primary whose pause has begun again has no heir, whatever a client remembers of it`() async throws {
+        try await withHolder { group, link, theirs, _ in
+            // The marker is changed after the promotion, so that no client can have read it on the former primary.
+            let restartPause = """
+                local term, lookedUp = string.match(redis.call('GET', KEYS[1]), '^(%S+ %S+ %d+) %d+ (%d+)')
+                return redis.call('SET', KEYS[1], term .. ' ' .. redis.call('TIME')[1] .. '000000 ' .. lookedUp .. ' reset')
+                """
+            try await catchUp(group)
+            try await group[1].promoteToPrimary()
+            _ = try await group[1].cli("EVAL", restartPause, "1", TermMarker.key(prefix: ""))
+            try await group[0].replicate(group[1])
+            _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            await link.forwardNewConnections(to: group[1].port)
+            try await waitFor(.successor(.formerPaused), on: group[1])
+            try await outage(of: theirs, says: "failed over")
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `in a Cluster, a planned failover yields an heir unless the locks are migrating`(isMigrating: Bool) async throws {
+        try await withRedisCluster(.init(nodeTimeoutMilliseconds: 30_000)) { cluster in
+            let node = FailoverDeployment(cluster)
+            let slot = ClusterSlots.slot(of: node.prefix.utf8)
+            try await withClients([node.url], maxTTL: Self.maxTTL) { mine, theirs in
+                try await node.admit()
+                let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                try await theirs.withLock("free") {}
+                if isMigrating { try await cluster.beginMoving(slot: slot).move(["{redlock}held"]) }
+                let heir = try await cluster.failOver(slot: slot)
+                try await waitFor(isMigrating ? .candidate(.migration) : .heir, on: heir, prefix: node.prefix)
+                guard !isMigrating else { return }
+                try await theirs.withLock("free") {}
+                #expect(try await theirs.tryAcquire("held") == nil && lease.isValid)
+            }
+        }
+    }
+
+    @Test func `with voters, every kind of lock goes on when a shard has crashed`() async throws {
+        try await withRedisCluster(.init(nodeTimeoutMilliseconds: 3_000)) { cluster in
+            let voters = try #require(ClusterVoter.all(count: 3))
+            try await withClients([cluster.url + "?voters=3"], maxTTL: Self.maxTTL, prefix: "{app}:") { mine, theirs in
+                for voter in voters {
+                    let node = FailoverDeployment(
+                        url: cluster.url, prefix: voter.tag + "{app}:", primary: { try await cluster.owner(ofSlot: voter.slot) },
+                        failOver: {},
+                        crash: {})
+                    try await node.admit()
+                }
+                let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                for voter in voters {
+                    let owner = try await cluster.owner(ofSlot: voter.slot)
+                    try await eventually("each voter has the key") {
+                        try await lease.extend()
+                        return try await owner.cli("EXISTS", "\(voter.tag){app}:held") == "1"
+                    }
+                }
+                let former = try await cluster.owner(ofSlot: voters[0].slot)
+                await former.kill()
+                _ = try await cluster.owner(ofSlot: voters[0].slot, otherThan: former)
+                try await theirs.withLock(["a", "b"]) {}
+                try await theirs.withLock("s", .shared) {}
+                try await theirs.semaphore("p", permits: 2).withPermit { _ in }
+                #expect(try await theirs.tryAcquire("held") == nil)
+                async let waiter = theirs.acquire("held")
+                await lease.release()
+                #expect(try await waiter.fencingToken > lease.fencingToken)
+            }
+        }
+    }
+}
