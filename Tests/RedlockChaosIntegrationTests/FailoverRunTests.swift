@@ -9,6 +9,7 @@ struct FailoverRunTests {
         struct Fault: Decodable {
             let nemesis: String
             let pause: Double?
+            let succession: String?
         }
         struct Failover: Decodable {
             let kind: String
@@ -70,6 +71,13 @@ struct FailoverRunTests {
         let (status, report) = try await run("flush", on: "address", "--tls", "--delay", "1s")
         #expect(status == 0, "\(report.reason)")
         #expect(report.faults.map(\.nemesis) == ["flush"])
+    }
+
+    @Test("A failover that looks planned and loses locks yields no heir, and no second holder, here with voters")
+    func lookalike() async throws {
+        let (status, report) = try await run("lookalike", on: "voters")
+        #expect(status == 0, "\(report.reason)")
+        #expect(report.faults.map(\.nemesis) == ["lookalike"] && report.faults.first?.succession != "heir")
     }
 
     @Test("A server program that does not exist is refused")

@@ -97,6 +97,49 @@ package final class SentinelGroup: Sendable {
         return try await primary(otherThan: former)
     }
 
+    /// Makes a failover that loses nothing, as Runbook.md#change-the-primary says, and waits until a majority names `successor`.
+    /// That must be the only replica that the Sentinels may promote.
+    package func handOver(to successor: RedisServer) async throws {
+        let former = try await primary()
+        // A Sentinel refuses while another failover is under way, or while it has no recent news of a replica.
+        try await waitFor("a Sentinel to promote port \(successor.port)") {
+            if try await successor.replicationInfo()["role"] == "master" { return true }
+            let reply = try await sentinels[0].cli("SENTINEL", "FAILOVER", options.name, "COORDINATED")
+            // Only Valkey knows that option.
+            guard reply.hasPrefix("ERR") else {
+                try requireOK(reply, to: "SENTINEL FAILOVER")
+                return try await waitForPromotion(of: successor)
+            }
+            return try await handOverByHand(from: former, to: successor)
+        }
+        _ = try await primary(otherThan: former)
+    }
+
+    private func handOverByHand(from former: RedisServer, to successor: RedisServer) async throws -> Bool {
+        // A ping to the other replicas would count as a write that the successor lacks.
+        try requireOK(try await former.cli("CONFIG", "SET", "repl-ping-replica-period", "3600"), to: "CONFIG SET")
+        try requireOK(try await former.cli("CLIENT", "PAUSE", "10000", "WRITE"), to: "CLIENT PAUSE")
+        return try await ending(with: {
+            _ = try? await former.cli("CLIENT", "UNPAUSE")
+            _ = try? await former.cli("CONFIG", "SET", "repl-ping-replica-period", "1")
+        }) {
+            try await successor.waitUntilSynced(with: former)
+            try requireOK(try await sentinels[0].cli("SENTINEL", "FAILOVER", options.name), to: "SENTINEL FAILOVER")
+            guard try await waitForPromotion(of: successor) else { return false }
+            try await former.replicate(successor)
+            return true
+        }
+    }
+
+    /// Returns false if the failover that was just begun has not promoted `successor` when the Sentinel must have given it up.
+    private func waitForPromotion(of successor: RedisServer) async throws -> Bool {
+        let deadline = ContinuousClock.now + .seconds(8)
+        return try await poll(for: "the promotion of port \(successor.port)") {
+            if try await successor.replicationInfo()["role"] == "master" { return true }
+            return .now < deadline ? nil : false
+        }
+    }
+
     /// Waits until all running Sentinels know each other and all servers, and name one primary that all other running
     /// servers replicate. No process may be paused.
     package func waitUntilSettled() async throws {

@@ -76,10 +76,11 @@ struct Target: Sendable {
         + failover
 
     /// The targets for each kind of node that fails over.
-    private static let failover: [Target] = ["one address", "Sentinel", "Cluster"].flatMap { kind in
-        [
-            Target("W12", "\(kind), concurrency 1", .rate, to: "plain", atLeast: 0.9),
-            Target("W12", "\(kind), concurrency 64", .rate, to: "plain", atLeast: 0.9),
+    private static let failover: [Target] = ["one address", "Sentinel", "Cluster", "voters"].flatMap { kind in
+        let (reference, least) = kind == "voters" ? ("three plain", 0.8) : ("plain", 0.9)
+        return [
+            Target("W12", "\(kind), concurrency 1", .rate, to: reference, atLeast: least),
+            Target("W12", "\(kind), concurrency 64", .rate, to: reference, atLeast: least),
             // The margin is for the requests of replicas, Sentinels and lookups, which can only be estimated.
             Target("W12", "\(kind), free locks", .roundTrips, atMost: 1.1),
         ]

@@ -32,6 +32,7 @@ extension Bench {
                             Deployment(name: "Cluster", url: cluster.url, primary: shard),
                         ]
                         try await compare(deployments, with: Deployment(name: "plain", url: plain[0].url, primary: plain[0]))
+                        try await compareVoters(in: cluster)
                     }
                 }
             }
@@ -43,7 +44,7 @@ extension Bench {
         try await plain.primary.admit()
         for deployment in deployments { try await admitTerm(of: deployment) }
         let all = [plain] + deployments
-        let clients = try all.map { try client(of: $0) }
+        let clients = try all.map { try client(of: [$0.url]) }
         for tasks in [1, 64] {
             let contestants = zip(all, clients).map { deployment, client in
                 // Each name is part of its contestant's keys, so all are padded to one length.
@@ -64,19 +65,53 @@ extension Bench {
         await shutdownClients()
     }
 
-    private func client(of deployment: Deployment) throws -> Redlock {
-        var configuration = RedlockConfiguration(nodes: [deployment.url])
+    /// Three voters in the Cluster. Reference: three plain nodes, each with a replica.
+    private func compareVoters(in cluster: RedisCluster) async throws {
+        let url = cluster.url + "?voters=3"
+        var shards: [RedisServer] = []
+        for voter in ClusterVoter.all(count: 3) ?? [] {
+            shards.append(try await cluster.owner(ofSlot: voter.slot))
+            try await admitTerm(of: Deployment(name: "voters", url: url, primary: shards[shards.count - 1]), tag: voter.tag)
+        }
+        try await withRedisFleet(6) { fleet in
+            let primaries = Array(fleet.servers.prefix(3))
+            for (primary, replica) in zip(primaries, fleet.servers.suffix(3)) {
+                try await replica.replicate(primary)
+                try await replica.waitUntilSynced(with: primary)
+                try await primary.admit()
+            }
+            let plain = try client(of: primaries.map(\.url))
+            let voters = try client(of: [url])
+            for tasks in [1, 64] {
+                let contestants = [
+                    CycleContestant(plain, concurrency: tasks, name: "plain ", meter: Meter(servers: primaries, countsAllocations: false)),
+                    CycleContestant(voters, concurrency: tasks, name: "voters", meter: Meter(servers: shards, countsAllocations: false)),
+                ]
+                let circumstances = "voters, concurrency \(tasks)"
+                let trials = try await trials(of: contestants, circumstances)
+                report(circumstances, [.rate, .acquireP50, .clientCPU, .serverCPU], of: trials[1], to: trials[0], named: "three plain")
+            }
+            report("voters, free locks", [.roundTrips], of: [try await countRoundTrips(of: voters, to: shards[0])])
+            await shutdownClients()
+        }
+    }
+
+    private func client(of urls: [String]) throws -> Redlock {
+        var configuration = RedlockConfiguration(nodes: urls)
         configuration.keyPrefix = Self.keyPrefix
         return try client(configuration)
     }
 
     /// Has a client record the node's first term, and ends that term's pause. New servers cannot have lost a lock.
-    private func admitTerm(of deployment: Deployment) async throws {
-        _ = try client(of: deployment)
+    ///
+    /// - Parameter tag: the tag of the voter whose term that is.
+    private func admitTerm(of deployment: Deployment, tag: String = "") async throws {
+        let prefix = tag + Self.keyPrefix
+        _ = try client(of: [deployment.url])
         let deadline = ContinuousClock.now + .seconds(30)
         while .now < deadline {
-            if let marker = TermMarker(try await deployment.primary.cli("GET", TermMarker.key(prefix: Self.keyPrefix))),
-                try await deployment.primary.command(TermMarker.command(admitting: marker.term, prefix: Self.keyPrefix)) == "1"
+            if let marker = TermMarker(try await deployment.primary.cli("GET", TermMarker.key(prefix: prefix))),
+                try await deployment.primary.command(TermMarker.command(admitting: marker.term, prefix: prefix)) == "1"
             {
                 await shutdownClients()
                 return

@@ -27,7 +27,7 @@ struct Workload: Sendable {
             name: "W11", title: "three nodes, one paused: free locks, a contended lock, permits",
             run: { bench, _ in try await bench.oneOfThreePaused() }),
         Workload(
-            name: "W12", title: "free locks on one node that fails over: one address, Sentinel, Cluster",
+            name: "W12", title: "free locks on nodes that fail over: one address, Sentinel, Cluster, voters",
             run: { bench, _ in try await bench.failoverNodes() }),
         Workload(name: "W13", title: "the first wait of 16 and 64 new clients that want one lock") { try await $0.firstWait(on: $1) },
         Workload(name: "W14", title: "redlock list of 200,000 locks") { bench, _ in try await bench.listing() },

@@ -8,14 +8,14 @@ struct FailoverCommand: AsyncParsableCommand {
         abstract: "Fail real servers over under load, check every promise, and measure the pauses.",
         discussion: """
             Starts one node of the chosen kind: a primary and a replica behind one address, a primary and two replicas with three \
-            Sentinels, or a Cluster of six servers. Client processes use exclusive locks, shared locks and permits on it. There must be \
+            Sentinels, or a Cluster of six servers, which with `voters` is three nodes. Client processes use exclusive locks, shared locks and permits on it. There must be \
             no second holder and no falling fencing token, and locks must come back by themselves after every fault. A fault's pause is \
             the longest time in which a client that tries all the time got no lock. Needs Redis 7 or Valkey.
 
             Faults, which come one after the other:
             \(FailoverFault.allCases.map { "  \($0.rawValue.padded(to: 15))\($0.summary)" }.joined(separator: "\n"))
 
-            migration and move need a Cluster, and resync needs Sentinels. move is skipped where no server can listen on \
+            migration and move need a Cluster, reshard needs voters, and resync needs Sentinels. Voters have no move and no flush. move is skipped where no server can listen on \
             \(RedisServer.secondHost), as on macOS. flush breaks an assumption, so a second holder right after it is not counted. \
             stale-address needs a single address and comes only if you name it: the address then leads to the former primary for longer \
             than --delay, so the run must find two holders.
@@ -47,6 +47,13 @@ struct FailoverCommand: AsyncParsableCommand {
     @Flag(help: "Encrypt all connections to and between the node's servers and Sentinels. Needs openssl.")
     var tls = false
 
+    @Flag(
+        help: """
+            Count it as a broken promise if planned, upgrade or reshard, or with voters kill, freeze or partition, stops locks for over \
+            \(FailoverFault.target.text) or costs a holder its lock. Needs a machine that is otherwise idle.
+            """)
+    var strict = false
+
     @Option(help: ArgumentHelp("The program of the servers and Sentinels, such as valkey-server, or its path.", valueName: "program"))
     var server = RedisServer.Options.defaultProgram
 
@@ -65,6 +72,7 @@ struct FailoverCommand: AsyncParsableCommand {
     func run() async throws {
         var failover = FailoverPlan(kind, faults: try chosenFaults(), delay: delay)
         failover.usesTLS = tls
+        failover.isStrict = strict
         failover.server = server
         var plan = RunPlan(failover, workers: clients, folder: output.folder)
         plan.duration = duration

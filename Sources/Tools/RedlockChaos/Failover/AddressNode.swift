@@ -65,6 +65,12 @@ final class AddressNode: FailoverNode {
         await pointAddress(at: successor)
     }
 
+    func forceRoles() async throws {
+        let former = primary()
+        try await replace(former)
+        try await former.replicate(primary())
+    }
+
     func settle() async throws {
         let primary = primary()
         // `copy` repeats REPLICAOF, which a server refuses until its FAILOVER is complete.

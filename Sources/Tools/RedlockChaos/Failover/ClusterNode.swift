@@ -3,7 +3,7 @@ import FaultyLinks
 import RedisServers
 import RedlockNode
 
-/// The locks' hash slot in a Cluster of three primaries and three replicas, which fail over by themselves.
+/// The locks' hash slot, or three voters, in a Cluster of three primaries and three replicas, which fail over by themselves.
 struct ClusterNode: FailoverNode {
     private let cluster: RedisCluster
     /// The links from each client to the three Cluster nodes that its URL lists.
@@ -12,14 +12,20 @@ struct ClusterNode: FailoverNode {
     private let bus: FaultProxy
     /// The servers' own bus ports, behind those links.
     private let busPorts: [Int]
-    private let slot = ClusterSlots.slot(of: FailoverPlan.keyPrefix.utf8)
+    /// Empty if all locks are in one slot.
+    private let voters: [ClusterVoter]
+    /// The slot that faults hit.
+    private let slot: Int
 
     private static let listedNodes = 3
+    private static let slotOfEachShard = [100, 6_000, 12_000]
     /// The `cluster-node-timeout` of a primary that is cut off, in milliseconds. With the usual one, it would refuse
     /// writes before its replica is elected, and the clients' own rules would not be tested.
     private static let cutOffNodeTimeout = 600_000
 
-    init(_ options: RedisCluster.Options, clients: Int) async throws {
+    init(_ options: RedisCluster.Options, clients: Int, hasVoters: Bool) async throws {
+        voters = hasVoters ? ClusterVoter.all(count: 3) ?? [] : []
+        slot = voters.first?.slot ?? ClusterSlots.slot(of: FailoverPlan.keyPrefix.utf8)
         cluster = try await RedisCluster.start(options)
         lookups = try await FaultProxy(clients: clients, nodePorts: cluster.servers.prefix(Self.listedNodes).map(\.port))
         busPorts = try await concurrently(cluster.servers) { try await $0.busPort() }
@@ -29,7 +35,17 @@ struct ClusterNode: FailoverNode {
 
     var servers: [RedisServer] { cluster.servers }
 
-    func url(for client: Int) -> String { servers[0].options.groupURL(kind: "cluster", ports: lookups.ports(of: client)) }
+    func url(for client: Int) -> String {
+        let query = [(name: "voters", value: voters.isEmpty ? nil : "\(voters.count)")]
+        return servers[0].options.groupURL(kind: "cluster", ports: lookups.ports(of: client), query: query)
+    }
+
+    func markers() async throws -> [TermMarker?] {
+        let tags = voters.isEmpty ? [""] : voters.map(\.tag)
+        return try await concurrently(tags.map { $0 + FailoverPlan.keyPrefix }) { prefix in
+            try await cluster.owner(ofSlot: ClusterSlots.slot(of: prefix.utf8)).marker(prefix: prefix)
+        }
+    }
 
     func primary() async throws -> RedisServer { try await cluster.owner(ofSlot: slot) }
 
@@ -55,13 +71,34 @@ struct ClusterNode: FailoverNode {
 
     func changeRoles() async throws { try await cluster.failOver(slot: slot) }
 
+    func forceRoles() async throws { try await cluster.failOver(slot: slot, .force) }
+
+    /// Upgrades one shard after the other.
+    func upgrade() async throws {
+        for slot in Self.slotOfEachShard {
+            try await upgrade(try await cluster.owner(ofSlot: slot)) { try await cluster.failOver(slot: slot) }
+        }
+    }
+
+    /// Gives each primary a new epoch, by lending it a slot without locks.
+    func reshard() async throws {
+        for slot in Self.slotOfEachShard {
+            let owner = try await cluster.owner(ofSlot: slot)
+            try await cluster.moveSlot(slot)
+            try await cluster.moveSlot(slot, to: owner)
+        }
+    }
+
     /// Moves the locks' slot to another primary, and pauses when half of its keys have moved.
-    func migrateSlot(pausingFor pause: Duration) async throws {
+    ///
+    /// - Returns: what gives a voter a shard of its own again.
+    func migrateSlot(pausingFor pause: Duration) async throws -> Heal {
         let migration = try await cluster.beginMoving(slot: slot)
         let keys = try await migration.remainingKeys()
         try await migration.move(Array(keys.prefix(keys.count / 2 + 1)))
         try? await Task.sleep(for: pause)
         try await migration.finish()
+        return { if !voters.isEmpty { try await cluster.moveSlot(slot, to: migration.source) } }
     }
 
     /// Restarts the primary without data at a new IP address, and waits until the other servers know that address.

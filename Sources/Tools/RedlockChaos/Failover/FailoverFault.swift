@@ -5,7 +5,7 @@ import RedlockHistory
 
 /// One way in which a node loses its primary or its data, or changes its primary.
 enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
-    case kill, partition, freeze, planned, failback, restart, migration, move, resync, flush
+    case kill, partition, freeze, planned, failback, restart, migration, move, resync, flush, lookalike, upgrade, reshard
     case staleAddress = "stale-address"
 
     /// How long replication is cut before a kill, so that the promoted replica lacks some locks.
@@ -21,11 +21,23 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
     func applies(to kind: FailoverPlan.Kind) -> Bool {
         switch self {
         // Behind a single address, clients do not see a move. Sentinels do not follow one, so it is a `kill` to them.
-        case .migration, .move: kind == .cluster
+        case .move: kind == .cluster
+        case .migration: kind.isCluster
+        case .reshard: kind == .voters
+        // The other voters keep the lock.
+        case .flush: kind != .voters
         case .resync: kind == .sentinel
         case .staleAddress: kind == .address
         default: true
         }
+    }
+
+    /// The longest time without a lock after a fault that `spares` the locks.
+    static let target = Duration.seconds(2)
+
+    /// Whether locks are to go on through this fault: no holder is to lose its lock, and the `target` applies.
+    func spares(_ kind: FailoverPlan.Kind) -> Bool {
+        [.planned, .upgrade, .reshard].contains(self) || (kind == .voters && [.kill, .freeze, .partition].contains(self))
     }
 
     /// The assumption whose violation excuses a second holder for a while, or nil if there must be none.
@@ -42,7 +54,10 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
         case .kill: "the primary is killed while its replica lags"
         case .partition: "the primary is cut off with some clients"
         case .freeze: "the primary is frozen until it has been replaced"
-        case .planned: "the primary and its replica change roles"
+        case .planned: "the primary and its replica change roles, and lose nothing"
+        case .lookalike: "they change roles while the replica lacks locks"
+        case .upgrade: "each primary hands its role over, and restarts"
+        case .reshard: "slots without locks move, so that all epochs change"
         case .failback: "the roles change, and change back at once"
         case .restart: "the primary restarts without data"
         case .migration: "the locks' hash slot moves to another primary"
@@ -71,6 +86,13 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
             try await node.replace(primary)
         case .planned:
             try await node.changeRoles()
+        case .lookalike:
+            try await Self.forceRolesWithLag(primary, in: node)
+        case .upgrade:
+            try await node.upgrade()
+        case .reshard:
+            guard let cluster = node as? ClusterNode else { throw ToolFailure("only a Cluster has hash slots") }
+            try await cluster.reshard()
         case .failback:
             try await node.changeRoles()
             try await node.settle()
@@ -80,7 +102,7 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
             try await primary.restart()
         case .migration:
             guard let cluster = node as? ClusterNode else { throw ToolFailure("only a Cluster has hash slots") }
-            try await cluster.migrateSlot(pausingFor: Self.migrationTime)
+            return Injection(summary, nodes: [0], undo: try await cluster.migrateSlot(pausingFor: Self.migrationTime))
         case .move:
             guard let cluster = node as? ClusterNode else { throw ToolFailure("only a Cluster follows a server to a new address") }
             return Injection(summary, nodes: [0], undo: try await cluster.move(primary))
@@ -95,6 +117,16 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
             return Injection(summary, nodes: [0], clients: stranded, undo: heal)
         }
         return Injection(summary, nodes: [0])
+    }
+
+    /// Keeps the replica from synchronizing, by a password that its primary does not have, and then changes the roles.
+    private static func forceRolesWithLag(_ primary: RedisServer, in node: some FailoverNode) async throws {
+        let replica = try await node.replica(of: primary)
+        try await replica.configure("masterauth", "wrong")
+        await replica.operate("CLIENT", "KILL", "TYPE", "master")
+        try? await Task.sleep(for: replicationLag)
+        try await node.forceRoles()
+        try await replica.configure("masterauth", "")
     }
 
     private static func killWithLag(_ primary: RedisServer, in node: some FailoverNode) async throws {

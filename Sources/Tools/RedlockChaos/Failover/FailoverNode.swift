@@ -2,6 +2,7 @@ import CommandOutput
 import FaultyLinks
 import Foundation
 import RedisServers
+import RedlockNode
 
 /// The real servers behind one node that fails over, with the steps from which each `FailoverFault` is composed.
 protocol FailoverNode: Sendable {
@@ -22,13 +23,41 @@ protocol FailoverNode: Sendable {
     /// former primary goes on accepting writes until the partition is healed.
     func partition(_ primary: RedisServer, with stranded: [Int]) async throws -> Heal
 
-    /// Makes a planned failover, as an operator would.
+    /// Makes a planned failover that loses nothing, as the runbook says.
     func changeRoles() async throws
+
+    /// Promotes the replica without waiting for it to catch up, and then makes the primary follow it.
+    func forceRoles() async throws
+
+    /// Restarts every primary once, after a planned failover.
+    func upgrade() async throws
+
+    /// The term marker of the node, or of each of its voters; nil where there is none.
+    func markers() async throws -> [TermMarker?]
 
     /// Waits until every former primary is a replica again, and in sync. All servers must be running.
     func settle() async throws
 
     func stop() async
+}
+
+extension FailoverNode {
+    func markers() async throws -> [TermMarker?] { [try await primary().marker(prefix: FailoverPlan.keyPrefix)] }
+
+    func upgrade() async throws { try await upgrade(try await primary(), after: changeRoles) }
+
+    /// Hands a primary's role over, and restarts that server once the clients have had their time to ask it.
+    func upgrade(_ former: RedisServer, after changeRoles: () async throws -> Void) async throws {
+        let earlierTerms = try await markers().map { $0?.term }
+        try await changeRoles()
+        try await settle()
+        _ = try await eventually(within: .seconds(3), every: .milliseconds(50)) {
+            try await zip(markers(), earlierTerms).contains { $0?.term != $1 && $0?.origin == .heir }
+        }
+        await former.killAndLoseData()
+        try await former.restart()
+        try await settle()
+    }
 }
 
 extension FailoverPlan {
@@ -37,11 +66,13 @@ extension FailoverPlan {
         let authority = usesTLS ? try await CertificateAuthority() : nil
         var options = RedisServer.Options(program: server)
         // A Cluster issues its own certificates.
-        if kind != .cluster { options.tls = try await authority?.certificate() }
+        if !kind.isCluster { options.tls = try await authority?.certificate() }
         switch kind {
         case .address: return try await AddressNode(options, clients: clients, delay: delay)
         case .sentinel: return try await SentinelNode(options, clients: clients)
-        case .cluster: return try await ClusterNode(RedisCluster.Options(servers: options, authority: authority), clients: clients)
+        case .cluster, .voters:
+            let cluster = RedisCluster.Options(servers: options, authority: authority)
+            return try await ClusterNode(cluster, clients: clients, hasVoters: kind == .voters)
         }
     }
 }
@@ -66,6 +97,8 @@ extension RedisServer {
         let reply = try await cli("CONFIG", "SET", parameter, value)
         if reply != "OK" { throw ToolFailure("CONFIG SET \(parameter) was answered with \(reply); this fault needs Redis 7 or Valkey") }
     }
+
+    func marker(prefix: String) async throws -> TermMarker? { TermMarker(try await cli("GET", TermMarker.key(prefix: prefix))) }
 
     /// Waits for this replica's promotion, and returns false if none comes within a minute.
     func becomesPrimary() async -> Bool {

@@ -9,6 +9,10 @@ struct FailoverPlan: Sendable {
     /// How clients find the node's current primary.
     enum Kind: String, CaseIterable, Encodable, ExpressibleByArgument {
         case address, sentinel, cluster
+        /// A Cluster with `voters=3`. Faults hit the first voter, unless they concern the whole Cluster.
+        case voters
+
+        var isCluster: Bool { self == .cluster || self == .voters }
     }
 
     /// The smallest `maxTTL`. A lookup is valid for a quarter of it, which must outlast a lookup on a busy machine.
@@ -24,6 +28,8 @@ struct FailoverPlan: Sendable {
     let delay: Duration
     /// Whether all connections to and between the node's servers and Sentinels are encrypted.
     var usesTLS = false
+    /// Whether a missed `FailoverFault.target` breaks a promise. That needs a machine that is otherwise idle.
+    var isStrict = false
     /// The program of all servers and Sentinels.
     var server = RedisServer.Options.defaultProgram
 
@@ -38,6 +44,7 @@ struct FailoverPlan: Sendable {
         var arguments = ""
         if kind == .address { arguments += " --delay \(delay.argument)" }
         if usesTLS { arguments += " --tls" }
+        if isStrict { arguments += " --strict" }
         if server != RedisServer.Options.defaultProgram { arguments += " --server \(server)" }
         return arguments
     }

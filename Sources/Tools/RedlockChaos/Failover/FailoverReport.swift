@@ -29,11 +29,14 @@ struct FailoverReport: Encodable {
 
     /// The lines of the text summary: the grants by kind, and a table of the pauses that these faults caused.
     func lines(_ faults: [FaultRecord]) -> [String] {
-        var table = Table("FAULT", .right("PAUSE"), "")
-        for fault in faults { table.add(fault.kind, fault.pause?.duration.latency ?? "–", fault.detail) }
+        var table = Table("FAULT", .right("PAUSE"), "NEW PRIMARY", "HOLDER", "")
+        for fault in faults {
+            let holder = fault.isLockKept.map { $0 ? "kept" : "lost" } ?? "–"
+            table.add(fault.kind, fault.pause?.duration.latency ?? "–", fault.succession ?? "–", holder, fault.detail)
+        }
         return [
             "\(exclusiveGrants) exclusive locks, \(sharedGrants) shared locks, \(permitGrants) permits",
-            "\(kind.rawValue) with maxTTL \(maxTTL) s and a delay of \(delay) s: a new primary must pause for \(requiredPause) s",
+            "\(kind.rawValue) with maxTTL \(maxTTL) s and a delay of \(delay) s: a new primary that is no heir pauses for \(requiredPause) s",
         ] + table.lines()
     }
 }

@@ -85,7 +85,7 @@ struct FailoverRun: Sendable {
             let end = ContinuousClock.now + plan.duration
             repeat {
                 for fault in failover.faults {
-                    guard await wait(timeBeforeFault), try await survive(fault) else { return false }
+                    guard await waitForEndOfPauses(), await wait(timeBeforeFault), try await survive(fault) else { return false }
                 }
             } while .now < end && plan.hasFaults
             return await settle()
@@ -102,6 +102,7 @@ struct FailoverRun: Sendable {
 
     /// Causes one fault, measures its pause and repairs it. Returns false if the run must end.
     private func survive(_ fault: FailoverFault) async throws -> Bool {
+        let holder = fault.spares(failover.kind) ? try await WatchedHolder(of: "kept", on: node, in: plan) : nil
         let start = BootClock.now()
         let number = log.begin(named: fault.rawValue, breaking: fault.breaks)
         defer { log.end(number) }
@@ -116,9 +117,38 @@ struct FailoverRun: Sendable {
         screen.say("\(fault.rawValue): locks are back after a pause of \(pause.duration.latency)")
         // Both sides of a partition work for a while, so that a second holder would be seen.
         guard await wait(Self.calmTime) else { return false }
+        let isLockKept = await holder?.end()
+        judge(fault, number, pause: pause, isLockKept: isLockKept, marker: try? await node.markers()[0])
         try await injection.undo()
         try await node.settle()
         return await waitForHoarderAndProber(after: "the repair of \(fault.rawValue)")
+    }
+
+    /// Records how the first node's term began after a fault, and judges that and the fault's target.
+    private func judge(_ fault: FailoverFault, _ number: Int, pause: Nanoseconds, isLockKept: Bool?, marker: TermMarker?) {
+        let isHeir = marker?.origin == .heir
+        // Resharding begins no term.
+        let succession = fault == .reshard ? nil : isHeir ? "heir" : marker?.obstacle?.name
+        log.noteOutcome(of: number, succession: succession, isLockKept: isLockKept)
+        if fault == .lookalike, isHeir { log.violate("no false heir", "a replica that lacked writes was taken for an heir") }
+        guard failover.isStrict, fault.spares(failover.kind) else { return }
+        if isLockKept == false { log.violate("locks go on", "a holder lost its lock in \(fault.rawValue)") }
+        if pause.duration > FailoverFault.target {
+            log.violate(
+                "locks go on", "\(fault.rawValue) stopped locks for \(pause.duration.latency), not for at most \(FailoverFault.target.text)"
+            )
+        }
+    }
+
+    /// Waits until no node pauses. With voters, locks come back before that, and the next fault would meet a voter that is out.
+    private func waitForEndOfPauses() async -> Bool {
+        let limit = (timing.pause + Self.recoveryTimeout).duration
+        let isOver = await eventually(within: limit, every: .milliseconds(200)) {
+            let markers = (try? await node.markers()) ?? [nil]
+            return mustEnd || markers.allSatisfy { $0?.hasOutlasted(pause: timing.pause) == true }
+        }
+        if !isOver { log.violate("locks come back", "a node was still paused after \(limit.text)") }
+        return isOver && !mustEnd
     }
 
     /// Lets every client take every lock once, and returns whether all have done so.

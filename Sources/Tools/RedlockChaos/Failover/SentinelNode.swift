@@ -44,8 +44,10 @@ struct SentinelNode: FailoverNode {
         }
     }
 
+    func changeRoles() async throws { try await group.handOver(to: replica(of: try await primary())) }
+
     /// Repeats the request, because a Sentinel refuses it during another failover, and abandons one that takes too long.
-    func changeRoles() async throws {
+    func forceRoles() async throws {
         let former = try await primary()
         let sentinel = group.sentinels[0]
         for _ in 0..<Self.failoverAttempts {
@@ -53,7 +55,7 @@ struct SentinelNode: FailoverNode {
             let hasChanged = try await eventually(within: Self.failoverAttemptTime, every: .milliseconds(50)) {
                 try await primary() !== former
             }
-            if hasChanged { return }
+            if hasChanged { return try await former.replicate(try await primary()) }
         }
         throw ToolFailure("SENTINEL FAILOVER did not replace the primary; the Sentinel's log ends with: \(sentinel.log.suffix(1_000))")
     }

@@ -73,6 +73,10 @@ import Synchronization
 
     func notePause(_ pause: Nanoseconds, of fault: Int) { content.withLock { $0.faults[fault].pause = pause } }
 
+    func noteOutcome(of fault: Int, succession: String?, isLockKept: Bool?) {
+        content.withLock { ($0.faults[fault].succession, $0.faults[fault].isLockKept) = (succession, isLockKept) }
+    }
+
     func end(_ fault: Int) {
         let now = BootClock.now()
         content.withLock { $0.faults[fault].until = now }
@@ -92,6 +96,10 @@ struct FaultRecord: Sendable {
     var clients: [Int] = []
     /// For a failover: the longest time in which the prober got no lock.
     var pause: Nanoseconds?
+    /// For a failover: `heir`, or the name of the `HeirObstacle`; nil if no client has tried a proof.
+    var succession: String?
+    /// For a fault that is to spare the locks: whether a `WatchedHolder` kept its lock.
+    var isLockKept: Bool?
 }
 
 extension History {

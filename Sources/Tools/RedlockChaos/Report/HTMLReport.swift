@@ -6,6 +6,7 @@ import RedlockHistory
 extension RunResult {
     var html: String {
         let closeUp = broken.first.map { "<h2>The first violation, enlarged</h2>\n<div>\(timeline(around: $0.evidence))</div>" }
+        let pauses = FailoverReport(self).map { "<h2>Time without a lock</h2>\n<div>\($0.chart(of: faults))</div>" }
         return """
             <!doctype html>
             <html lang="en">
@@ -18,6 +19,7 @@ extension RunResult {
             <h1>redlock-chaos: \(word.rawValue)</h1>
             <pre>\(Escaping.markup(summary))</pre>
             \(closeUp ?? "")
+            \(pauses ?? "")
             <h2>Timeline</h2>
             <p>Bars are leases, as long as their holders relied on them. Wide bands are faults. Numbered lines are violations.</p>
             <div>\(timeline())</div>

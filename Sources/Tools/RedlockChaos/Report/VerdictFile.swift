@@ -10,6 +10,9 @@ struct VerdictFile: Encodable {
         let breaks: String?
         /// For a failover: the longest time without a grant, in seconds.
         let pause: Double?
+        /// See `FaultRecord`.
+        let succession: String?
+        let lockKept: Bool?
     }
     struct Violation: Encodable {
         let checker, sentence: String
@@ -48,7 +51,7 @@ struct VerdictFile: Encodable {
         faults = run.faults.map {
             Fault(
                 nemesis: $0.kind, detail: $0.detail, from: run.seconds($0.from), until: $0.until.map(run.seconds),
-                breaks: $0.breaks?.rawValue, pause: $0.pause?.fractionalSeconds)
+                breaks: $0.breaks?.rawValue, pause: $0.pause?.fractionalSeconds, succession: $0.succession, lockKept: $0.isLockKept)
         }
         failover = FailoverReport(run)
         firstViolationSeenAfter = run.firstViolationAfter.map { Double($0.wholeMilliseconds) / 1_000 }
