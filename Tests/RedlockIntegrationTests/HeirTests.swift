@@ -107,8 +107,9 @@ import Testing
                 try await node.admit()
                 let lease = try await mine.acquire("held", ttl: Self.maxTTL)
                 try await theirs.withLock("free") {}
+                let former = try await cluster.owner(ofSlot: slot)
                 if isMigrating { try await cluster.beginMoving(slot: slot).move(["{redlock}held"]) }
-                let heir = try await cluster.failOver(slot: slot)
+                let heir = try await cluster.promoteReplica(of: former)
                 try await waitFor(isMigrating ? .candidate(.migration) : .heir, on: heir, prefix: node.prefix)
                 guard !isMigrating else { return }
                 try await theirs.withLock("free") {}

@@ -97,6 +97,12 @@ package final class RedisCluster: Sendable {
     /// Promotes the replica of a slot's owner, and returns it once all servers that answer name it as the owner.
     @discardableResult package func failOver(slot: Int, _ kind: Failover = .planned) async throws -> RedisServer {
         let former = try await owner(ofSlot: slot)
+        try await promoteReplica(of: former, kind)
+        return try await owner(ofSlot: slot, otherThan: former)
+    }
+
+    /// Promotes the replica of a primary, and returns it at once. A server that imports a slot never learns its new owner.
+    @discardableResult package func promoteReplica(of former: RedisServer, _ kind: Failover = .planned) async throws -> RedisServer {
         let replica = try await replica(of: former)
         // A replica abandons a failover after 5 s, and a request during an attempt would restart it.
         let retryInterval = Duration.seconds(6)
@@ -108,7 +114,7 @@ package final class RedisCluster: Sendable {
             nextRequest = .now + retryInterval
             return false
         }
-        return try await owner(ofSlot: slot, otherThan: former)
+        return replica
     }
 
     /// Waits until all servers agree on the roles, report that the Cluster is up, and replicate their primaries.
