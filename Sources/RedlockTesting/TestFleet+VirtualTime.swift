@@ -1,6 +1,13 @@
 import NIOCore
 public import Redlock
+import RedlockCore
 import VirtualTime
+
+#if canImport(FoundationEssentials)
+public import FoundationEssentials
+#else
+public import Foundation
+#endif
 
 extension TestFleet {
     /// Runs a test in virtual time, with a new fleet whose clock the test controls.
@@ -26,6 +33,8 @@ extension TestFleet {
     ///
     /// - Parameters:
     ///   - nodes: the number of nodes: 5 by default, and 32 at most.
+    ///   - start: what the wall clocks of nodes and clients show when the test begins, in the years 1971 to 2099. By default,
+    ///     2027-01-15 08:00 UTC.
     ///   - skipsIdleTime: what the clock does while all tasks wait. If true, it jumps to the next timer, so a wait for a lock costs almost no
     ///     real time. If false, it follows real time, which suits code that uses `Task.sleep` or other threads.
     ///   - seed: with 0, tasks run in the order in which they become ready. Any other seed shuffles the tasks that are ready, and the messages
@@ -35,20 +44,27 @@ extension TestFleet {
     /// - Returns: what `body` returns.
     /// - Throws: what `body` throws, or an error that says what the test waits for, that a task spins, or how the fleet was misused.
     @concurrent public static func inVirtualTime<Value: Sendable>(
-        nodes: Int = 5, skipsIdleTime: Bool = false, seed: Int = 0, waiting limit: Duration = .seconds(10),
+        nodes: Int = 5, startingAt start: Date? = nil, skipsIdleTime: Bool = false, seed: Int = 0, waiting limit: Duration = .seconds(10),
         _ body: @escaping @Sendable (TestFleet) async throws -> Value
     ) async throws -> Value {
-        try await VirtualThread.run(skipsIdleTime: skipsIdleTime, seed: UInt64(truncatingIfNeeded: seed), waiting: limit) {
+        let seconds = start?.timeIntervalSince1970 ?? defaultStart
+        guard InProcessNode.clockRange.contains(seconds) else { throw TestFleetError.clockOutOfRange("the date in startingAt:") }
+        let epoch = Nanoseconds.milliseconds(Int64((seconds * 1_000).rounded())).count
+        let seed = UInt64(truncatingIfNeeded: seed)
+        return try await VirtualThread.run(epoch: epoch, skipsIdleTime: skipsIdleTime, seed: seed, waiting: limit) {
             try await body(TestFleet(nodes: nodes))
         }
     }
+
+    /// The start date of a test that chooses none, in seconds since 1970.
+    private static let defaultStart = 1_800_000_000.0
 
     /// Advances virtual time by `span`, and returns when every timer and message that is due by then has been processed.
     ///
     /// Until the last two minutes of the span, clients check idle nodes once a minute instead of every two seconds. So a
     /// day of periodic jobs takes seconds.
     ///
-    /// Outside of ``inVirtualTime(nodes:skipsIdleTime:seed:waiting:_:)``, this call sleeps for `span` in real time.
+    /// Outside of ``inVirtualTime(nodes:startingAt:skipsIdleTime:seed:waiting:_:)``, this call sleeps for `span` in real time.
     public func advance(by span: Duration) async {
         if let thread {
             await thread.advance(by: span)
@@ -87,6 +103,14 @@ extension TestFleet {
         return .nanoseconds(thread.sleepers.now(at: thread.now))
     }
 
+    /// The true date and time, which the nodes' clocks show unless the test has stepped them.
+    ///
+    /// ``advance(by:)`` moves it, and ``fastForward(by:)`` does not. Outside of virtual time, it is this machine's time.
+    public var date: Date {
+        guard let thread else { return Date() }
+        return Date(timeIntervalSince1970: Duration.nanoseconds(thread.wallClock.nanoseconds) / .seconds(1))
+    }
+
     /// The clock that ``advance(by:)`` moves, to inject into code that sleeps. Outside of virtual time, a `ContinuousClock`.
     public var clock: any Clock<Duration> { thread.map { VirtualClock(thread: $0) } ?? ContinuousClock() }
 
@@ -95,16 +119,36 @@ extension TestFleet {
     ///
     /// The code that uses the client keeps running, so a test can act as a stale holder while another client has the lock.
     /// The client must have been created in virtual time; otherwise the test fails.
+    ///
+    /// A call of a frozen client cannot return. So that the test can end, the client resumes by itself if a call waits for it
+    /// while nothing advances the clock, sleeps on it or waits for a lock: after five virtual minutes with `skipsIdleTime`,
+    /// and otherwise after a tenth of `waiting`.
     public func pause(_ redlock: Redlock) async { await onClient(redlock) { $0.pause() } }
 
     /// Resumes a client that was frozen. The client immediately processes the timers and replies that it has missed.
     public func resume(_ redlock: Redlock) async { await onClient(redlock) { $0.resume() } }
 
+    /// Kills a client, as if its process had crashed: its connections break, and it releases and stores nothing any more.
+    ///
+    /// Its locks stay on the nodes until they expire, and a run of a periodic job is left without an outcome. Swift cannot
+    /// kill a task, so the client's bodies are cancelled, and its calls end as after a shutdown. To restart the process,
+    /// create a new client.
+    ///
+    /// The client must have been created in virtual time; otherwise the test fails.
+    public func kill(_ redlock: Redlock) async {
+        guard await onClient(redlock, { $0.kill() }) else { return }
+        await redlock.shutdown(grace: .zero)
+        await advance(by: .zero)
+    }
+
     /// Runs `body` for each of the client's event loops, with all pending events processed before and after.
-    private func onClient(_ redlock: Redlock, _ body: @escaping @Sendable (VirtualProcess) -> Void) async {
+    ///
+    /// - Returns: false if the client is not in virtual time, which fails the test.
+    @discardableResult
+    private func onClient(_ redlock: Redlock, _ body: @escaping @Sendable (VirtualProcess) -> Void) async -> Bool {
         guard let thread, redlock.eventLoops.allSatisfy({ $0 is VirtualLoop }) else {
-            await fail(TestFleetError(description: "only a client that was made in TestFleet.inVirtualTime can be paused"))
-            return
+            await fail(TestFleetError(description: "only a client that was made in TestFleet.inVirtualTime can be paused or killed"))
+            return false
         }
         await thread.advance(by: .zero)
         thread.run {
@@ -113,5 +157,6 @@ extension TestFleet {
             }
         }
         await thread.advance(by: .zero)
+        return true
     }
 }

@@ -1,4 +1,3 @@
-import Foundation
 import NIOCore
 import NIOPosix
 public import Redlock
@@ -7,12 +6,20 @@ import RedlockNode
 import RedlockNodeModel
 import VirtualTime
 
+#if canImport(Darwin)
+import Darwin
+#elseif canImport(Musl)
+import Musl
+#else
+import Glibc
+#endif
+
 /// A group of simulated Redis nodes inside the test's process, for testing services that use a `Redlock` client.
 ///
 /// The nodes speak the Redis protocol, so a test uses the real client and needs no `redis-server`. In real time, they
 /// listen on ports of 127.0.0.1. Each fleet has its own nodes, so tests can run in parallel.
 ///
-/// In ``inVirtualTime(nodes:skipsIdleTime:seed:waiting:_:)``, the test moves the clock:
+/// In ``inVirtualTime(nodes:startingAt:skipsIdleTime:seed:waiting:_:)``, the test moves the clock:
 ///
 /// ```swift
 /// try await TestFleet.inVirtualTime { fleet in
@@ -85,7 +92,8 @@ public final class TestFleet: Sendable {
         await onAllNodes { $0.take(resource, for: otherClient, milliseconds: ttl) }
     }
 
-    /// Force-releases a lock on all nodes, even if a client holds it. The longest-waiting client then gets the lock.
+    /// Force-releases a lock on all nodes, even if a client holds it, or ends its cooldown. The longest-waiting client then
+    /// gets the lock.
     public func free(_ resource: String) async {
         await onAllNodes { $0.free(resource) }
     }
@@ -179,8 +187,28 @@ public final class TestFleet: Sendable {
     /// Deletes all keys on a node, counted from 1, as `FLUSHALL` does.
     public func wipe(node number: Int) async { await on(number) { $0.wipe() } }
 
-    /// Sets the clock of a node, counted from 1, ahead of the true time. Connected clients take that for a clock step.
-    package func skewClock(node number: Int, by skew: Duration) async { await on(number) { $0.clockSkew = Nanoseconds(skew) } }
+    /// Steps the wall clock of a node, counted from 1: forward, or back if `step` is negative. Steps add up.
+    ///
+    /// As in Redis, the node's keys then expire that much earlier or later, and clients quarantine a node whose clock has
+    /// jumped far ahead. A step that takes the clock outside of the years 1971 to 2099 fails the test.
+    public func stepClock(node number: Int, by step: Duration) async {
+        guard let node = await node(number) else { return }
+        await stepClocks(of: [node], by: step)
+    }
+
+    /// Steps the wall clocks of all nodes as ``stepClock(node:by:)`` does. Periodic jobs follow these clocks.
+    public func stepClocks(by step: Duration) async { await stepClocks(of: nodes, by: step) }
+
+    private func stepClocks(of nodes: [InProcessNode], by step: Duration) async {
+        await settle()
+        for node in nodes {
+            guard await node.run({ $0.stepClock(by: Nanoseconds(step)) }) else {
+                await fail(.clockOutOfRange("a step of \(step)"))
+                return
+            }
+        }
+        await settle()
+    }
 
     /// Makes all nodes refuse scripts, as Redis does for a user without that ACL permission.
     package func refuseScripts() async { await onAllNodes { $0.server.allowsScripts = false } }
@@ -213,7 +241,8 @@ public final class TestFleet: Sendable {
             thread.fail(error)
             return
         }
-        try? FileHandle.standardError.write(contentsOf: Data("error: TestFleet ends all its nodes, because \(error)\n".utf8))
+        let line = "error: TestFleet ends all its nodes, because \(error)\n"
+        _ = write(STDERR_FILENO, line, line.utf8.count)
         await onAllNodes { $0.kill() }
     }
 

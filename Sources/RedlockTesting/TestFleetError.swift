@@ -6,14 +6,23 @@ struct TestFleetError: Error, CustomStringConvertible {
 
     static let unsupported = TestFleetError(description: "this Swift runtime has no hook for tasks, so there is no virtual time")
 
+    /// The error for a start date or a clock step that is out of `InProcessNode.clockRange`.
+    static func clockOutOfRange(_ cause: String) -> TestFleetError {
+        TestFleetError(description: "\(cause) would set a node's clock outside of the years 1971 to 2099")
+    }
+
     /// The error for a test that has exceeded its real-time limit. It lists the awaited locks and the faulty nodes.
-    static func timeout(after limit: Duration, clock: Duration, skipsIdleTime: Bool, nodes: [InProcessNode]) -> TestFleetError {
+    static func timeout(
+        after limit: Duration, clock: Duration, skipsIdleTime: Bool, nodes: [InProcessNode], hasPausedClient: Bool
+    ) -> TestFleetError {
+        let pausedClient = "A client is paused, so none of its calls can return: end that with resume(_:) or kill(_:). "
         let locks = Set(nodes.flatMap(\.waitedFor).map(\.name)).sorted().map { "\"\($0)\"" }
         let faultyNodes = nodes.filter { !$0.isUp || $0.isPaused }.map(\.url)
         let remedy = skipsIdleTime ? "Allow more with waiting:" : "Pass skipsIdleTime: true, let time pass with advance(by:)"
         return TestFleetError(
             description: """
                 the test still waits after \(Nanoseconds(limit)), and its clock shows \(Nanoseconds(clock).wholeMilliseconds) ms. \
+                \(hasPausedClient ? pausedClient : "")\
                 \(locks.isEmpty ? "No client waits for a lock" : "Clients wait for the lock \(locks.joined(separator: ", "))"). \
                 \(faultyNodes.isEmpty ? "" : "Killed or paused: \(faultyNodes.sorted().joined(separator: ", ")). ")\
                 \(remedy), or end a lock with free(_:). Task.sleep takes real time, so let your code sleep on fleet.clock.

@@ -1,5 +1,12 @@
 import DequeModule
-import Foundation
+
+#if canImport(Darwin)
+import Darwin
+#elseif canImport(Musl)
+import Musl
+#else
+import Glibc
+#endif
 
 /// A task executor that keeps a thread's tasks on that thread, and runs them in the order in which they become ready.
 ///

@@ -1,5 +1,12 @@
-import Foundation
 import Synchronization
+
+#if canImport(Darwin)
+import Darwin
+#elseif canImport(Musl)
+import Musl
+#else
+import Glibc
+#endif
 
 /// Intercepts jobs for the global executor through the Swift runtime's `swift_task_enqueueGlobal_hook`.
 ///

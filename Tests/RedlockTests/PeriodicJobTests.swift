@@ -111,8 +111,8 @@ import MetricsTestKit
 
     @Test func `an hourly job runs once in each hour of a day, on three machines with restarts and skewed clocks`() async throws {
         try await inEachOrder(seeds: 1..<2) { fleet in
-            await fleet.skewClock(node: 1, by: .milliseconds(-700))
-            await fleet.skewClock(node: 3, by: .milliseconds(900))
+            await fleet.stepClock(node: 1, by: .milliseconds(-700))
+            await fleet.stepClock(node: 3, by: .milliseconds(900))
             let skews: [Duration] = [.seconds(-1_200), .zero, .seconds(35)]
             let deployment = Deployment(fleet, period: .seconds(3600)) { run in
                 try await fleet.clock.sleep(for: .seconds(20))

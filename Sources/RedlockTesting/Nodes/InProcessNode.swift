@@ -10,13 +10,16 @@ import VirtualTime
 final class InProcessNode: @unchecked Sendable {
     /// The uptime with which a node starts: 30 days, so that no client quarantines it.
     private static let initialUptime = Nanoseconds.seconds(30 * 24 * 3600)
+    /// The readings to which a test may set a clock, in seconds since 1970: the years 1971 to 2099. They leave room for a
+    /// node's uptime before, and for all of virtual time after.
+    static let clockRange: Range<Double> = 31_536_000..<4_102_444_800
 
     private(set) var url: String
     let eventLoop: any EventLoop
     /// Reads the true wall-clock time.
     private let trueTime: @Sendable () -> Instant
     /// How far the node's clock is ahead of the true time.
-    var clockSkew = Nanoseconds.zero
+    private var clockSkew = Nanoseconds.zero
     /// The listening socket. Nil in virtual time, where there are no sockets.
     private var listener: (any Channel)?
     private var port = 0
@@ -46,6 +49,14 @@ final class InProcessNode: @unchecked Sendable {
 
     /// Reads the node's clock, which is a wall clock as in Redis.
     private func clock() -> Instant { trueTime() + clockSkew }
+
+    /// Steps the node's clock. Returns false, and does nothing, if that would take it out of `clockRange`.
+    func stepClock(by step: Nanoseconds) -> Bool {
+        let seconds = (Double(clock().nanoseconds) + Double(step.count)) / 1e9
+        guard Self.clockRange.contains(seconds) else { return false }
+        clockSkew = clockSkew + step
+        return true
+    }
 
     /// Listens on a port of 127.0.0.1. The first call picks a free port, and restarts reuse it.
     func listen() async throws {
@@ -122,7 +133,10 @@ final class InProcessNode: @unchecked Sendable {
 
     /// Releases the key for all of its holders, which hands it over to the head of its wait queue or deletes it.
     private func free(_ key: LockKey) {
-        let isShared = server.node.entry(.lock(key), at: clock())?.value == .shared
+        let entry = server.node.entry(.lock(key), at: clock())
+        // A release passes over a cooldown, so the key first goes back to its last holder.
+        if case .cooldown(let lastHolder, _)? = entry?.value { apply(.set(.lock(key), .token(lastHolder), ttl: nil)) }
+        let isShared = entry?.value == .shared
         for holder in server.node.holders(of: key, at: clock()) {
             apply(isShared ? .releaseShared(key, token: holder, member: nil) : .release(key, token: holder, member: nil))
         }

@@ -10,8 +10,12 @@ extension VirtualThread: NodeTransport {
         _ connection: NodeConnection, to endpoint: NodeEndpoint, tls: NIOSSLContext?, within timeout: Nanoseconds,
         on eventLoop: any EventLoop
     ) {
-        guard let client = (eventLoop as? VirtualLoop)?.timers else { return }
+        guard let client = (eventLoop as? VirtualLoop)?.timers as? VirtualProcess else { return }
         client.plan(in: 0) {
+            guard !client.isKilled else {
+                connection.couldNotConnect(NodeFault(.notConnected, "is out of reach, because the test has killed this client"))
+                return
+            }
             guard let (node, loop) = self.nodes["\(endpoint)"] else {
                 connection.couldNotConnect(
                     NodeFault(.notConnected, "is not a node of a TestFleet in this test, and can't be reached in virtual time"))
@@ -28,9 +32,9 @@ extension VirtualThread: NodeTransport {
 }
 
 /// An in-memory connection between a client and a node. Bytes arrive in order, and take no virtual time.
-private final class VirtualWire: NodeWire, ReplyTransport {
+final class VirtualWire: NodeWire, ReplyTransport {
     private let client: NodeConnection
-    private let clientSide: any VirtualTimers
+    private let clientSide: VirtualProcess
     private let node: InProcessNode
     private let nodeSide: any VirtualTimers
     private var connection: ServerConnection?
@@ -42,7 +46,7 @@ private final class VirtualWire: NodeWire, ReplyTransport {
     private let toClient = Shuffler.Link()
 
     init(
-        from client: NodeConnection, at clientSide: any VirtualTimers, to node: InProcessNode, on eventLoop: VirtualLoop,
+        from client: NodeConnection, at clientSide: VirtualProcess, to node: InProcessNode, on eventLoop: VirtualLoop,
         shuffler: Shuffler?
     ) {
         self.client = client
@@ -51,6 +55,7 @@ private final class VirtualWire: NodeWire, ReplyTransport {
         self.shuffler = shuffler
         nodeSide = eventLoop.timers
         connection = ServerConnection(to: node, over: self)
+        clientSide.opened(self)
     }
 
     var isWritable: Bool { true }
@@ -72,6 +77,7 @@ private final class VirtualWire: NodeWire, ReplyTransport {
     func close() {
         guard isOpen else { return }
         isOpen = false
+        clientSide.closed(self)
         deliver(over: toClient, to: clientSide) { self.client.closed() }
         deliver(over: toNode, to: nodeSide) {
             if let connection = self.connection { self.node.closed(connection) }

@@ -1,14 +1,20 @@
 import VirtualTime
 
-/// The timers of one virtual event loop, which runs a node or a client's quorum coordinator. A test can freeze it.
+/// The timers of one virtual event loop, which runs a node or a client's quorum coordinator. A test can freeze or
+/// kill a client's.
 final class VirtualProcess: VirtualTimers {
     /// The reading of every monotonic clock when the test begins, in nanoseconds.
     static let origin: Int64 = 1_000_000_000_000
 
     private let thread: VirtualThread
-    private var isPaused = false
+    private(set) var isPaused = false
+    private(set) var isKilled = false
+    /// Whether a task has called this event loop since it was frozen, and so may be waiting for it.
+    private(set) var isAwaited = false
     /// The timers and message deliveries that became due while the test had frozen this event loop, in order.
     private var deferred: [() -> Void] = []
+    /// The open connections of a client, oldest first.
+    private var wires: [VirtualWire] = []
 
     init(on thread: VirtualThread) { self.thread = thread }
 
@@ -18,7 +24,11 @@ final class VirtualProcess: VirtualTimers {
     func plan(in wait: Int64, _ body: @escaping () -> Void) { scheduleTimer(at: timerClock + wait, body) }
 
     func scheduleTimer(at deadline: Int64, _ body: @escaping () -> Void) {
-        thread.run { self.thread.schedule(at: max(deadline - Self.origin, self.thread.now)) { self.runOrDefer(body) } }
+        let isCalledByTask = withUnsafeCurrentTask { $0 != nil }
+        thread.run {
+            if isCalledByTask, self.isPaused { self.isAwaited = true }
+            self.thread.schedule(at: max(deadline - Self.origin, self.thread.now)) { self.runOrDefer(body) }
+        }
     }
 
     private func runOrDefer(_ body: @escaping () -> Void) {
@@ -29,10 +39,27 @@ final class VirtualProcess: VirtualTimers {
         }
     }
 
-    func pause() { isPaused = true }
+    func opened(_ wire: VirtualWire) { wires.append(wire) }
+
+    func closed(_ wire: VirtualWire) { wires.removeAll { $0 === wire } }
+
+    /// Cuts a client off from all nodes for good. Its event loop runs on, so that its calls can end.
+    func kill() {
+        isKilled = true
+        for wire in wires { wire.close() }
+        resume()
+    }
+
+    func pause() {
+        guard !isKilled, !isPaused else { return }
+        isPaused = true
+        thread.pausedClients.add(self, on: thread)
+    }
 
     func resume() {
         isPaused = false
+        isAwaited = false
+        thread.pausedClients.remove(self)
         for body in deferred { plan(in: 0, body) }
         deferred = []
     }

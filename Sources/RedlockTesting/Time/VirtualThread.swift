@@ -22,12 +22,15 @@ final class VirtualThread: @unchecked Sendable {
 
     /// The real instant at which the test began, and the origin of `TestFleet.clock`.
     let start = ContinuousClock.now
+    /// The reading of all wall clocks when the test begins, in nanoseconds since 1970.
+    private let epoch: Int64
     /// The storage of `now`, which is atomic because other threads may read it.
     private let clock = Atomic<Int64>(0)
     private let submissions = SubmissionQueue()
     private let tasks: CapturedTasks
     private var events = EventQueue()
     let sleepers = Sleepers()
+    let pausedClients: PausedClients
     /// The nodes of all fleets in this test with their event loops, by URL.
     var nodes: [String: (node: InProcessNode, loop: VirtualLoop)] = [:]
     /// The seeded source of the clients' entropy. Any thread may draw from it.
@@ -64,12 +67,16 @@ final class VirtualThread: @unchecked Sendable {
     private static let drainTime = Duration.seconds(60)
     /// How many jobs and events may run after the test, in case some task never ends.
     private static let maxDrainSteps = 100_000
+    /// The `patience` of `PausedClients` if idle time is skipped: longer than a lease takes to expire or a failover pauses.
+    private static let patienceWhileSkipping = Duration.seconds(300)
     private var failure: TestFleetError?
     private var isOver = false
 
-    private init(skipsIdleTime: Bool, seed: UInt64, limit: Duration) {
+    private init(epoch: Int64, skipsIdleTime: Bool, seed: UInt64, limit: Duration) {
+        self.epoch = epoch
         self.skipsIdleTime = skipsIdleTime
         self.limit = limit
+        pausedClients = PausedClients(patience: skipsIdleTime ? Self.patienceWhileSkipping : limit / 10)
         tasks = CapturedTasks(submitToThread: submissions.add)
         random = Mutex(Jitter(seed: seed &+ 1))
         shuffler = seed == 0 ? nil : Shuffler(seed: ~seed)
@@ -79,10 +86,10 @@ final class VirtualThread: @unchecked Sendable {
 
     /// Runs a test on a thread of its own. `TestFleet.inVirtualTime` explains the parameters.
     static func run<Value: Sendable>(
-        skipsIdleTime: Bool, seed: UInt64, waiting limit: Duration, _ body: @escaping @Sendable () async throws -> Value
+        epoch: Int64, skipsIdleTime: Bool, seed: UInt64, waiting limit: Duration, _ body: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {
         guard CapturedTasks.isSupported else { throw TestFleetError.unsupported }
-        let thread = VirtualThread(skipsIdleTime: skipsIdleTime, seed: seed, limit: limit)
+        let thread = VirtualThread(epoch: epoch, skipsIdleTime: skipsIdleTime, seed: seed, limit: limit)
         let environment = thread.environment
         let test = Task(executorPreference: thread.tasks) {
             defer { thread.isOver = true }
@@ -141,7 +148,10 @@ final class VirtualThread: @unchecked Sendable {
     /// longer than its limit.
     private func enforce(_ budget: WaitBudget) {
         if budget.isSpent {
-            fail(.timeout(after: limit, clock: .nanoseconds(now), skipsIdleTime: skipsIdleTime, nodes: nodes.values.map(\.node)))
+            fail(
+                .timeout(
+                    after: limit, clock: .nanoseconds(now), skipsIdleTime: skipsIdleTime, nodes: nodes.values.map(\.node),
+                    hasPausedClient: !pausedClients.isEmpty))
         } else if budget.isSpinning {
             fail(.busyLoop(for: limit, clock: .nanoseconds(now)))
         }
@@ -154,7 +164,9 @@ final class VirtualThread: @unchecked Sendable {
         guard !isOver else { return }
         let allTasksWait = tasks.readyCount == 0
         let before = now
+        let wasClockControlled = isClockControlled
         runNextEvent(&budget)
+        if wasClockControlled { pausedClients.recordActivity(at: now) }
         let isClockAwaited = !pendingAdvances.isEmpty || !sleepers.isEmpty
         if allTasksWait, now > before || !isClockAwaited { budget.recordProgress() }
     }
@@ -236,6 +248,7 @@ final class VirtualThread: @unchecked Sendable {
     /// Keeps running tasks and timers briefly after the test has ended, so that clients that were not shut down
     /// release their locks. Then discards the remaining timers, sleeping tasks and nodes.
     private func drain() {
+        pausedClients.removeAll()
         let end = now + Self.nanoseconds(Self.drainTime)
         for _ in 0..<Self.maxDrainSteps {
             watchdog.beat()
@@ -257,6 +270,12 @@ final class VirtualThread: @unchecked Sendable {
         get { clock.load(ordering: .relaxed) }
         set { clock.store(newValue, ordering: .relaxed) }
     }
+
+    /// Whether the test is advancing the clock, sleeping on it, or has stopped it.
+    var isClockControlled: Bool { !pendingAdvances.isEmpty || !sleepers.isEmpty || clockStops > 0 }
+
+    /// The virtual time at which the last pending call of `advance(by:)` returns; `now` if there is none.
+    var endOfAdvances: Int64 { pendingAdvances.map(\.until).max() ?? now }
 
     /// The longest span of virtual time, about three years in nanoseconds. Longer spans are clamped so that no sum overflows.
     static let longestSpan: Int64 = 100_000_000_000_000_000
@@ -331,11 +350,8 @@ final class VirtualThread: @unchecked Sendable {
         }
     }
 
-    /// The reading of all wall clocks when the test begins: a moment in 2027, in nanoseconds since 1970.
-    private static let epoch: Int64 = 1_800_000_000_000_000_000
-
     /// The virtual wall-clock time of clients and nodes.
-    var wallClock: Instant { Instant(nanoseconds: Self.epoch + now) }
+    var wallClock: Instant { Instant(nanoseconds: epoch + now) }
 
     /// Replaces the clocks, entropy, transport, event loops and executor of clients that the test creates.
     private var environment: ClientEnvironment {

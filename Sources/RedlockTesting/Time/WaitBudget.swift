@@ -1,5 +1,12 @@
-import Foundation
 import NIOCore
+
+#if canImport(Darwin)
+import Darwin
+#elseif canImport(Musl)
+import Musl
+#else
+import Glibc
+#endif
 
 /// Decides when a test in virtual time has waited too long, or has kept the CPU busy too long without the clock
 /// moving.
