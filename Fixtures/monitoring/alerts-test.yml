@@ -1,4 +1,4 @@
-# What the alerts about nodes see: promtool test rules alerts-test.yml
+# What the alerts about nodes and periodic jobs see: promtool test rules alerts-test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -61,3 +61,32 @@ tests:
     alert_rule_test:
       - {eval_time: 8m, alertname: RedlockNoQuorum}
       - {eval_time: 8m, alertname: RedlockNoSpareNode}
+
+  - name: a nightly job is dead beside a living five-minute job and a retired one
+    interval: 1m
+    input_series:
+      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", name="nightly"}', values: '0+0x1900'}
+      - {series: 'redlock_job_period_seconds{job="shop", instance="a", name="nightly"}', values: '86400+0x1900'}
+      - {series: 'redlock_job_overdue{job="shop", instance="a", name="nightly", cause="cooldown"}', values: '0+0x1445 1+0x454'}
+      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", name="sweep"}', values: '0+60x1900'}
+      - {series: 'redlock_job_period_seconds{job="shop", instance="a", name="sweep"}', values: '300+0x1900'}
+      - {series: 'redlock_job_overdue{job="shop", instance="a", name="sweep", cause="cooldown"}', values: '0+0x1900'}
+      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", name="retired"}', values: '0+0x1900'}
+      - {series: 'redlock_job_period_seconds{job="shop", instance="a", name="retired"}', values: '0+0x1900'}
+    alert_rule_test:
+      - {eval_time: 24h, alertname: RedlockJobOverdue}
+      - {eval_time: 29h, alertname: RedlockJobStale}
+      - eval_time: 25h
+        alertname: RedlockJobOverdue
+        exp_alerts:
+          - exp_labels: {job: shop, name: nightly, cause: cooldown, severity: ticket}
+            exp_annotations:
+              summary: the periodic job nightly of shop is overdue (cooldown)
+              description: Run `redlock jobs`. The log says what is in the way.
+      - eval_time: 31h
+        alertname: RedlockJobStale
+        exp_alerts:
+          - exp_labels: {job: shop, name: nightly, severity: ticket}
+            exp_annotations:
+              summary: the periodic job nightly of shop has not succeeded for more than a period
+              description: Run `redlock jobs`. The log has the errors of its failed runs.

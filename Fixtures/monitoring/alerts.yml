@@ -92,3 +92,23 @@ groups:
         annotations:
           summary: "a periodic job of {{ $labels.job }} had a period without a completed run"
           description: The log names the job, and has the errors of its failed runs.
+
+      - alert: RedlockJobOverdue
+        expr: max by (job, name, cause) (redlock_job_overdue) > 0
+        for: 2m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the periodic job {{ $labels.name }} of {{ $labels.job }} is overdue ({{ $labels.cause }})"
+          description: Run `redlock jobs`. The log says what is in the way.
+
+      - alert: RedlockJobStale
+        # Whatever the cause, and also if the call of `every` has ended. The period of a retired job is 0.
+        expr: >-
+          time() - max by (job, name) (redlock_job_last_success_timestamp_seconds)
+          > 1.25 * (max by (job, name) (redlock_job_period_seconds) > 0) + 300
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the periodic job {{ $labels.name }} of {{ $labels.job }} has not succeeded for more than a period"
+          description: Run `redlock jobs`. The log has the errors of its failed runs.

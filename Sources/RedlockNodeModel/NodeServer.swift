@@ -48,9 +48,11 @@ package struct NodeServer {
     ) -> [UInt8] {
         if let reply = sentinel?.reply(to: arguments) ?? cluster?.reply(to: arguments) { return reply.encoded }
         let name = String(decoding: arguments.first ?? [], as: UTF8.self).uppercased()
-        switch name {
-        case "SCRIPT" where !allowsScripts, "EVAL" where !allowsScripts, "EVALSHA" where !allowsScripts:
+        if !allowsScripts, ["SCRIPT", "EVAL", "EVALSHA"].contains(name) {
             return Self.error("NOPERM this user has no permissions to run the '\(name.lowercased())' command")
+        }
+        if let reply = replyToReplacement(name, Words(arguments[...]), at: now) { return reply }
+        switch name {
         case "AUTH", "SELECT", "CLIENT": return Self.status("OK")
         case "PING": return Self.status("PONG")
         case "CLUSTER": return Self.error("ERR This instance has cluster support disabled")

@@ -89,6 +89,7 @@ struct MetricsTests {
         let node = try NodeEndpoint("redis://other?failover=1s")
         let events: [MetricsReport.Event] = [
             .raised, .failedOver(NodeID(0)), .jobEnded(isCompleted: true, after: .seconds(1)), .jobMissed(periods: 1),
+            .jobLevels(name: "report", JobLevels(lastSuccessMs: 1)),
             .failoverEnded(NodeID(0), .heir), .failoverEnded(NodeID(0), .pause(.lostWrites)),
         ]
         withMetricsFactory(metrics) { MetricsRecorder(nodes: [node]) }?.record(

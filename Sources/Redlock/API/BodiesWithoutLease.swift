@@ -114,6 +114,19 @@ extension Redlock {
     ) async throws(RedlockError) {
         try await every(period, name, offset: offset, ttl: ttl, options: options) { _ in try await body(()) }
     }
+
+    /// Runs a `body` without parameters once in each period, within limits on how late and how often it is tried.
+    ///
+    /// The parameters, errors and guarantees are those of
+    /// ``every(_:_:offset:limits:ttl:options:_:)-(_,_,_,_,_,_,(Redlock.JobRun)->Void)``.
+    @_disfavoredOverload
+    public func every(
+        _ period: Duration, _ name: String, offset: Duration = .zero, limits: JobLimits, ttl: Duration? = nil,
+        options: LeaseOptions = .extending,
+        @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (()) async throws -> Void
+    ) async throws(RedlockError) {
+        try await every(period, name, offset: offset, limits: limits, ttl: ttl, options: options) { _ in try await body(()) }
+    }
 }
 
 extension RedlockSemaphore {

@@ -1,49 +1,123 @@
-/// What the nodes remember of a periodic job: its latest attempt to run.
+/// What the nodes remember of a periodic job: its latest attempt to run, and what an operator has decided.
 ///
-/// The stored form is `redlock.job PERIOD_START_MS ATTEMPT STATE RETRY_AT_MS`. Further fields are ignored, so that a
-/// later version can add some. All times are milliseconds since 1970 by the nodes' clocks.
-struct JobRecord: Hashable, Sendable {
+/// Records are never overwritten blindly. They are *merged*, and the result contains the knowledge of each, so a late
+/// or repeated write does no harm. `JobRecord+Text.swift` has the stored form.
+///
+/// All times are milliseconds since 1970 by the nodes' clocks. A nil means unknown, as in a record with only five fields.
+package struct JobRecord: Hashable, Sendable {
     /// How far an attempt to run a job has got.
-    enum State: String {
+    package enum State: String, Sendable {
         /// The attempt is under way, or its process has died.
         case started
         case failed
         case completed
     }
 
-    /// The start of the period to which the attempt belongs.
-    var periodStartMs: Int64
-    /// The number of the attempt within its period, from 1.
-    var attempt: Int
-    var state: State
+    /// The start of the attempt's period, by which records are ordered. An operator's change moves it later, but not `period`.
+    package var periodStartMs: Int64
+    /// The number of the attempt within its period, from 1. With 0, the period has had none, and `state` is `failed`.
+    package var attempt: Int
+    package var state: State
     /// The earliest time for another attempt in the same period.
-    var retryAtMs: Int64
+    package var retryAtMs: Int64
 
-    private static let tag = "redlock.job"
-    /// The range of a valid time or count, which keeps all arithmetic on them far from overflow.
-    private static let validNumbers: ClosedRange<Int64> = -1_000_000_000_000_000...1_000_000_000_000_000
+    /// The attempt's period, by the schedule of the process that made it. Empty if the job only waits for the next one.
+    package var period: JobPeriod?
+    /// When the job is due next, for readers that do not know the schedule. Of several schedules, the latest counts.
+    package var dueAtMs: Int64?
+    package var beganAtMs: Int64?
+    package var endedAtMs: Int64?
+    /// When a run last completed, in any period.
+    package var lastSuccessMs: Int64?
+    /// The name of the process that made the attempt. Anyone can write anything here, so escape it before showing it.
+    package var holder: String?
+    /// What `JobRun.missedPeriods` is for all attempts of the period.
+    package var missedPeriods = 0
+    /// Whether an operator has asked for the period's attempts.
+    package var isRequested = false
+    /// Rises with each `JobChange`.
+    package var revision: Int64 = 0
+    package var isRetired = false
 
-    /// The stored form.
-    var text: String { "\(Self.tag) \(periodStartMs) \(attempt) \(state.rawValue) \(retryAtMs)" }
-}
+    /// What the name of a job's record has between the client's `keyPrefix` and the job's name.
+    package static let namePrefix = "redlock.job:"
+    /// How far a time may be ahead of the nodes' time, because their clocks differ.
+    private static let usualSkewMs: Int64 = 10_000
 
-extension JobRecord {
-    /// Parses the stored form. Returns nil for any other text.
-    init?(text: String) {
-        let fields = text.split(separator: " ")
-        guard fields.count >= 5, fields[0] == Self.tag, let state = State(rawValue: String(fields[3])) else { return nil }
-        let numbers = [fields[1], fields[2], fields[4]].compactMap { Int64($0) }.filter(Self.validNumbers.contains)
-        guard numbers.count == 3 else { return nil }
-        self.init(periodStartMs: numbers[0], attempt: Int(clamping: numbers[1]), state: state, retryAtMs: numbers[2])
+    package init(periodStartMs: Int64, attempt: Int, state: State, retryAtMs: Int64) {
+        self.periodStartMs = periodStartMs
+        self.attempt = attempt
+        self.state = state
+        self.retryAtMs = retryAtMs
+    }
+
+    /// The record of a job that does not run before its next period begins.
+    init(idleSince timeMs: Int64) {
+        self.init(periodStartMs: timeMs, attempt: 0, state: .failed, retryAtMs: Self.validNumbers.upperBound)
+        period = JobPeriod(startMs: timeMs, endMs: timeMs)
+    }
+
+    /// How the latest attempt has ended, or `started`; nil if none is known.
+    package var lastOutcome: State? {
+        if attempt > 0 { return state }
+        guard let endedAtMs else { return beganAtMs == nil ? nil : .started }
+        return endedAtMs == lastSuccessMs ? .completed : .failed
+    }
+
+    /// Whether the latest attempt has failed, and its period gets no other.
+    package var isGivenUp: Bool {
+        guard attempt > 0, state == .failed, let period, let dueAtMs else { return false }
+        return dueAtMs >= period.endMs
+    }
+
+    /// Whether an operator has asked for a run that has not begun.
+    var awaitsRequestedRun: Bool { isRequested && attempt == 0 }
+
+    /// Whether the record was written by a clock that was ahead of `timeMs`.
+    func isFromTheFuture(at timeMs: Int64) -> Bool { Self.isFuture(periodStartMs, at: timeMs) }
+
+    static func isFuture(_ storedMs: Int64, at timeMs: Int64) -> Bool { storedMs > timeMs + usualSkewMs }
+
+    /// Whether both records describe the same attempt in the same state.
+    func isSameAttempt(as other: JobRecord?) -> Bool {
+        guard let other else { return false }
+        return progress == other.progress && beganAtMs == other.beganAtMs && holder == other.holder
     }
 }
 
-extension JobRecord: Comparable {
-    /// Orders records by progress, so that the largest of the nodes' records is the current one. Within a period, a
-    /// completion outranks every other attempt.
-    static func < (a: JobRecord, b: JobRecord) -> Bool { a.progress < b.progress }
+// MARK: - Merging
 
+extension JobRecord {
+    /// The current record, given those that nodes and processes have. Their order does not matter.
+    ///
+    /// The attempt that has got furthest wins, and the highest revision says whether the job is retired. A revision outranks
+    /// progress only over a record from the future, which is how a repair holds. Otherwise, an operator's change that surfaces
+    /// late would undo the runs since.
+    package static func merged(_ records: [JobRecord], at timeMs: Int64) -> JobRecord? {
+        guard let revision = records.map(\.revision).max() else { return nil }
+        let credible = records.filter { $0.revision == revision || !$0.isFromTheFuture(at: timeMs) }.sorted(by: isBehind)
+        guard var result = credible.last else { return nil }
+        result.revision = revision
+        result.isRetired = credible.contains { $0.revision == revision && $0.isRetired }
+        result.lastSuccessMs = credible.compactMap(\.lastSuccessMs).filter { !isFuture($0, at: timeMs) }.max() ?? result.lastSuccessMs
+
+        // A record with five fields lacks what others know of its period.
+        let ofSamePeriod = credible.filter { $0.periodStartMs == result.periodStartMs }
+        result.period = ofSamePeriod.compactMap(\.period).last
+        result.isRequested = ofSamePeriod.contains(where: \.isRequested)
+        result.missedPeriods = ofSamePeriod.map(\.missedPeriods).max() ?? 0
+        result.dueAtMs = ofSamePeriod.filter { $0.progress == result.progress }.compactMap(\.dueAtMs).max()
+        return result
+    }
+
+    /// Within a period, a completion outranks every other attempt. All versions that share a job must agree on this order.
     private var progress: (Int64, Int, Int, Int, Int64) {
         (periodStartMs, state == .completed ? 1 : 0, attempt, state == .failed ? 1 : 0, retryAtMs)
+    }
+
+    /// A total order, so that all processes arrive at the same record.
+    private static func isBehind(_ a: JobRecord, _ b: JobRecord) -> Bool {
+        guard a.progress == b.progress else { return a.progress < b.progress }
+        return a != b && (a.beganAtMs ?? .min, a.text) < (b.beganAtMs ?? .min, b.text)
     }
 }

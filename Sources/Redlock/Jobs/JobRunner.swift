@@ -1,7 +1,5 @@
-import Logging
 import RedlockCore
 import RedlockNode
-import Synchronization
 
 /// One process's part in a periodic job: the loop of a call of `every`.
 ///
@@ -11,23 +9,30 @@ import Synchronization
 /// outcome before it releases the lock. The others keep checking until the record says `completed`, so one of them
 /// takes over if the body fails or its process dies.
 ///
-/// Each process also remembers the latest record that it has seen, and restores it to nodes that have lost it.
+/// A process that knows of a completion must get the chance to store it before another one acts. If the nodes have lost
+/// it, their quarantine or pause is that chance. If they never got it, the record says `started`, and the *grace* is: the
+/// time for which a process, with a quorum throughout, waits before it repeats an attempt that has left no result.
 struct JobRunner {
     typealias Body = @Sendable (Redlock.JobRun) async throws -> Void
 
-    /// The longest sleep between two reads of the record. It bounds the effect of this machine's clock on the start of
-    /// a run, and the time for which a node lacks a record that it has lost.
-    private static let longestSleep = Nanoseconds.seconds(60)
     /// The longest time between two tries while too few nodes answer.
     private static let longestOutageRetry = Nanoseconds.seconds(1)
 
-    private let redlock: Redlock
+    let redlock: Redlock
+    let schedule: JobSchedule
+    let reporter: JobReporter
+    let body: Body
+    var store: JobStore
     private let request: LockRequest
-    private let schedule: JobSchedule
-    private let store: JobStore
-    private let body: Body
-    /// The most advanced record that this process has read or written, or has failed to write.
-    private var latest: JobRecord?
+    private let holder: String
+
+    /// The attempt without a result that this process is about to repeat, and how much of the grace is left.
+    private var grace: (attempt: JobRecord, remaining: Nanoseconds)?
+    /// An attempt that this process may have stored, but has not run, and the record before it. It uses up no attempt.
+    private var unusedClaim: (attempt: JobRecord, previous: JobRecord?)?
+    /// Until when this process leaves a retry to the others, because the cause of its failure may be on this machine.
+    private var yieldsUntil = Instant.distantPast
+    private var lateness = JobLateness()
     private var outageWarning = OutageWarning()
 
     init(_ request: LockRequest, _ schedule: JobSchedule, in redlock: Redlock, body: @escaping Body) {
@@ -35,12 +40,27 @@ struct JobRunner {
         self.request = request
         self.schedule = schedule
         self.body = body
-        store = JobStore(of: request, in: redlock)
+        holder = (redlock.configuration.settings.holderName ?? .process()).text
+        store = JobStore(of: request, in: redlock) { schedule.isPlausible($0, at: $1) }
+        reporter = JobReporter(of: request, schedule, in: redlock)
     }
 
-    private var pollInterval: Nanoseconds { .milliseconds(schedule.pollIntervalMs) }
-    private var outageRetry: Nanoseconds { min(pollInterval, Self.longestOutageRetry) }
-    private var mustStop: Bool { Task.isCancelled || GracefulShutdown.hasBegun }
+    var mustStop: Bool { Task.isCancelled || GracefulShutdown.hasBegun }
+
+    // MARK: Times
+
+    var outageRetry: Nanoseconds { min(pollInterval, Self.longestOutageRetry) }
+    private var currentPeriod: JobPeriod { schedule.period(containing: store.timeMs) }
+    private var pollInterval: Nanoseconds { .milliseconds(JobSchedule.pollIntervalMs(in: currentPeriod)) }
+
+    /// The longest sleep between two reads. A quarantine or a pause lasts at least `maxTTL`, so each contains several.
+    var readInterval: Nanoseconds { min(max(redlock.configuration.maxTTL / 3, .milliseconds(100)), .seconds(60)) }
+
+    /// The grace is at least the time in which a process reconnects, tries again and writes.
+    private var wholeGrace: Nanoseconds {
+        let shortest = redlock.configuration.client.reconnect.cap + Self.longestOutageRetry * 2
+        return max(min(.milliseconds(currentPeriod.lengthMs / 4), .seconds(10)), shortest)
+    }
 
     // MARK: The loop
 
@@ -48,182 +68,139 @@ struct JobRunner {
     ///
     /// - Throws: `shutDown` if the client is shut down.
     mutating func run() async throws(RedlockError) {
+        defer { reporter.show(store.record, overdueBecause: nil) }
         while !mustStop {
             guard !redlock.isClosed else {
                 throw RedlockError(.shutDown, about: request.resource)
             }
-            let delay: Nanoseconds
+            var delay = outageRetry
+            var obstacle: JobLateness.Sighting?
             do {
-                delay = try await check()
+                (delay, obstacle) = try await check()
                 outageWarning.recordQuorum()
             } catch {
-                noteOutage(reason: (error as? JobStore.NoQuorum)?.reason ?? "\(error)")
-                delay = outageRetry
+                let reason = (error as? JobStore.NoQuorum)?.reason ?? "\(error)"
+                obstacle = (.outage, reason)
+                grace = nil
+                if outageWarning.recordFailure(at: redlock.now), !mustStop { reporter.outage(reason: reason) }
             }
-            await redlock.sleep(until: redlock.now + min(delay, Self.longestSleep))
+            if !mustStop { report(obstacle) }
+            await redlock.sleep(until: redlock.now + min(delay, readInterval))
         }
     }
 
     /// Reads the record, and runs the job if it is due and its lock is free.
     ///
-    /// - Returns: How long to sleep before the next check.
-    private mutating func check() async throws -> Nanoseconds {
-        let reading = try await readRecord()
-        let isDue = timeUntilDue(by: reading) == .zero
-        guard isDue || needsRepair(reading) else { return timeUntilDue(by: reading) }
-        // A run may have completed during the outage that has just ended. Its process gets time to store that.
-        if outageWarning.failingSince != nil, latest?.state == .started { return pollInterval }
-        guard !mustStop, let lease = try await redlock.tryAcquire(request) else { return pollInterval }
+    /// - Returns: How long to sleep before the next check, and what has kept the job from running.
+    private mutating func check() async throws -> (Nanoseconds, JobLateness.Sighting?) {
+        try await store.refresh()
+        if let record = store.record {
+            let annotated = schedule.annotating(record, at: store.timeMs)
+            if annotated != record { try await store.write(annotated) }
+        }
+        switch step {
+        case .wait(let untilMs):
+            return (.milliseconds(untilMs - store.timeMs), nil)
+        case .skip(let untilMs):
+            // Without a record, an operator could neither see the job nor start it.
+            if store.record == nil { try await store.write(schedule.annotating(JobRecord(idleSince: store.timeMs), at: store.timeMs)) }
+            return (.milliseconds(untilMs - store.timeMs), (.tooLate, "its startWithin has passed, so it waits for the next period"))
+        case .run(let attempt):
+            if let delay = postponement(of: attempt) { return (delay, nil) }
+            return try await checkWithLock()
+        }
+    }
+
+    private mutating func checkWithLock() async throws -> (Nanoseconds, JobLateness.Sighting?) {
+        guard !mustStop else { return (.zero, nil) }
+        let lease: Lease
+        do throws(RedlockError) {
+            lease = try await redlock.acquireWithoutWaiting(request)
+        } catch  where error.code == .contended {
+            return (pollInterval, (obstacle(behind: error), error.message))
+        }
         do {
-            return try await check(holding: lease)
+            // Another process may have run the job since the last read.
+            try await store.refresh()
+            if let claim = try await claim(holding: lease) {
+                try await run(claim.attempt, after: claim.previous, holding: lease)
+                return (.zero, nil)
+            }
         } catch {
             await lease.releaseUnused()
             throw error
         }
+        await lease.releaseUnused()
+        return (min(outageRetry, .milliseconds(100)), nil)
     }
 
-    /// Reads the record again, because another process may have run the job since the last read, and acts on it.
-    /// Releases `lease` unless it throws.
-    private mutating func check(holding lease: Lease) async throws -> Nanoseconds {
-        let reading = try await readRecord()
-        // If the lease has ended since the read, another process may have stored a completion, which must not be overwritten.
-        guard timeUntilDue(by: reading) == .zero, !mustStop, lease.isValid else {
-            if let latest, needsRepair(reading), lease.isValid { try await store.write(latest) }
-            await lease.releaseUnused()
-            return timeUntilDue(by: reading)
-        }
-        let previous = latest
-        let attempt = schedule.attempt(after: previous, at: reading.timeMs(at: redlock.now))
-        try await store.write(attempt)
-        latest = attempt
-        let scope = try await redlock.enter(lease, request.options)
+    // MARK: Starting an attempt
 
-        let missedPeriods = schedule.missedPeriods(from: previous, to: attempt)
-        reportStart(of: attempt, after: previous, missedPeriods: missedPeriods)
-        let outcome = await perform(attempt, missedPeriods: missedPeriods, in: scope, reading)
-        // After a failure, the other processes go first, because the cause may be on this machine.
-        return timeUntilDue(by: reading) + (outcome.state == .failed ? pollInterval * 2 : .zero)
+    /// The record from which the next attempt follows.
+    private var previous: JobRecord? {
+        guard let unusedClaim, unusedClaim.attempt.isSameAttempt(as: store.record) else { return store.record }
+        return unusedClaim.previous
     }
 
-    // MARK: The record
-
-    private mutating func readRecord() async throws(JobStore.NoQuorum) -> JobStore.Reading {
-        let reading = try await store.read()
-        let timeMs = reading.timeMs(at: redlock.now)
-        latest = (reading.records + [latest]).compactMap(\.self).filter { schedule.isPlausible($0, at: timeMs) }.max()
-        return reading
+    private var step: JobSchedule.Step {
+        store.record?.isRetired == true ? .wait(untilMs: currentPeriod.endMs) : schedule.step(after: previous, at: store.timeMs)
     }
 
-    /// How long it is until the job is due; zero if it is due now.
-    private func timeUntilDue(by reading: JobStore.Reading) -> Nanoseconds {
-        let timeMs = reading.timeMs(at: redlock.now)
-        return .milliseconds(max(schedule.dueTime(after: latest, at: timeMs) - timeMs, 0))
-    }
-
-    /// Whether a node does not know that the latest run has completed, because it missed the write or lost its data.
-    private func needsRepair(_ reading: JobStore.Reading) -> Bool {
-        latest?.state == .completed && reading.records.contains { $0 != latest }
-    }
-
-    // MARK: One run
-
-    /// Runs the body, stores the outcome and releases the lock.
-    private mutating func perform(
-        _ attempt: JobRecord, missedPeriods: Int, in scope: HeldScope, _ reading: JobStore.Reading
-    ) async -> JobRecord {
-        // A second scope keeps the lock held after the body's scope has closed, until the outcome is stored.
-        let keeper = scope.makeNestedScope()
-        let startedAt = redlock.now
-        let failure = await runBody(
-            Redlock.JobRun(
-                lease: scope.lease, periodStart: .milliseconds(attempt.periodStartMs), attempt: attempt.attempt,
-                missedPeriods: missedPeriods), in: scope)
-
-        var outcome = attempt
-        outcome.state = failure == nil ? .completed : .failed
-        outcome.retryAtMs = reading.timeMs(at: redlock.now) + schedule.backoff(afterAttempt: attempt.attempt)
-        latest = outcome
-        reportEnd(of: attempt, failure: failure, after: redlock.now - startedAt)
-        await store(outcome, whileHolding: scope.lease)
-        if let keeper { _ = await redlock.closeScope(keeper) }
-        return outcome
-    }
-
-    /// Runs the body as `withLock` does, and returns why it failed; nil if it returned.
+    /// How long this process sleeps instead of asking for the lock of a job that is due; nil if it asks now.
     ///
-    /// A body that returned after its lease had ended has still done the period's work, so it counts as completed.
-    private func runBody(_ run: Redlock.JobRun, in scope: HeldScope) async -> (any Error)? {
-        let hasReturned = Flag()
-        do {
-            try await redlock.run(in: scope) { [body] _ in
-                try await body(run)
-                hasReturned.value.store(true, ordering: .releasing)
-            }
-            return nil
-        } catch {
-            return hasReturned.value.load(ordering: .acquiring) ? nil : error
-        }
+    /// The grace is counted in short sleeps, and not by the clock, so that neither an outage nor a pause of this process passes for it.
+    private mutating func postponement(of attempt: JobRecord) -> Nanoseconds? {
+        guard attempt.periodStartMs == store.record?.periodStartMs else { return nil }
+        if attempt.attempt > 1, redlock.now < yieldsUntil { return min(yieldsUntil - redlock.now, pollInterval) }
+        guard let grace, grace.attempt.isSameAttempt(as: store.record), grace.remaining > .zero else { return nil }
+        let delay = min(outageRetry, readInterval)
+        self.grace?.remaining = grace.remaining - delay
+        return delay
     }
 
-    private final class Flag: Sendable {
-        let value = Atomic(false)
+    /// Stores that an attempt has started, and returns it; nil if none may begin now.
+    private mutating func claim(holding lease: Lease) async throws(JobStore.NoQuorum) -> (attempt: JobRecord, previous: JobRecord?)? {
+        guard case .run(var attempt) = step, !mustStop, lease.isValid else { return nil }
+        if let record = store.record, record.state == .started, record.periodStartMs == attempt.periodStartMs {
+            if !record.isSameAttempt(as: grace?.attempt) { grace = (record, wholeGrace) }
+            guard let grace, grace.remaining <= .zero else { return nil }
+        }
+        attempt.holder = holder
+        unusedClaim = (attempt, previous)
+        // A copy, so that a claim which has failed is not stored later.
+        var writer = store
+        try await writer.write(attempt)
+        store = writer
+        // A completion, or an operator's change, may have reached the nodes first.
+        return attempt.isSameAttempt(as: store.record) && store.record?.isRetired == false ? unusedClaim : nil
     }
 
-    /// Stores the outcome of an attempt, and keeps trying for as long as the lease is valid.
-    private func store(_ outcome: JobRecord, whileHolding lease: Lease) async {
-        // The lease could stay valid for ever on nodes that extend it but refuse the record.
-        let giveUpAt = redlock.now + lease.record.ttl
-        // An unstructured task, so that a cancelled caller still records a run that has completed.
-        let writer = Task(executorPreference: redlock.taskExecutor) { [store, redlock, outageRetry] in
-            while lease.isValid, redlock.now < giveUpAt {
-                if (try? await store.write(outcome)) != nil { return true }
-                guard !GracefulShutdown.hasBegun, !redlock.isClosed else { break }
-                await redlock.sleep(until: redlock.now + outageRetry)
-            }
-            return false
-        }
-        let isStored = await writer.value
-        if !isStored, outcome.state == .completed {
-            log(.warning, "a job has completed, but too few nodes have stored that; another process may run it again")
-        }
+    /// Runs an attempt that a quorum has stored, and releases the lease.
+    private mutating func run(_ attempt: JobRecord, after previous: JobRecord?, holding lease: Lease) async throws(RedlockError) {
+        let scope = try await redlock.enter(lease, request.options)
+        unusedClaim = nil
+        reporter.began(attempt, after: previous)
+        reporter.show(attempt, overdueBecause: nil)
+        let outcome = await perform(attempt, in: scope)
+        guard outcome.state == .failed else { return }
+        yieldsUntil = redlock.now + .milliseconds(outcome.retryAtMs - store.timeMs) + pollInterval * 2
     }
 
     // MARK: Reports
 
-    private func reportStart(of attempt: JobRecord, after previous: JobRecord?, missedPeriods: Int) {
-        if let previous, previous.state == .started {
-            note(.jobAbandoned)
-            log(.warning, "a job's last run left no result, because its process died or lost the lock", reason: text(of: previous))
+    private func obstacle(behind refusal: RedlockError) -> JobObstacle {
+        switch refusal.cause {
+        case .foreignKey?: .foreignKey
+        default: store.record?.state == .started ? .longRun : .held
         }
-        if missedPeriods > 0 {
-            note(.jobMissed(periods: missedPeriods))
-            let count = missedPeriods == 1 ? "1 period" : "\(missedPeriods) periods"
-            log(.warning, "a job has missed periods, and now runs once for the current one", reason: "\(count) without a completed run")
-        }
-        log(.info, "a job begins", reason: text(of: attempt))
     }
 
-    private func reportEnd(of attempt: JobRecord, failure: (any Error)?, after duration: Nanoseconds) {
-        note(.jobEnded(isCompleted: failure == nil, after: duration))
-        guard let failure else {
-            log(.info, "a job has completed", reason: "\(text(of: attempt)) took \(TimeText.span(duration))")
-            return
-        }
-        log(mustStop ? .warning : .error, "a job has failed, and will be tried again", reason: "\(text(of: attempt)): \(failure)")
+    private mutating func report(_ obstacle: JobLateness.Sighting?) {
+        guard store.knowsTime else { return }
+        if let ignored = store.ignored { reporter.ignored(ignored) }
+        if let record = store.record, record.isRetired { reporter.retired(record) }
+        let verdict = lateness.judge(store.record, blockedBy: obstacle, on: schedule, at: store.timeMs)
+        if let verdict { reporter.overdue(sinceMs: verdict.sinceMs, because: verdict.obstacle, verdict.detail) }
+        reporter.show(store.record, overdueBecause: verdict?.obstacle)
     }
-
-    private mutating func noteOutage(reason: String) {
-        guard outageWarning.recordFailure(at: redlock.now), !mustStop else { return }
-        log(.warning, "a job cannot run until a quorum of the nodes serves it", reason: reason)
-    }
-
-    private func text(of record: JobRecord) -> String {
-        "attempt \(record.attempt) in the period from \(TimeText.utc(millisecondsSince1970: record.periodStartMs))"
-    }
-
-    private func log(_ level: Logger.Level, _ message: Logger.Message, reason: String? = nil) {
-        redlock.coordinator(of: request.key).logger.log(level, message, resource: request.resource, reason: reason)
-    }
-
-    private func note(_ event: MetricsReport.Event) { redlock.coordinator(of: request.key).submit(.note(event)) }
 }

@@ -1,60 +1,202 @@
+import RedlockCore
+
+/// The time for which one completed run of a job suffices, in milliseconds since 1970. The end is not part of it.
+package struct JobPeriod: Hashable, Sendable {
+    package let startMs: Int64
+    package let endMs: Int64
+
+    package init(startMs: Int64, endMs: Int64) {
+        self.startMs = startMs
+        self.endMs = endMs
+    }
+
+    package var lengthMs: Int64 { endMs - startMs }
+}
+
 /// Decides when a periodic job is due, from its `JobRecord` and the nodes' time. Has no clock and no I/O.
 ///
 /// All times are milliseconds since 1970 by the nodes' clocks, and all spans are milliseconds.
-struct JobSchedule: Sendable {
-    let periodMs: Int64
-    /// How long after a multiple of the period each period begins.
-    let offsetMs: Int64
+package struct JobSchedule: Sendable {
+    /// What a process does next.
+    enum Step: Equatable {
+        case wait(untilMs: Int64)
+        /// The job is due, and this is the record of its next attempt.
+        case run(JobRecord)
+        /// The job is due, but `startWithin` has passed.
+        case skip(untilMs: Int64)
+    }
+
+    let limits: Redlock.JobLimits
+    private let periodContaining: @Sendable (Int64) -> JobPeriod
 
     /// The longest time between two attempts to take the lock of a job that is due.
     private static let longestPollMs: Int64 = 10_000
-    /// How far a record may be ahead of the nodes' time, beyond one period, and still be explained by clock skew.
+    /// How far a record may be ahead of the nodes' time, beyond one period, and still be obeyed.
     private static let largestSkewMs: Int64 = 3_600_000
+    /// The years 1970 to 9999.
+    private static let validTimes: ClosedRange<Int64> = 0...253_402_300_799_999
+    /// Where and how far `shortestPeriodMs` looks: from 2026, because the nodes' time is not known when a job is checked.
+    private static let sampleTimeMs: Int64 = 1_767_225_600_000
+    private static let sampleSize = 16
+    /// How many missed periods are counted one by one. Further ones are taken to have the same mean length.
+    private static let mostCountedPeriods: Int64 = 1_000
 
-    /// The start of the period that contains `timeMs`.
-    func periodStart(at timeMs: Int64) -> Int64 {
-        let remainder = (timeMs - offsetMs) % periodMs
-        return timeMs - (remainder < 0 ? remainder + periodMs : remainder)
+    /// - Parameter periodContaining: A pure function. Its periods must be at least 1 s long, and follow each other without gaps.
+    package init(limits: Redlock.JobLimits = .init(), periodContaining: @escaping @Sendable (Int64) -> JobPeriod) {
+        self.limits = limits
+        self.periodContaining = periodContaining
     }
+
+    /// A schedule whose periods have one length, and begin `offsetMs` after its multiples.
+    package init(periodMs: Int64, offsetMs: Int64, limits: Redlock.JobLimits = .init()) {
+        self.init(limits: limits) { timeMs in
+            let remainder = (timeMs - offsetMs) % periodMs
+            let startMs = timeMs - (remainder < 0 ? remainder + periodMs : remainder)
+            return JobPeriod(startMs: startMs, endMs: startMs + periodMs)
+        }
+    }
+
+    // MARK: Periods
+
+    package func period(containing timeMs: Int64) -> JobPeriod {
+        periodContaining(min(max(timeMs, Self.validTimes.lowerBound), Self.validTimes.upperBound))
+    }
+
+    /// The length of the shortest of some consecutive periods, which are enough for a week or a year of a calendar.
+    var shortestPeriodMs: Int64 {
+        let periods = sequence(first: period(containing: Self.sampleTimeMs)) { period(containing: $0.endMs) }
+        return periods.prefix(Self.sampleSize).map(\.lengthMs).min() ?? 0
+    }
+
+    /// The start of the first period that needs a run of its own after that of `record`.
+    ///
+    /// The record may come from another schedule. A period that starts soon after the recorded one, within half of the
+    /// shorter of the two, is then the same period moved. So after a run at 03:00, a daily job that is moved to 04:00 or to
+    /// 02:00 runs next on the following day, and one that is changed to five minutes runs at 03:05.
+    package func nextPeriodStart(after record: JobRecord) -> Int64 {
+        let recorded = period(of: record)
+        let next = period(containing: period(containing: recorded.startMs).endMs)
+        let isSamePeriodMoved = next.startMs - recorded.startMs <= min(recorded.lengthMs, next.lengthMs) / 2
+        return isSamePeriodMoved ? next.endMs : next.startMs
+    }
+
+    /// The period of a record. One that does not tell is taken to be as long as this schedule's.
+    private func period(of record: JobRecord) -> JobPeriod {
+        let startMs = record.periodStartMs
+        return record.period ?? JobPeriod(startMs: startMs, endMs: startMs + period(containing: startMs).lengthMs)
+    }
+
+    /// Whether a record is obeyed at `timeMs`. One from the far future would stop the job until then.
+    func isPlausible(_ record: JobRecord, at timeMs: Int64) -> Bool {
+        guard record.isFromTheFuture(at: timeMs), !record.isRetired else { return true }
+        return record.periodStartMs <= timeMs + period(containing: timeMs).lengthMs + Self.largestSkewMs
+    }
+
+    // MARK: When the job is due
 
     /// How often a process asks for the lock of a job that is due, while another process has it. This is also the
     /// backoff after the first failure.
-    var pollIntervalMs: Int64 { min(periodMs / 20, Self.longestPollMs) }
+    static func pollIntervalMs(in period: JobPeriod) -> Int64 { min(period.lengthMs / 20, longestPollMs) }
 
     /// How long after the failure of an attempt the next one may begin. The time doubles with each attempt, up to a
     /// quarter of the period.
-    func backoff(afterAttempt attempt: Int) -> Int64 {
+    static func backoff(afterAttempt attempt: Int, in period: JobPeriod) -> Int64 {
         let doublings = min(max(attempt - 1, 0), 32)
-        return min(pollIntervalMs << doublings, periodMs / 4)
+        return min(pollIntervalMs(in: period) << doublings, period.lengthMs / 4)
     }
 
-    /// Whether a record can be trusted at `timeMs`. One from the far future was written while a clock was wrong, and
-    /// would stop the job until then.
-    func isPlausible(_ record: JobRecord, at timeMs: Int64) -> Bool {
-        record.periodStartMs <= timeMs + periodMs + Self.largestSkewMs
+    /// When the job is due after `record`, which may be in the past.
+    func dueTime(after record: JobRecord) -> Int64 {
+        if record.awaitsRequestedRun { return record.retryAtMs }
+        let nextPeriodMs = nextPeriodStart(after: record)
+        let needsRetry = record.attempt > 0 && record.state != .completed
+        let mayRetry = record.attempt < limits.attempts ?? .max && !isTooLate(record.retryAtMs, for: record)
+        return needsRetry && mayRetry ? min(record.retryAtMs, nextPeriodMs) : nextPeriodMs
     }
 
-    /// When the job is due after `record`; `timeMs` or earlier if it is due now.
-    func dueTime(after record: JobRecord?, at timeMs: Int64) -> Int64 {
-        guard let record else { return timeMs }
-        let nextPeriod = periodStart(at: record.periodStartMs) + periodMs
-        return record.state == .completed ? nextPeriod : min(record.retryAtMs, nextPeriod)
+    /// What follows `record` at `timeMs`. No limit applies to the run that an operator has asked for.
+    func step(after record: JobRecord?, at timeMs: Int64) -> Step {
+        if let record, record.awaitsRequestedRun { return .run(attempt(after: record, at: timeMs)) }
+        if let dueMs = record.map(dueTime), dueMs > timeMs { return .wait(untilMs: dueMs) }
+        let next = attempt(after: record, at: timeMs)
+        return isTooLate(timeMs, for: next) ? .skip(untilMs: nextPeriodStart(after: next)) : .run(next)
     }
+
+    private func isTooLate(_ timeMs: Int64, for record: JobRecord) -> Bool {
+        guard let limit = limits.startWithin else { return false }
+        return timeMs - period(of: record).startMs > Nanoseconds(limit).wholeMilliseconds
+    }
+
+    // MARK: New records
 
     /// The record of the attempt that follows `record` and begins at `timeMs`.
-    func attempt(after record: JobRecord?, at timeMs: Int64) -> JobRecord {
-        // The nodes' clocks differ, so a later reading can fall into an earlier period.
-        let periodStartMs = max(periodStart(at: timeMs), record?.periodStartMs ?? .min)
-        let earlierAttempts = record?.periodStartMs == periodStartMs ? record?.attempt ?? 0 : 0
-        let attempt = earlierAttempts + 1
-        return JobRecord(
-            periodStartMs: periodStartMs, attempt: attempt, state: .started, retryAtMs: timeMs + backoff(afterAttempt: attempt))
+    private func attempt(after record: JobRecord?, at timeMs: Int64) -> JobRecord {
+        var attempt = record ?? JobRecord(idleSince: timeMs)
+        var period = period(containing: timeMs)
+        if let record, timeMs < nextPeriodStart(after: record) {
+            if record.period?.lengthMs != 0 { period = self.period(of: record) }
+            attempt.attempt += 1
+        } else {
+            attempt.periodStartMs = max(period.startMs, record.map { $0.periodStartMs + 1 } ?? .min)
+            attempt.attempt = 1
+            attempt.missedPeriods = record.map { missedPeriods(from: $0, to: period) } ?? 0
+            attempt.isRequested = record?.awaitsRequestedRun ?? false
+        }
+        attempt.state = .started
+        attempt.period = period
+        attempt.beganAtMs = timeMs
+        attempt.endedAtMs = nil
+        attempt.retryAtMs = timeMs + Self.backoff(afterAttempt: attempt.attempt, in: period)
+        attempt.dueAtMs = dueTime(after: attempt)
+        return attempt
     }
 
-    /// How many periods have ended without a completed run, from the period of `record` up to that of `attempt`.
-    func missedPeriods(from record: JobRecord?, to attempt: JobRecord) -> Int {
-        guard let record else { return 0 }
-        let elapsed = (periodStart(at: attempt.periodStartMs) - periodStart(at: record.periodStartMs)) / periodMs
-        return Int(clamping: max(record.state == .completed ? elapsed - 1 : elapsed, 0))
+    /// The record of `attempt` after it has ended at `timeMs`.
+    func outcome(of attempt: JobRecord, isCompleted: Bool, at timeMs: Int64) -> JobRecord {
+        var outcome = attempt
+        outcome.state = isCompleted ? .completed : .failed
+        outcome.endedAtMs = timeMs
+        if isCompleted { outcome.lastSuccessMs = timeMs }
+        outcome.retryAtMs = timeMs + Self.backoff(afterAttempt: attempt.attempt, in: period(of: attempt))
+        outcome.dueAtMs = dueTime(after: outcome)
+        return outcome
+    }
+
+    /// `record` with what this schedule knows and its writer did not, so that a changed schedule does not look overdue.
+    func annotating(_ record: JobRecord, at timeMs: Int64) -> JobRecord {
+        var record = record
+        let current = period(containing: timeMs)
+        if record.period == nil, record.periodStartMs == current.startMs { record.period = current }
+        record.dueAtMs = max(record.dueAtMs ?? .min, dueTime(after: record))
+        return record
+    }
+
+    // MARK: Missed periods
+
+    /// How many periods have ended without a completed run, from that of `record` up to `current`.
+    private func missedPeriods(from record: JobRecord, to current: JobPeriod) -> Int {
+        let isRerun = record.isRequested && record.lastSuccessMs ?? .min >= period(of: record).startMs
+        let isUnfinished = record.attempt > 0 && record.state != .completed && !isRerun
+        return Int(clamping: periodsWithoutAttempt(after: record, before: current)) + (isUnfinished ? 1 : 0)
+    }
+
+    /// Nobody knows when a schedule was changed, so only periods count that both schedules would have had.
+    private func periodsWithoutAttempt(after record: JobRecord, before current: JobPeriod) -> Int64 {
+        guard let recorded = record.period else { return 0 }
+        let firstMs = nextPeriodStart(after: record)
+        if recorded.lengthMs == 0 { return countPeriods(from: max(firstMs, record.dueAtMs ?? firstMs), to: current.startMs) }
+        if recorded == period(containing: recorded.startMs) { return countPeriods(from: firstMs, to: current.startMs) }
+        return max(current.startMs - max(firstMs, recorded.endMs), 0) / max(recorded.lengthMs, current.lengthMs)
+    }
+
+    private func countPeriods(from startMs: Int64, to endMs: Int64) -> Int64 {
+        var count: Int64 = 0
+        var timeMs = startMs
+        while timeMs < endMs {
+            if count == Self.mostCountedPeriods { return count + (endMs - timeMs) / max((timeMs - startMs) / count, 1) }
+            timeMs = period(containing: timeMs).endMs
+            count += 1
+        }
+        return count
     }
 }

@@ -1,73 +1,151 @@
+// Keeps a job's record safe, although nodes lose writes and writes arrive late.
+//
+// One rule does it: whoever knows more than a node tells it. A process merges every record that it sees into its own. Where
+// a node has anything else, the process replaces exactly the value that it has seen there. So no write can undo another,
+// and writing needs no lock, no quorum and no deadline.
+//
+// For example, a primary confirms a completion, and fails over to a replica that lacks it. The new primary pauses, so nobody
+// gets the job's lock. A process that knows of the completion reads in that time, and stores it again.
+
 import RedlockCore
 import RedlockNode
 
-/// Reads and writes a periodic job's `JobRecord` on a quorum of the nodes, and reads the nodes' time with it.
-///
-/// Only the holder of the job's lock writes. Any two quorums share a node, so a reader sees the last write that
-/// succeeded, unless that node has lost its data since.
+/// One process's copy of a `JobRecord`, which it exchanges with the nodes, and its reading of the nodes' time.
 struct JobStore: Sendable {
-    /// The answers of a quorum of nodes.
-    struct Reading {
-        /// Each node's record; nil for a node that has none.
-        let records: [JobRecord?]
-        /// The median of how far the nodes' wall clocks are ahead of the client's own clock.
-        let clockOffset: Nanoseconds
-
-        /// The nodes' time at an instant of the client's clock, in milliseconds since 1970.
-        func timeMs(at instant: Instant) -> Int64 { (instant + clockOffset - Instant(nanoseconds: 0)).wholeMilliseconds }
-    }
-
-    /// The error of a read or write that too few nodes have executed.
+    /// The error of an exchange after which too few nodes that can vote are known to have the record.
     struct NoQuorum: Error {
         let reason: String
     }
 
-    /// What the name of a job's record has between the client's `keyPrefix` and the job's name.
-    static let namePrefix = "redlock.job:"
+    /// One node's part of an exchange.
+    private struct Answer {
+        let node: NodeID
+        /// The value of the key; nil if there is none.
+        let value: [UInt8]?
+        let record: JobRecord?
+        /// How far the node's wall clock is ahead of the client's own clock.
+        let clockOffset: Nanoseconds
+    }
+
+    /// The result of an exchange.
+    private struct Tally {
+        /// How many nodes that can vote have the merged record.
+        var confirmations = 0
+        /// Whether any node has answered with something else.
+        var isAnyBehind = false
+        var refusal: NodeFault?
+    }
+
+    /// How often a write is tried at once, while other processes change the record in between.
+    private static let mostWrites = 3
+
+    /// The merge of all records that this process has read or made.
+    private(set) var record: JobRecord?
+    /// The latest record that was left out of the merge, because it is not plausible.
+    private(set) var ignored: JobRecord?
+    /// What each node is believed to store. Each value is part of `record`, or is not worth keeping.
+    private var values: [NodeID: [UInt8]] = [:]
+    /// The median of the nodes' clock offsets in the latest exchange with a quorum.
+    private var clockOffset: Nanoseconds?
 
     private let redlock: Redlock
     private let key: [UInt8]
     private let poll: NodePoll
+    private let isPlausible: @Sendable (JobRecord, _ timeMs: Int64) -> Bool
 
-    init(of request: LockRequest, in redlock: Redlock) {
+    init(of request: LockRequest, in redlock: Redlock, isPlausible: @escaping @Sendable (JobRecord, Int64) -> Bool) {
         self.redlock = redlock
-        key = Array((redlock.configuration.settings.keyPrefix + Self.namePrefix + request.resource).utf8)
+        self.isPlausible = isPlausible
+        key = Array((redlock.configuration.settings.keyPrefix + JobRecord.namePrefix + request.resource).utf8)
         poll = NodePoll(on: redlock.coordinator(of: request.key), timeout: max(redlock.configuration.attemptTimeout, .seconds(1)))
     }
 
-    /// Reads the record and the time from all responsive nodes, so that one that has lost the record is noticed.
-    func read() async throws(NoQuorum) -> Reading {
-        var refusal: NodeFault?
-        let answers = await poll.ask([[Array("GET".utf8), key], [Array("TIME".utf8)]]) {
-            replies -> (record: JobRecord?, clockOffset: Nanoseconds)? in
-            guard replies.count == 2, let time = replies[1].serverTime else { return nil }
-            if case .error = replies[0] { return nil }
-            return (replies[0].text.flatMap(JobRecord.init(text:)), Instant(nanoseconds: 0) + time - redlock.now)
-        } until: { _ in
-            false
-        } onErrorReply: {
-            refusal = $0
-        }
-        guard answers.count >= redlock.configuration.quorum.needed else { throw noQuorum(refusal) }
-        let offsets = answers.map(\.clockOffset).sorted()
-        return Reading(records: answers.map(\.record), clockOffset: offsets[(offsets.count - 1) / 2])
+    /// Whether a quorum has ever answered. Until then, there is no record, and `timeMs` means nothing.
+    var knowsTime: Bool { clockOffset != nil }
+
+    /// The nodes' time now, in milliseconds since 1970.
+    var timeMs: Int64 { (redlock.now + (clockOffset ?? .zero) - Instant(nanoseconds: 0)).wholeMilliseconds }
+
+    /// Reads all responsive nodes, and writes to those that are behind, even if they are no quorum.
+    mutating func refresh() async throws(NoQuorum) {
+        try await settle(after: exchange(isWriting: false))
     }
 
-    /// Writes the record to all responsive nodes, and returns when a quorum has stored it.
+    /// Merges a new record, and returns when a quorum has the result. That may be another process's record.
     ///
-    /// The key never expires, so that an eviction policy for expiring keys spares it.
-    func write(_ record: JobRecord) async throws(NoQuorum) {
-        let needed = redlock.configuration.quorum.needed
-        var refusal: NodeFault?
-        let confirmations: [Void] = await poll.ask([[Array("SET".utf8), key, Array(record.text.utf8)]]) { replies in
-            guard case .error? = replies.first else { return () }
-            return nil
-        } until: { confirmations in
-            confirmations.count == needed
-        } onErrorReply: {
-            refusal = $0
+    /// After an error, each `refresh` tries again.
+    mutating func write(_ new: JobRecord) async throws(NoQuorum) {
+        merge([new])
+        try await settle(after: exchange(isWriting: true))
+    }
+
+    private mutating func settle(after first: Tally) async throws(NoQuorum) {
+        var tally = first
+        for _ in 0..<Self.mostWrites where tally.isAnyBehind {
+            tally = await exchange(isWriting: true)
+            if tally.refusal != nil { break }
         }
-        guard confirmations.count == needed else { throw noQuorum(refusal) }
+        guard tally.confirmations >= redlock.configuration.quorum.needed else { throw noQuorum(tally.refusal) }
+    }
+
+    // MARK: One exchange
+
+    /// Sends each node one pipeline, and merges the answers. A read awaits all nodes, so that one that is behind is noticed.
+    private mutating func exchange(isWriting: Bool) async -> Tally {
+        let needed = redlock.configuration.quorum.needed
+        let written = isWriting ? record : nil
+        let nodes = await poll.nodes(where: \.answers)
+        let votersBefore = await poll.nodes(where: \.isReadable).map(\.id)
+        let requests = nodes.map { (node: $0, commands: commands(for: $0.id, writing: written)) }
+
+        var tally = Tally()
+        let answers = await poll.send(requests) { [redlock] node, replies in
+            Self.answer(of: node, replies, at: redlock.now)
+        } until: { answers in
+            written != nil && answers.count { $0.record == written && votersBefore.contains($0.node) } >= needed
+        } onErrorReply: {
+            tally.refusal = $0
+        }
+        // A node that has begun a quarantine or a pause meanwhile may have answered after losing its data.
+        let voters = await poll.nodes(where: \.isReadable).map(\.id).filter { votersBefore.contains($0) }
+        let votes = answers.filter { voters.contains($0.node) }
+        if votes.count >= needed { clockOffset = votes.map(\.clockOffset).sorted()[(votes.count - 1) / 2] }
+        guard knowsTime else { return tally }
+
+        for answer in answers { values[answer.node] = answer.value }
+        merge(answers.compactMap(\.record))
+        tally.confirmations = votes.count { record == nil || $0.record == record }
+        tally.isAnyBehind = record != nil && answers.contains { $0.record != record }
+        return tally
+    }
+
+    /// The pipeline for one node. Assumes that its write succeeds, because the answer may come too late to be read.
+    private mutating func commands(for node: NodeID, writing record: JobRecord?) -> [[[UInt8]]] {
+        let read = [[Array("GET".utf8), key], [Array("TIME".utf8)]]
+        let old = values[node]
+        guard let record, old.flatMap(JobRecord.init(value:)) != record else { return read }
+        let new = Array(record.text.utf8)
+        values[node] = new
+        return LockScripts.commands(replacing: old, with: new, in: key, usesScripts: redlock.configuration.settings.usesScripts) + read
+    }
+
+    private static func answer(of node: NodeID, _ replies: [RESPValue], at now: Instant) -> Answer? {
+        guard let time = replies.last?.serverTime else { return nil }
+        let clockOffset = Instant(nanoseconds: 0) + time - now
+        switch replies.dropLast().last {
+        case .bulk(let value)?: return Answer(node: node, value: value, record: JobRecord(value: value), clockOffset: clockOffset)
+        case .null?: return Answer(node: node, value: nil, record: nil, clockOffset: clockOffset)
+        default: return nil
+        }
+    }
+
+    private mutating func merge(_ others: [JobRecord]) {
+        let timeMs = timeMs
+        var plausible: [JobRecord] = []
+        for candidate in others + [record].compactMap(\.self) {
+            if isPlausible(candidate, timeMs) { plausible.append(candidate) } else { ignored = candidate }
+        }
+        record = JobRecord.merged(plausible, at: timeMs)
     }
 
     private func noQuorum(_ refusal: NodeFault?) -> NoQuorum {

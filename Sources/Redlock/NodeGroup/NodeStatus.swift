@@ -29,8 +29,11 @@ struct NodeStatus: Hashable {
     /// Whether the node counts towards a quorum. Too few such nodes are an outage.
     var canVote: Bool { serves && quarantineEnd == nil }
 
-    /// Whether the node's keys say who holds a lock. A server that refuses writes still has its keys.
-    var isReadable: Bool { (service == .serving || service == .refusesWrites) && quarantineEnd == nil }
+    /// Whether the node answers reads, even in a quarantine. A server that refuses writes still has its keys.
+    var answers: Bool { service == .serving || service == .refusesWrites }
+
+    /// Whether the node's keys say who holds a lock.
+    var isReadable: Bool { answers && quarantineEnd == nil }
 
     /// Whether a vote from the node would count. A silent or failing node is still asked, because its answer is how it
     /// shows that it is back.

@@ -4,9 +4,9 @@ import RedlockCore
 import RedlockNode
 
 /// Writes the coordinators' reports to the metrics backend. Runbook.md explains each metric. No metric contains the
-/// name of a lock.
+/// name of a lock, except that of a periodic job.
 ///
-/// All metrics are created in advance, so that each counter starts at 0. Otherwise, Prometheus would not see the first
+/// All counters are created in advance, so that each starts at 0. Otherwise, Prometheus would not see the first
 /// loss as an increase.
 struct MetricsRecorder: Sendable {
     /// The outcomes of a call that the metrics distinguish; nil stands for a grant.
@@ -34,6 +34,8 @@ struct MetricsRecorder: Sendable {
     private let jobDuration = Timer(label: "redlock_job_duration_seconds")
     private let missedPeriods = Counter(label: "redlock_job_missed_periods_total")
     private let nodes: [NodeMetrics]
+    /// The backend, for the gauges of jobs, whose names are not known in advance.
+    private let factory = MetricsSystem.factory
 
     private struct NodeMetrics {
         let connections: Meter
@@ -99,10 +101,22 @@ struct MetricsRecorder: Sendable {
             jobDuration.recordNanoseconds(time.count)
         case .jobAbandoned: abandonedJobs.increment()
         case .jobMissed(let periods): missedPeriods.increment(by: periods)
+        case .jobLevels(let name, let levels): record(levels, ofJob: name)
         case .failedOver(let node): nodes[node.index].failovers.increment()
         case .failoverEnded(let node, let outcome): nodes[node.index].failoverOutcomes[outcome]?.increment()
         case .answered(let node, let time): nodes[node.index].roundTrip.recordNanoseconds(time.count)
         }
+    }
+
+    private func record(_ levels: JobLevels, ofJob name: String) {
+        func gauge(_ label: String, _ dimensions: (String, String)...) -> Meter {
+            Meter(label: label, dimensions: [("name", name)] + dimensions, factory: factory)
+        }
+        for obstacle in JobObstacle.allCases {
+            gauge("redlock_job_overdue", ("cause", obstacle.rawValue)).set(obstacle == levels.obstacle ? 1 : 0)
+        }
+        gauge("redlock_job_period_seconds").set(Double(levels.periodMs) / 1_000)
+        if let timeMs = levels.lastSuccessMs { gauge("redlock_job_last_success_timestamp_seconds").set(Double(timeMs) / 1_000) }
     }
 }
 

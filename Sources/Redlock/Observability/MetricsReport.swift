@@ -30,6 +30,8 @@ struct MetricsReport: Sendable {
         case jobAbandoned
         /// A process has found that periods of a job have ended without a completed run.
         case jobMissed(periods: Int)
+        /// What a process knows of a periodic job has changed.
+        case jobLevels(name: String, JobLevels)
         /// A node has answered a lightweight probe, with the given round-trip time.
         case answered(NodeID, after: Nanoseconds)
     }

@@ -1,0 +1,77 @@
+import RedlockCore
+import RedlockNode
+import Synchronization
+
+/// One run of a job's body, from the open scope to the release of the lock.
+extension JobRunner {
+    /// Runs the body, stores the outcome and releases the lock.
+    mutating func perform(_ attempt: JobRecord, in scope: HeldScope) async -> JobRecord {
+        // A second scope keeps the lock held after the body's scope has closed, until the outcome is stored.
+        let keeper = scope.makeNestedScope()
+        let startedAt = redlock.now
+        let watcher = watchForLongRun(attempt)
+        let failure = await runBody(Redlock.JobRun(attempt, lease: scope.lease), in: scope)
+        watcher.cancel()
+
+        let outcome = schedule.outcome(of: attempt, isCompleted: failure == nil, at: store.timeMs)
+        reporter.ended(outcome, failure: failure, after: redlock.now - startedAt, isStopping: mustStop)
+        await write(outcome, whileHolding: scope.lease)
+        if let keeper { _ = await redlock.closeScope(keeper) }
+        return outcome
+    }
+
+    /// Reports a run that makes the next one overdue. The loop cannot, because it waits for the body.
+    private func watchForLongRun(_ attempt: JobRecord) -> Task<Void, Never> {
+        let dueMs = schedule.nextPeriodStart(after: attempt)
+        let toleranceMs = JobStatus.toleranceMs(forPeriodOf: schedule.period(containing: dueMs).lengthMs)
+        let overdueAt = redlock.now + .milliseconds(dueMs + toleranceMs - store.timeMs)
+        return Task(executorPreference: redlock.taskExecutor) { [redlock, reporter] in
+            // A timer can fire early by the client's clock.
+            while redlock.now < overdueAt {
+                await redlock.sleep(until: overdueAt)
+                guard !Task.isCancelled, !GracefulShutdown.hasBegun, !redlock.isClosed else { return }
+            }
+            reporter.overdue(sinceMs: dueMs, because: .longRun, "its previous run, in this process, has not ended")
+            reporter.show(attempt, overdueBecause: .longRun)
+        }
+    }
+
+    /// Runs the body as `withLock` does, and returns why it failed; nil if it returned.
+    ///
+    /// A body that returned after its lease had ended has still done the period's work, so it counts as completed.
+    private func runBody(_ run: Redlock.JobRun, in scope: HeldScope) async -> (any Error)? {
+        let hasReturned = Flag()
+        do {
+            try await redlock.run(in: scope) { [body] _ in
+                try await body(run)
+                hasReturned.value.store(true, ordering: .releasing)
+            }
+            return nil
+        } catch {
+            return hasReturned.value.load(ordering: .acquiring) ? nil : error
+        }
+    }
+
+    private final class Flag: Sendable {
+        let value = Atomic(false)
+    }
+
+    /// Stores the outcome of an attempt, and keeps the lock while it tries, for up to one ttl. After that, the loop goes on trying.
+    private mutating func write(_ outcome: JobRecord, whileHolding lease: Lease) async {
+        // The lease could stay valid for ever on nodes that extend it but refuse the record.
+        let giveUpAt = redlock.now + lease.record.ttl
+        let retry = min(outageRetry, readInterval)
+        // An unstructured task, so that a cancelled caller still records a run that has completed.
+        let writer = Task(executorPreference: redlock.taskExecutor) { [before = store, redlock] () -> (JobStore, Bool) in
+            var store = before
+            while (try? await store.write(outcome)) == nil {
+                guard lease.isValid, redlock.now < giveUpAt, !GracefulShutdown.hasBegun, !redlock.isClosed else { return (store, false) }
+                await redlock.sleep(until: redlock.now + retry)
+            }
+            return (store, true)
+        }
+        let isStored: Bool
+        (store, isStored) = await writer.value
+        if !isStored, outcome.state == .completed { reporter.completionIsNotStored() }
+    }
+}

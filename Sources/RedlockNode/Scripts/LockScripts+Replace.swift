@@ -1,0 +1,32 @@
+/// A compare-and-set for a key that never expires, with which a periodic job's record is written.
+extension LockScripts {
+    /// The script that stores a value if the key still has the expected one. An empty expectation also matches a missing key.
+    /// The script returns 1 if it has written, and 0 otherwise.
+    ///
+    /// It is not among `all`, because most clients never need it.
+    package static let replace = LockScript(
+        name: "replace",
+        source: """
+            local key = KEYS[1]
+            local expected = ARGV[1]
+            local value = ARGV[2]
+
+            if (redis.call('GET', key) or '') ~= expected then return 0 end
+            redis.call('DEL', key)
+            redis.call('SET', key, value)
+            return 1
+            """,
+        digest: "fa76430dc1caea2b4647c1d3dc175f107292690d")
+
+    /// The commands that replace the value `old`, or nil for a missing key, and do nothing if the key has another.
+    ///
+    /// They load the script and name it by its digest, because the permissions for locks do not include `EVAL`.
+    package static func commands(replacing old: [UInt8]?, with new: [UInt8], in key: [UInt8], usesScripts: Bool) -> [[[UInt8]]] {
+        func words(_ texts: String...) -> [[UInt8]] { texts.map { Array($0.utf8) } }
+        guard usesScripts else {
+            let condition = old.map { words("IFEQ") + [$0] } ?? words("NX")
+            return [words("SET") + [key, new] + condition]
+        }
+        return [words("SCRIPT", "LOAD", replace.source), words("EVALSHA", replace.digest, "1") + [key, old ?? [], new]]
+    }
+}
