@@ -65,6 +65,89 @@ extension EndToEnd {
             }
         }
 
+        /// The options of the crontab line for `job` in the manual, without `--config`.
+        private func optionsInManual(for job: String) throws -> [String] {
+            let manual = try Repository.text("Sources/Redlock/Redlock.docc/ScheduledJobs.md")
+            let line = try #require(manual.split(separator: "\n").first { $0.contains("*  redlock run \(job) ") })
+            return try #require(line.firstMatch(of: /--try .*? --\s/)).0.split(separator: " ").map(String.init)
+        }
+
+        @Test(
+            "does not let a late run block the next one, with the manual's lines",
+            arguments: [("nightly-report", 14 * 3600, 10 * 3600 + 48 * 60), ("sync", 90, 195)])
+        func lateRun(job: String, secondOfDay: Int, blockedSeconds: Int) async throws {
+            try await withRedisServer { server in
+                // A time zone in which it is now that second of the day.
+                let now = Int(Date().timeIntervalSince1970)
+                let behind = (now - secondOfDay) % 86_400
+                var program = Program(trusting: [server.url])
+                program.variables["TZ"] = "XYZ\(behind / 3600):\(behind / 60 % 60):\(behind % 60)"
+                let line = try ["run", job] + optionsInManual(for: job) + ["echo", "ran"]
+                #expect(try await program.start(line).end.output == "ran\n")
+                let second = try await program.start(line).end
+                #expect(second.status == 75 && second.output.isEmpty && second.errors.isEmpty, "\(second)")
+                let left = try #require(Double(await server.cli("PTTL", job))) / 1000
+                let end = Date().timeIntervalSince1970 + left
+                #expect(abs(end - Double(now + blockedSeconds)) < 14, "the lead of a five-minute period is 15 s")
+            }
+        }
+
+        /// A job that logs its start, waits for the line `go`, logs its end, and exits with 3.
+        private static let gatedJob = Holder.started("until grep -q go \"$0\"; do sleep 0.02; done; echo ended >>\"$0\"; exit 3")
+
+        @Test("stores the cooldown of a job that ended while the server was down")
+        func storesLate() async throws {
+            try await withRedisServer { server in
+                let program = Program(trusting: [server.url])
+                let holder = try await Holder(program, "-nq", "--at-least", "23h", script: Self.gatedJob)
+                defer { holder.remove() }
+                await server.kill()
+                holder.log.append("go")
+                try await eventually("the end of the job") { try holder.isGone }
+                try await server.restart(wiping: true)
+                let end = await holder.process.end
+                #expect(end.status == 3 && end.errors.isEmpty, "\(end)")
+                #expect(try await server.cli("GET", "x").hasPrefix("redlock.cooldown"))
+            }
+        }
+
+        @Test("says that the cooldown is not stored, despite --quiet, and keeps the job's status", arguments: [true, false])
+        func reportsLoss(isSignalled: Bool) async throws {
+            try await withRedisServer { server in
+                let wait = isSignalled ? "1h" : "2s"
+                let program = Program(trusting: [server.url])
+                let holder = try await Holder(program, "-nq", "--at-least", "23h", "--wait-for-nodes", wait, script: Self.gatedJob)
+                defer { holder.remove() }
+                await server.kill()
+                holder.log.append("go")
+                try await eventually("the end of the job") { try holder.isGone }
+                // A signal that comes as the job ends is passed on to it, so it is sent again.
+                let signals = Task {
+                    while isSignalled {
+                        try await Task.sleep(for: .milliseconds(200))
+                        holder.process.signal(SIGTERM)
+                    }
+                }
+                defer { signals.cancel() }
+                let end = await holder.process.end
+                #expect(end.status == 3 && end.errors.contains("the cooldown of x is not stored"), "\(end)")
+            }
+        }
+
+        @Test("names a cooldown from a wrong clock despite --quiet, and its remedy works")
+        func wrongClock() async throws {
+            try await withRedisServer { server in
+                let program = Program(trusting: [server.url])
+                let grantedAtMs = Int64(Date().timeIntervalSince1970 + 363 * 86_400) * 1000
+                let endsAtMs = grantedAtMs + 23 * 3_600_000
+                _ = try await server.cli("SET", "x", "redlock.cooldown \(grantedAtMs) \(endsAtMs)", "PXAT", "\(endsAtMs)")
+                let refused = try await program("run", "x", "-nq", "--at-least", "23h", "--", "true")
+                #expect(refused.status == 75 && refused.errors.contains("clocks were ahead; `redlock release --force`"), "\(refused)")
+                #expect(try await program("release", "x", "--force", "--yes").status == 0)
+                #expect(try await program("run", "x", "-nq", "--at-least", "23h", "--", "true").status == 0)
+            }
+        }
+
         @Test("warns of eviction, with --quiet only once the node has evicted, and never with --no-eviction-warning")
         func evictionWarning() async throws {
             try await withRedisServer(Self.hosted) { server in

@@ -21,6 +21,12 @@ import Testing
         #expect(Cooldown(value: Array(text.utf8)) == nil)
     }
 
+    @Test func `a cooldown is overlong only if more remains than its span and the allowance for drift`() {
+        let cooldown = Cooldown(grantedAtMs: 1_000, endsAtMs: 241_000, holder: nil)
+        #expect(!cooldown.isOverlong(remaining: .seconds(262)))
+        #expect(cooldown.isOverlong(remaining: .seconds(3_600)))
+    }
+
     @Test func `dates follow the Gregorian calendar`() {
         let dates: [Int64: String] = [
             0: "1970-01-01 00:00:00", 951_868_799: "2000-02-29 23:59:59", 1_800_000_000: "2027-01-15 08:00:00",

@@ -274,9 +274,6 @@ import Configuration
             try await render(on: printers[permit.slot])
         }
         // end
-        // example: ScheduledJobs
-        try await redlock.withLockIfAvailable("nightly", options: .extending(atLeast: .seconds(23 * 3600))) { try await writeReport() }
-        // end
         #expect(prices == [1])
         await #expect(throws: CancellationError.self) {
             // example: LockTypes

@@ -23,4 +23,6 @@ struct LockRequest: Sendable {
     var onGracefulShutdown = OnGracefulShutdown.takesOnlyFreeLock
     /// The call of which this request is a part; nil if the request is the whole call.
     var call: CompositeCall?
+    /// The cooldown of an earlier lease, which this one is to store instead of one of its own.
+    var cooldown: PlannedCooldown?
 }

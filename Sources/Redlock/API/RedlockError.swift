@@ -172,13 +172,15 @@ public struct RedlockError: Error, Sendable {
 
 extension RedlockError {
     /// A reason for an error that its code does not show, and that some code must react to.
-    package enum Cause: Sendable {
+    package enum Cause: Hashable, Sendable {
         /// The lock's key belongs to another program, so no later call will get the lock.
         case foreignKey
         /// The client had too many unanswered requests to ask for the lock in time.
         case overload
         /// A pause will outlast the call, which has therefore given up early.
         case longPause
+        /// The lock is in the `Cooldown` of the grant at this time.
+        case cooldown(grantedAtMs: Int64)
     }
 
     package var cause: Cause? { box.details.wording?.cause }

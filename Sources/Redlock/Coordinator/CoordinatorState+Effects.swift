@@ -41,7 +41,7 @@ extension CoordinatorState {
             coordinator.statistics.withLock { $0.granted += 1 }
             record.publishValidity()
             leases.markHeld(record, since: now)
-            if record.atLeast > .zero { record.runtime.grantedAtMs = nodeTimeMs(of: now, at: now) }
+            record.cooldown?.recordGrant(at: now, nodeTimeMs: nodeTimeMs(of: now, at: now))
             metrics?.acquired(record, at: now)
             record.answerAcquireCall(with: .success(()))
         case .failed(let failure):
@@ -121,11 +121,7 @@ extension CoordinatorState {
         let nodesWithForeignKey = record.runtime.nodesWithForeignKey.union(head?.nodesWithForeignKey ?? .empty)
         let isForeignKey = nodesWithForeignKey.count > configuration.quorum.spare
         let value = record.runtime.blockingValue ?? head?.blockingValue
-        if let cooldown = value.flatMap(Cooldown.init(value:)) {
-            let remaining = Nanoseconds.milliseconds(cooldown.endsAtMs - nodeTimeMs(of: now, at: now))
-            let summary = cooldown.summary(remaining: remaining > .zero ? remaining : nil, escape: NodeFault.safe)
-            return nodeGroup.errors.error(.contended, record, wording: "\(.lockName) \(summary)", at: now)
-        }
+        if let cooldown = value.flatMap(Cooldown.init(value:)) { return refusal(of: record, by: cooldown, at: now) }
         let holder = value.flatMap { LockValue($0).name }
         return nodeGroup.errors.error(.contended, record, wording: isForeignKey ? .foreignKey : .held(by: holder), at: now)
     }

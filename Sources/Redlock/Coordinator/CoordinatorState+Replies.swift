@@ -79,8 +79,11 @@ extension CoordinatorState {
             // The release stays pending, and is resent when the node has reconnected.
             break
         default:
+            if ticket.kind == .coolDown, vote == .granted() { record.cooldown?.recordStored(on: node) }
             let isSettled = record.runtime.recordReleaseReply(at: index, from: node, isDeleted: vote != .failed)
-            if isSettled { leases.reschedule(record) }
+            guard isSettled else { return }
+            if record.cooldown != nil { warnIfCooldownIsMissing(of: record, at: environment.now()) }
+            leases.reschedule(record)
         }
     }
 

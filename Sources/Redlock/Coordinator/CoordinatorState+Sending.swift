@@ -78,27 +78,12 @@ extension CoordinatorState {
     ) {
         let connected = nodes.intersection(nodeGroup.up)
         guard let id = record.runtime.id, !connected.isEmpty else { return }
+        let wasUsed = release.wasHeld && !record.runtime.isUnused
+        let hold = wasUsed ? record.cooldown?.hold(at: environment.now(), isShared: record.isShared, configuration) : nil
         nodeGroup.batch.append(
-            releaseOf: release.token, queuedAs: queuePosition(of: record)?.member,
-            keeping: release.wasHeld ? minimumHold(of: record) : nil,
+            releaseOf: release.token, queuedAs: queuePosition(of: record)?.member, keeping: hold,
             key: record.key, isShared: record.isShared, as: form, to: connected,
-            NodeTicket(.release, lease: id, round: release.number.number))
-    }
-
-    /// What keeps a released lock taken until `atLeast` after its grant; nil if the lock can be freed at once.
-    private func minimumHold(of record: LeaseRecord) -> MinimumHold? {
-        guard record.atLeast > .zero, !record.runtime.isUnused, let since = record.runtime.heldSince else { return nil }
-        let remaining = since + record.atLeast - environment.now()
-        guard remaining > .zero else { return nil }
-        // The allowance is capped, or a cooldown of almost a day would reach into the next day's run.
-        let allowance = configuration.drift.drift(over: min(remaining, configuration.maxTTL))
-        let grantedAtMs = record.runtime.grantedAtMs
-        let cooldown = Cooldown(
-            grantedAtMs: grantedAtMs, endsAtMs: grantedAtMs + record.atLeast.wholeMilliseconds,
-            holder: configuration.settings.holderName?.text)
-        // A lease that was downgraded may have asked for longer than a reader's share may last.
-        let limit = record.isShared ? configuration.maxTTL : Cooldown.longest
-        return MinimumHold(remaining: min(remaining, limit) + allowance, cooldown: cooldown)
+            NodeTicket(hold == nil ? .release : .coolDown, lease: id, round: release.number.number))
     }
 }
 

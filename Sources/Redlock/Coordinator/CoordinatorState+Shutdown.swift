@@ -49,6 +49,7 @@ extension CoordinatorState {
             if record.runtime.status.isHeld, let since = record.runtime.heldSince { metrics?.ended(since: since, at: now) }
             record.runtime.resumeReleaseCall()
             record.runtime.releases = []
+            warnIfCooldownIsMissing(of: record, at: now)
             leases.reschedule(record)
         }
         metrics?.close()

@@ -14,8 +14,8 @@ final class LeaseRecord: Sendable {
     let key: LockKey
     let coordinator: QuorumCoordinator
     let ttl: Nanoseconds
-    /// How long the lock stays taken after it was granted, even if it is released sooner.
-    let atLeast: Nanoseconds
+    /// What keeps the lock taken after an early release; nil without `atLeast`.
+    let cooldown: PlannedCooldown?
     /// When the call began, which may have made other lock requests before this one.
     let startedAt: Instant
     /// The earliest start of an outage for this request: its own start, or that of the outage which it takes over from `call`.
@@ -43,7 +43,7 @@ final class LeaseRecord: Sendable {
     ) {
         resource = request.resource
         key = request.key
-        atLeast = request.options.atLeast.map { Nanoseconds($0) } ?? .zero
+        cooldown = request.cooldown ?? PlannedCooldown(atLeast: request.options.atLeast)
         isSharedBox = Atomic(request.mode == .shared)
         self.coordinator = coordinator
         self.ttl = parameters.ttl

@@ -35,8 +35,6 @@ struct LeaseRuntime {
     var heldSince: Instant?
     /// Why the latest extension failed, which becomes the reason if the lease is lost; nil if it succeeded.
     var lastExtensionFailure: ExtensionFailure?
-    /// When the lock was granted, in milliseconds since 1970 by the nodes' clocks. Set only for a lease with `atLeast`.
-    var grantedAtMs: Int64 = 0
     /// The holder's requests for an extension or a larger fencing token. They run one at a time, oldest first.
     var changeRequests: [(event: LeaseEvent, call: SuspendedCall<Result<Void, RedlockError>>)] = []
     /// The rollbacks of failed attempts and the lease's final release, for as long as nodes have not confirmed them.

@@ -49,6 +49,13 @@ package struct Cooldown: Hashable, Sendable {
 }
 
 extension Cooldown {
+    /// Whether the nodes keep the key for longer than its holder asked for. A key expires at an absolute time, so that
+    /// happens if their clocks were ahead when it was stored. The margin covers the allowance for clock drift.
+    package func isOverlong(remaining: Nanoseconds) -> Bool {
+        let spanMs = endsAtMs - grantedAtMs
+        return remaining.wholeMilliseconds > spanMs + spanMs / 8 + 60_000
+    }
+
     /// Describes the cooldown for a refused caller or an operator, such as
     /// `ran at 2026-03-01 03:00:02 UTC (web-1:4242), and stays blocked for 22 h 59 min more`.
     ///
@@ -58,6 +65,8 @@ extension Cooldown {
     package func summary(remaining: Nanoseconds?, escape: (String) -> String) -> String {
         let name = holder.map { " (\(escape($0)))" } ?? ""
         let time = remaining.map { " for \(TimeText.span($0)) more" } ?? ""
-        return "ran at \(grantedAtText)\(name), and stays blocked\(time)"
+        let summary = "ran at \(grantedAtText)\(name), and stays blocked\(time)"
+        guard let remaining, isOverlong(remaining: remaining) else { return summary }
+        return "\(summary); that is longer than it asked for, so the nodes' clocks were ahead; `redlock release --force` ends it"
     }
 }

@@ -180,7 +180,7 @@ package struct CommandBatch {
         // One more millisecond, because the nodes' unit rounds the time down.
         let keepFor = hold.map { $0.remaining + .milliseconds(1) }
         guard usesScripts else {
-            let plainTicket = NodeTicket(.plainRelease, lease: ticket.lease, round: ticket.round)
+            let plainTicket = NodeTicket(ticket.kind == .coolDown ? .coolDown : .plainRelease, lease: ticket.lease, round: ticket.round)
             appendSetIfEqual(token, key, newValue: hold?.cooldown.value, ttl: keepFor, to: nodes, plainTicket)
             return
         }

@@ -8,7 +8,7 @@ package struct NodeAnswer: Hashable, Sendable {
     ///
     /// For a release, `granted` means that the node executed it, so nothing of the token is left there. `failed` means
     /// that the node reported an error. `unknown` means that the connection ended first, so the release must be
-    /// retried.
+    /// retried. A release that was to leave a cooldown is `refused` if the node did not have the token.
     package let vote: Vote?
 
     init(_ ticket: NodeTicket, _ vote: Vote) {
@@ -77,11 +77,11 @@ extension NodeAnswer {
     /// The vote in a reply that is not an error; nil if Redis never replies like this to this kind of request.
     private static func vote(_ kind: NodeTicket.Kind, _ head: ReplyTape.Token, _ tape: ReplyTape) -> Vote? {
         switch (kind, head.kind) {
-        case (.acquire, .status), (.plainExtend, .status): tape.isText(head, "OK") ? .granted() : nil
-        case (.acquire, .null), (.plainExtend, .null): .refused
+        case (.acquire, .status), (.plainExtend, .status), (.coolDown, .status): tape.isText(head, "OK") ? .granted() : nil
+        case (.acquire, .null), (.plainExtend, .null), (.coolDown, .null): .refused
         case (.fencedAcquire, .integer), (.fencedEnqueue, .integer):
             head.value > 0 ? .granted(fence: UInt64(head.value)) : .refused
-        case (.acquireShared, .integer), (.enqueue, .integer), (.raise, .integer):
+        case (.acquireShared, .integer), (.enqueue, .integer), (.raise, .integer), (.coolDown, .integer):
             head.value > 0 ? .granted() : .refused
         case (.extend, .integer) where head.value == keyRestoredReply: .restored
         case (.extend, .integer): head.value > 0 ? .granted() : .refused

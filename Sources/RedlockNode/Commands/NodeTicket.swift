@@ -7,10 +7,12 @@ package struct NodeTicket: Hashable, Sendable {
         case acquire, fencedAcquire, acquireShared, enqueue, fencedEnqueue, raise, extend, release
         /// An extension or a release with `SET IFEQ`, for clients that may not run scripts.
         case plainExtend, plainRelease
+        /// A release, with a script or without, that is to leave a `Cooldown`.
+        case coolDown
         /// A GET of the lock's key, to find out who holds the lock.
         case probeHolder
 
-        package var isRelease: Bool { self == .release || self == .plainRelease }
+        package var isRelease: Bool { self == .release || self == .plainRelease || self == .coolDown }
 
         /// Whether the request may put the lease into the node's wait queue.
         package var isEnqueue: Bool { self == .enqueue || self == .fencedEnqueue }
@@ -24,7 +26,7 @@ package struct NodeTicket: Hashable, Sendable {
         var isAcquisitionStep: Bool {
             switch self {
             case .acquire, .fencedAcquire, .acquireShared, .enqueue, .fencedEnqueue, .raise: true
-            case .extend, .release, .plainExtend, .plainRelease, .probeHolder: false
+            case .extend, .release, .plainExtend, .plainRelease, .coolDown, .probeHolder: false
             }
         }
     }

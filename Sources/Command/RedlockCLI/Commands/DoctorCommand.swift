@@ -97,7 +97,7 @@ struct DoctorReport: Report {
             counts[level.rawValue] = findings.count { $0.level == level }
         }
         let votingStatuses = facts.map(diagnosis.votingStatus)
-        let refusals = NodeVotingStatus.refusals(votingStatuses, named: facts.map(\.name))
+        let refusals = NodeVotingStatus.refusals(votingStatuses, named: facts.map(\.name), mayShareServers: diagnosis.deployment.hasVoters)
         nodes = facts.indices.map { index in
             var row = NodeRow(facts[index].name, votingStatuses[index], facts[index].voteFault ?? refusals[index])
             if let server = facts[index].server {
@@ -139,7 +139,7 @@ struct DoctorReport: Report {
             var lines = wrapped(finding.detail, width: width, after: level.padded(to: 9) + title.padded(to: 13))
             lines[0] = Terminal.output.styled(level, Self.style(finding.level)) + lines[0].dropFirst(level.count)
             let why = finding.level > .ok || explains ? finding.why : nil
-            for (label, text) in finding.nodes.map({ ("node", $0) }) + [("why", why), ("do", finding.remedy)] {
+            for (label, text) in finding.nodes.map({ ("node", NodeRow.label(of: $0)) }) + [("why", why), ("do", finding.remedy)] {
                 if let text { lines += wrapped(text, width: width, after: "         " + label.padded(to: 6)) }
             }
             return lines

@@ -61,8 +61,7 @@ struct InspectCommand: AsyncParsableCommand {
     func run() async throws {
         let deployment = try nodes.deployment()
         for resource in resources { try ResourceName.validate(resource, prefix: deployment.prefix) }
-        let names =
-            permits.map { permits in resources.flatMap { name in (0..<permits).map { "\(name)#\($0)" } } } ?? resources
+        let names = Self.locks(of: resources, permits: permits)
         let snapshots = await LockSnapshot.read(names.map { deployment.key(of: $0) }, on: deployment)
         let locks = zip(names, snapshots).map { name, snapshots in
             InspectReport.Lock(name, key: deployment.key(of: name), nodes: deployment.nodes, snapshots)
@@ -70,6 +69,11 @@ struct InspectCommand: AsyncParsableCommand {
         let inspection = InspectReport(locks, quorum: deployment.quorum)
         try StandardOutput.write(inspection, json: json)
         if inspection.verdict == "unknown" { throw ExitCode(ExitStatus.unavailable) }
+    }
+
+    /// The names of the locks behind these resources. A semaphore has one for each permit.
+    static func locks(of resources: [String], permits: Int?) -> [String] {
+        permits.map { permits in resources.flatMap { name in (0..<permits).map { "\(name)#\($0)" } } } ?? resources
     }
 }
 

@@ -33,10 +33,15 @@ struct RunCommand: ParsableCommand, Sendable {
             on each line. With --permits, REDLOCK_SLOT has the number of the permit, from 0. With \
             --shared, there is no fencing token.
 
-            With --try and --at-least, a job that several machines start runs once: later runs are \
-            refused, and say when it ran. Choose a time a little shorter than the job's period. It \
-            may be longer than --max-ttl, except with --shared. But if redlock is killed, the lock stays \
-            taken for at most --max-ttl. Nodes that lose their data forget that the job ran.
+            With --try and --once-per, a job that cron starts on several machines runs once in each \
+            period: later runs are refused, and say when it ran. The lock stays taken until a twentieth \
+            of the period before the next start, by this machine's local time, so a late run does not \
+            cancel the next one. --at-least keeps the lock taken for a fixed time instead. That may be \
+            longer than --max-ttl, except with --shared.
+
+            If the nodes are down when COMMAND ends, redlock keeps trying to store this cooldown, for 5 \
+            minutes or --wait-for-nodes, and prints a line if that fails. If redlock is killed, the lock \
+            stays taken for at most --max-ttl. Nodes that lose their data forget that the job ran.
 
             A node that fails over is paused at first use and after a failover. If that leaves too \
             few votes, redlock says so and waits for the end of the pause, also with --try. It also \
@@ -54,7 +59,7 @@ struct RunCommand: ParsableCommand, Sendable {
 
             EXAMPLES
               redlock run nightly-report --ttl 1m --wait 10m -- ./report.sh
-              redlock run cleanup --at-least 23h -nq -- ./cleanup.sh
+              redlock run cleanup --once-per 24h --at 02:00 -nq -- ./cleanup.sh
               redlock run at-boot --try --wait-for-nodes 30s -- ./prepare.sh
               redlock run encoders --permits 3 -- sh -c './encode --gpu $REDLOCK_SLOT'
               redlock run prod --try -- sh -c 'put --fence $REDLOCK_FENCING_TOKEN x.html'
@@ -64,7 +69,7 @@ struct RunCommand: ParsableCommand, Sendable {
               64   wrong usage
               70   COMMAND was ended, because the lock was lost or --at-most was
                    over. With --on-lost ignore: COMMAND ended after the lock
-              75   the lock was not obtained: it is held or --at-least blocks it
+              75   the lock was not obtained: it is held or in its cooldown
                    (--on-held changes this status), or too few nodes vote
               126  COMMAND cannot be run
               127  COMMAND was not found
@@ -113,6 +118,13 @@ struct RunCommand: ParsableCommand, Sendable {
             "Keep the lock taken for this long after COMMAND started, even if it ends sooner or fails: 55m, 23h, 6d.",
         read: Duration.cooldownArgument)
     var atLeast: Duration?
+
+    @Option(duration: "How often cron starts the job: 5m, 1h, 24h. Keep the lock taken until shortly before the next start.")
+    var oncePer: Duration?
+
+    @Option(
+        help: ArgumentHelp("With --once-per, a local time at which cron starts the job. (default: 00:00, up to 1h)", valueName: "hh:mm"))
+    var at: String?
 
     @Option(duration: "End COMMAND after this long, as if the lock were lost, and release the lock.")
     var atMost: Duration?
@@ -185,6 +197,8 @@ struct RunCommand: ParsableCommand, Sendable {
         let contradictions = [
             (line != nil && !split.command.isEmpty, "there are two commands, in -c and after --"),
             (permits != nil && (resources.count > 1 || shared), "--permits is for one resource, and without --shared"),
+            (oncePer != nil && atLeast != nil, "--once-per and --at-least both say how long the lock stays taken"),
+            (oncePer != nil && shared, "--once-per lets one command run, and --shared many"),
             (atMost != nil && onLost == .ignore, "--at-most ends COMMAND, and --on-lost ignore never does"),
             (
                 once && wait != nil,
@@ -211,8 +225,8 @@ struct RunCommand: ParsableCommand, Sendable {
         let timing = try timing(deployment)
         let session = try RunSession(
             RunRequest(
-                command: self, deployment: deployment, timing: timing, program: try ProgramLookup.find(arguments[0]),
-                arguments: arguments))
+                command: self, deployment: deployment, timing: timing, period: try CronPeriod(oncePer: oncePer, at: at),
+                program: try ProgramLookup.find(arguments[0]), arguments: arguments))
         let outcome = session.run()
         session.endIfInterrupted(outcome)
         throw ExitCode(outcome.status)

@@ -89,6 +89,12 @@ enum LockVerdict: Sendable, Hashable {
     /// The cooldown that keeps the lock taken, or nil if a client holds the lock or it is not taken.
     var cooldown: Cooldown? { if case .held(let value, _, .some) = self { Cooldown(value: value) } else { nil } }
 
+    /// Whether a wrong clock has made the lock's cooldown too long.
+    var hasOverlongCooldown: Bool {
+        guard let cooldown, case .held(_, _, let left?) = self else { return false }
+        return cooldown.isOverlong(remaining: Nanoseconds(left))
+    }
+
     /// The verdict as it appears in tables.
     var label: String { cooldown == nil ? name : "cooldown" }
 

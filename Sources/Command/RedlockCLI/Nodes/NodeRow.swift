@@ -96,6 +96,9 @@ struct NodeRow: Encodable, Sendable {
         }
     }
 
+    /// The name of a node in tables. A voter is only `voter1`, because all nodes then have the same long URL.
+    static func label(of node: String) -> String { node.firstMatch(of: /#(voter[0-9])$/).map { String($0.1) } ?? node }
+
     /// The node's voting state, as tables show it.
     var vote: String {
         if let problem { return problem }
@@ -148,13 +151,13 @@ enum PauseCause {
 
 extension [NodeRow] {
     /// A sentence for each node that does not vote or whose locks cannot be read, with the reason.
-    var remarks: [String] { filter { $0.state != "votes" }.map { "\($0.node): \($0.vote)" } }
+    var remarks: [String] { filter { $0.state != "votes" }.map { "\(NodeRow.label(of: $0.node)): \($0.vote)" } }
 }
 
 extension Table {
     /// A table with one row for each node. A node without data shows the reason instead of its cells.
     init(_ columns: Column..., nodes: [NodeRow], cells: (NodeRow) -> [String]) {
         self.init(columns)
-        for node in nodes { add([node.node] + (node.problem.map { [$0] } ?? cells(node))) }
+        for node in nodes { add([NodeRow.label(of: node.node)] + (node.problem.map { [$0] } ?? cells(node))) }
     }
 }

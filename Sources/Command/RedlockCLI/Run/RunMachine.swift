@@ -33,9 +33,11 @@ struct RunMachine: Hashable {
     private(set) var runsWithoutLock = false
     /// Whether the command has been moved to the terminal's foreground, or has tried to use the terminal.
     private(set) var usesTerminal = false
-    /// Whether SIGINT, SIGTERM, SIGHUP or SIGQUIT was forwarded to the command.
+    /// Whether one of the `endingSignals` was forwarded to the command.
     private(set) var isAskedToEnd = false
 
+    /// The signals that ask a process to end.
+    static let endingSignals = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
     /// The timeout for cancelling the acquisition. The client's thread may hang, for example if the system refuses it a
     /// resource.
     static let cancellationTimeout = Duration.seconds(5)
@@ -64,7 +66,7 @@ struct RunMachine: Hashable {
             state = .leaving(signal: number)
             return [.stopWaiting, .armGrace(Self.cancellationTimeout)]
         case (.running, .signalled(let number)):
-            if [SIGINT, SIGTERM, SIGHUP, SIGQUIT].contains(number) { isAskedToEnd = true }
+            if Self.endingSignals.contains(number) { isAskedToEnd = true }
             return [.signalGroup(number)]
         // A command that is being terminated must not be suspended.
         case (.ending, .signalled(SIGTSTP)): return []

@@ -9,6 +9,7 @@ struct RunRequest: Sendable {
     let command: RunCommand
     let deployment: Deployment
     let timing: RunTiming
+    let period: CronPeriod?
     let program: [UInt8]
     /// The argv of the command, beginning with its name.
     let arguments: [[UInt8]]
@@ -16,6 +17,8 @@ struct RunRequest: Sendable {
     /// How long `--try` waits for nodes by default. A job that cron starts has no second chance, so it must outlast a
     /// short stall, and the several attempts that connecting over a slow link takes.
     private static let waitForNodesWithTry = Duration.seconds(10)
+    /// How long to keep trying to store a cooldown by default: enough for a failover and its pause.
+    private static let usualWaitToStoreCooldown = Duration.seconds(300)
 
     /// The names of the locks, escaped for messages.
     var name: String { command.resources.map(Escaping.name).joined(separator: ", ") }
@@ -27,6 +30,11 @@ struct RunRequest: Sendable {
         let limit = command.waitForNodes ?? deployment.configuration.waitingForNodes
         return command.once ? limit ?? Self.waitForNodesWithTry : limit
     }
+    /// The lease's `atLeast`. With `--once-per`, the grant decides when the cooldown ends, and this time counts only if
+    /// the process is killed.
+    private var atLeast: Duration? { period.map { $0.length / 2 } ?? command.atLeast }
+    var leavesCooldown: Bool { atLeast != nil }
+    var waitToStoreCooldown: Duration { command.waitForNodes ?? Self.usualWaitToStoreCooldown }
     private var fencing: Bool { command.takesToken(deployment) }
     /// Whether this process was started by an outer `redlock run` that holds one of the same locks.
     private var isNested: Bool {
@@ -59,7 +67,10 @@ struct RunRequest: Sendable {
     /// Acquires the lock, or throws the messages and the exit status that explain why it was not acquired.
     func takeLock(of redlock: Redlock, pauseWaiter: PauseWaiter) async throws(CommandFailure) -> Lease {
         do throws(RedlockError) {
-            if let lease = try await lease(of: redlock, pauseWaiter: pauseWaiter) { return lease }
+            if let lease = try await lease(of: redlock, pauseWaiter: pauseWaiter) {
+                if let period { lease.endCooldown(in: period.remainder(atLocalTime: CronPeriod.localTime())) }
+                return lease
+            }
         } catch {
             throw error.code == .contended ? await refusal(error) : failure(error)
         }
@@ -91,7 +102,7 @@ struct RunRequest: Sendable {
     private func lease(of redlock: Redlock) async throws(RedlockError) -> Lease? {
         // The lease extends itself, and counts as lost early enough to terminate the command within its validity.
         let options = LeaseOptions(
-            extendsItself: true, safetyMargin: timing.safetyMargin, fencing: fencing, atLeast: command.atLeast,
+            extendsItself: true, safetyMargin: timing.safetyMargin, fencing: fencing, atLeast: atLeast,
             waitingForNodes: waitForNodes)
         let names = command.resources
         let mode = command.shared ? LockMode.shared : .exclusive
@@ -119,11 +130,26 @@ struct RunRequest: Sendable {
         if command.quiet, let error, error.cause == .foreignKey {
             return CommandFailure(command.statusIfHeld, error.message)
         }
-        if command.quiet { return CommandFailure(command.statusIfHeld) }
+        if command.quiet { return CommandFailure(status: command.statusIfHeld, messages: leavesCooldown ? await overlongCooldowns() : []) }
         let end = wait.map {
             command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) is over"
         }
         return CommandFailure(command.statusIfHeld, await explanation(otherwise: error?.message) + (end ?? ""))
+    }
+
+    /// Describes the cooldowns of the locks that a wrong clock has made too long. They would stop the job for days.
+    private func overlongCooldowns() async -> [String] {
+        let locks = InspectCommand.locks(of: command.resources, permits: command.permits)
+        return zip(locks, await verdicts(on: locks)).compactMap { lock, verdict in
+            verdict.hasOverlongCooldown ? "\(Escaping.name(lock)) is \(verdict.sentence(nodes: deployment.endpoints.count))" : nil
+        }
+    }
+
+    private func verdicts(on locks: [String]) async -> [LockVerdict] {
+        // An explanation is not worth a long wait.
+        var deployment = deployment
+        deployment.timeout = deployment.timeout ?? .seconds(1)
+        return await LockSnapshot.read(locks.map { deployment.key(of: $0) }, on: deployment).map(LockVerdict.init)
     }
 
     /// Queries the nodes and describes who holds the lock, and whether waiting can help.
@@ -132,11 +158,7 @@ struct RunRequest: Sendable {
     func explanation(otherwise fallback: String? = nil) async -> String {
         let nesting = isNested ? "; this command was itself started under that lock, so leave this redlock run out" : ""
         if let permits = command.permits { return "all \(permits) permits of \(name) are taken\(nesting)" }
-        // The holder's name is not worth a long wait.
-        var deployment = deployment
-        deployment.timeout = deployment.timeout ?? .seconds(1)
-        let snapshots = await LockSnapshot.read(command.resources.map { deployment.key(of: $0) }, on: deployment)
-        for (resource, verdict) in zip(command.resources, snapshots.map(LockVerdict.init)) {
+        for (resource, verdict) in zip(command.resources, await verdicts(on: command.resources)) {
             let state: String
             switch verdict {
             case .held(let value, _, let left?):

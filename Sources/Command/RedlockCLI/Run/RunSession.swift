@@ -48,12 +48,13 @@ final class RunSession: @unchecked Sendable {
         while outcome == nil { executor.runOnce(take(signal:)) }
         terminal?.reclaim(restoringModes: outcome != .status(0))
         childGuard?.dismiss()
-        start { await $0.releaseAndShutDown() }
+        let ending = start { await $0.releaseAndShutDown() }
         // The client's thread may hang, so limit the wait for the release. By then the lock has expired anyway.
-        executor.after(max(lease?.remainingValidity ?? .zero, .zero) + RunMachine.cancellationTimeout) {
-            self.isOver = true
+        let limit = max(lease?.remainingValidity ?? .zero, .zero) + waitToStoreCooldown + RunMachine.cancellationTimeout
+        executor.after(limit) { self.isOver = true }
+        while !isOver {
+            executor.runOnce { if RunMachine.endingSignals.contains($0) { ending.cancel() } }
         }
-        while !isOver { executor.runOnce() }
         RunMessages.finish(within: 2)
         return outcome ?? .status(ExitStatus.lost)
     }
@@ -61,9 +62,13 @@ final class RunSession: @unchecked Sendable {
     private func releaseAndShutDown() async {
         defer { isOver = true }
         if !letsLockExpire, let lease {
-            // If the command never ran, another machine can run it at once, whatever `--at-least` says.
+            // If the command never ran, another machine can run it at once, so it leaves no cooldown.
             if child == nil {
                 await lease.releaseUnused()
+            } else if request.leavesCooldown {
+                await lease.release()
+                // A command that was ended for a lost lock has not done its work.
+                if !isLost { await storeCooldown(of: lease) }
             } else if request.configuration.waitsForRelease {
                 await lease.release()
             } else {
@@ -72,6 +77,25 @@ final class RunSession: @unchecked Sendable {
             }
         }
         await redlock.shutdown()
+    }
+
+    /// How long to keep trying to store a cooldown. Whoever has asked this process to end does not want to wait.
+    private var waitToStoreCooldown: Duration { request.leavesCooldown && !machine.isAskedToEnd ? request.waitToStoreCooldown : .zero }
+
+    /// Stores the cooldown that the release has not stored, and says so if that fails. The exit status stays the command's.
+    private func storeCooldown(of lease: Lease) async {
+        guard lease.hasUnconfirmedCooldown else { return }
+        let limit = waitToStoreCooldown
+        if !request.command.quiet, limit > .zero, redlock.outage != nil {
+            RunMessages.log(
+                "the command has ended, but too few nodes vote; trying for \(limit.text) to store the cooldown of \(request.name)")
+        }
+        do {
+            try await lease.storeCooldown(within: limit)
+        } catch {
+            let reason = error.code == .cancelled ? "a signal has ended the wait for the nodes" : error.message
+            RunMessages.log("the cooldown of \(request.name) is not stored, so another machine may run the command again: \(reason)")
+        }
     }
 
     /// Ends this process by SIGINT if Ctrl-C ended the command. Shells expect that, and would otherwise continue

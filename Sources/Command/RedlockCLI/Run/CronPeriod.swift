@@ -1,0 +1,61 @@
+import ArgumentParser
+import CommandOutput
+import Foundation
+
+/// The periods of `--once-per` and `--at`: the times at which cron starts a job on this machine. Pure.
+///
+/// A cooldown that ends a fixed span after the grant reaches into the next period whenever a run is late. This one ends
+/// shortly before the next start, however late the run was. With `--once-per 24h --at 02:00`, runs at 02:00 and at 14:00
+/// both keep the lock until 00:48.
+///
+/// The times are local and by this machine's clock, like cron's, so no difference to the nodes' clocks matters.
+struct CronPeriod: Sendable, Hashable {
+    let length: Duration
+    /// The time from midnight to one of the starts.
+    private let start: Duration
+
+    private static let day = Duration.seconds(86_400)
+
+    /// Validates the two options. Returns nil without `--once-per`.
+    init?(oncePer length: Duration?, at time: String?) throws {
+        guard let length else {
+            try require(time == nil, "--at works only with --once-per; add for example --once-per 24h")
+            return nil
+        }
+        try require(
+            length >= .seconds(1) && Self.day.milliseconds % length.milliseconds == 0,
+            "--once-per is \(length.text); it must be 1s or more, and divide a day, as 5m, 1h and 24h do; "
+                + "write 24h for a weekly or monthly job, too")
+        try require(
+            time != nil || length <= .seconds(3600),
+            "--once-per \(length.text) needs the time at which cron starts the job; add for example --at 02:00")
+        self.length = length
+        start = try Self.sinceMidnight(time ?? "00:00")
+    }
+
+    private static func sinceMidnight(_ text: String) throws -> Duration {
+        guard let match = text.wholeMatch(of: /([01]?[0-9]|2[0-3]):([0-5][0-9])/), let hours = Int(match.1), let minutes = Int(match.2)
+        else { throw ValidationError("--at is not a time of day; write 00:00 to 23:59, for example 02:00") }
+        return .seconds(hours * 3600 + minutes * 60)
+    }
+
+    /// How long before a start its period begins. That allows for a machine whose clock is ahead, and with 24 hours also
+    /// for the day that summer time shortens by one.
+    private var lead: Duration { length / 20 }
+
+    /// How long the period lasts that contains a time, which is given since 1970-01-01 00:00 in local time.
+    func remainder(atLocalTime time: Duration) -> Duration {
+        let elapsedMs = (time + lead - start + Self.day).milliseconds % length.milliseconds
+        return length - .milliseconds(elapsedMs)
+    }
+
+    /// The time since 1970-01-01 00:00 on the wall clock of this machine's time zone.
+    static func localTime() -> Duration {
+        let now = Date().timeIntervalSince1970
+        var seconds = time_t(now)
+        var fields = tm()
+        tzset()
+        localtime_r(&seconds, &fields)
+        return .seconds(now) + .seconds(fields.tm_gmtoff)
+    }
+}

@@ -1,0 +1,38 @@
+import Testing
+
+@testable import RedlockCLI
+
+@Suite("The periods of --once-per")
+struct CronPeriodTests {
+    private static func minutes(_ hours: Int, _ minutes: Double = 0) -> Duration { .seconds(hours * 3600) + .seconds(minutes * 60) }
+    private static let someMidnight = Duration.seconds(20_833 * 86_400)
+
+    @Test("a nightly run blocks until 00:48, however late it is", arguments: [minutes(1, 59), minutes(2), minutes(3, 30), minutes(24, 30)])
+    func nightly(time: Duration) throws {
+        let period = try #require(try CronPeriod(oncePer: Self.minutes(24), at: "02:00"))
+        #expect(time + period.remainder(atLocalTime: Self.someMidnight + time) == Self.minutes(24, 48))
+    }
+
+    @Test("the cooldown is over before the next start on a day of 23 hours")
+    func summerTime() throws {
+        let period = try #require(try CronPeriod(oncePer: Self.minutes(24), at: "1:30"))
+        #expect(period.remainder(atLocalTime: Self.someMidnight + Self.minutes(1, 30)) < Self.minutes(23))
+    }
+
+    @Test("a run that a pause has delayed does not block the next five-minute tick", arguments: [-10, 0, 90, 284])
+    func ticks(secondsLate: Int) throws {
+        let period = try #require(try CronPeriod(oncePer: .seconds(300), at: nil))
+        let tick = Self.someMidnight + Self.minutes(7, 35)
+        #expect(period.remainder(atLocalTime: tick + .seconds(secondsLate)) == .seconds(285 - secondsLate))
+    }
+
+    @Test(
+        "options that cannot work are refused",
+        arguments: [
+            (nil, "02:00", "only with --once-per"), (0, nil, "1s or more"), (420, nil, "divide a day"), (604_800, "02:00", "weekly"),
+            (86_400, nil, "--at 02:00"), (86_400, "24:00", "00:00 to 23:59"), (86_400, "2", "00:00 to 23:59"),
+        ] as [(Int?, String?, String)])
+    func refusals(seconds: Int?, time: String?, hint: String) {
+        #expect(performing: { try CronPeriod(oncePer: seconds.map { .seconds($0) }, at: time) }, throws: { "\($0)".contains(hint) })
+    }
+}
