@@ -191,6 +191,7 @@ struct JobRunner {
     private func obstacle(behind refusal: RedlockError) -> JobObstacle {
         switch refusal.cause {
         case .foreignKey?: .foreignKey
+        case .cooldown?: .cooldown
         default: store.record?.state == .started ? .longRun : .held
         }
     }
