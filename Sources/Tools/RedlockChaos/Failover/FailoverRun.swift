@@ -1,6 +1,7 @@
 import CommandOutput
 import Foundation
 import RedisServers
+import Redlock
 import RedlockCore
 import RedlockHistory
 import RedlockNode
@@ -117,7 +118,9 @@ struct FailoverRun: Sendable {
         screen.say("\(fault.rawValue): locks are back after a pause of \(pause.duration.latency)")
         // Both sides of a partition work for a while, so that a second holder would be seen.
         guard await wait(Self.calmTime) else { return false }
-        let isLockKept = await holder?.end()
+        let loss = await holder?.end()
+        if let loss { screen.say("\(fault.rawValue): a holder lost its lock: \(loss)") }
+        let isLockKept = holder.map { _ in loss == nil }
         judge(fault, number, pause: pause, isLockKept: isLockKept, marker: try? await node.markers()[0])
         try await injection.undo()
         try await node.settle()

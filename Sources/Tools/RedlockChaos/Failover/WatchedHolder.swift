@@ -17,11 +17,24 @@ struct WatchedHolder {
         lease = try await redlock.acquire(resource, ttl: plan.maxTTL, waiting: Self.acquireTimeout, options: .extending)
     }
 
-    /// Releases the lock, and returns whether it was held until now.
-    @discardableResult func end() async -> Bool {
-        let isKept = (try? await lease.extend()) != nil
+    /// Releases the lock, and returns why it was lost; nil if it was held until now.
+    @discardableResult func end() async -> RedlockError? {
+        let loss = await proveLease()
         await lease.release()
         await redlock.shutdown(grace: .zero)
-        return isKept
+        return loss
+    }
+
+    /// Extends the lease, which a valid one may fail to do at first. It cannot fail for longer than it is valid.
+    private func proveLease() async -> RedlockError? {
+        while true {
+            do {
+                try await lease.extend()
+                return nil
+            } catch {
+                guard error.code == .unreachable || error.code == .contended, !Task.isCancelled else { return error }
+                try? await Task.sleep(for: .milliseconds(20))
+            }
+        }
     }
 }
