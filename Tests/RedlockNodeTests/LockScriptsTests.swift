@@ -16,7 +16,7 @@ struct LockScriptsTests {
         return String(process.wait().output.prefix(40))
     }
 
-    @Test("the digest that is written down is the SHA-1 of the script", arguments: LockScripts.all)
+    @Test("the digest that is written down is the SHA-1 of the script", arguments: LockScripts.all + [LockScripts.replace])
     func digest(script: LockScript) throws {
         #expect(try Self.sha1sum(script.source) == script.digest, "\(script.name)")
     }

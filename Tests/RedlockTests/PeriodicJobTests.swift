@@ -1,8 +1,6 @@
 import Logging
 import Redlock
-import RedlockNode
 import RedlockTesting
-import Synchronization
 import TestSupport
 import Testing
 
@@ -19,102 +17,12 @@ import MetricsTestKit
 @Suite(.timeLimit(.minutes(5)), .namesSeed) struct PeriodicJobTests {
     private struct Broken: Error {}
 
-    /// One call of a job's body.
-    private struct Run: Sendable {
-        let machine: Int
-        /// The number of the run's period, from 0 at the start of the test.
-        let period: Int
-        let attempt: Int
-        let missedPeriods: Int
-        let began: Duration
-        var isCompleted = false
-    }
-
-    /// The machines that take part in one job, and all of its runs.
-    private final class Deployment: Sendable {
-        private static let firstPeriodStart = Duration.seconds(1_800_000_000)
-
-        let log = WarningTests.Log()
-        private let fleet: TestFleet
-        private let period: Duration
-        private let work: @Sendable (Run) async throws -> Void
-        private let processes = Mutex<[Int: (redlock: Redlock, task: Task<Void, any Error>)]>([:])
-        private let state = Mutex<(runs: [Run], active: Set<Int>, dead: Set<Int>)>(([], [], []))
-
-        init(_ fleet: TestFleet, period: Duration, work: @escaping @Sendable (Run) async throws -> Void = { _ in }) {
-            self.fleet = fleet
-            self.period = period
-            self.work = work
-        }
-
-        var runs: [Run] { state.withLock(\.runs) }
-        var completedPeriods: [Int] { runs.filter(\.isCompleted).map(\.period) }
-
-        /// Starts a process on a machine whose wall clock is ahead by `skew`.
-        func start(_ machine: Int, skew: Duration = .zero) throws {
-            let real = ClientEnvironment.current
-            var skewed = ClientEnvironment(
-                now: real.now, wallClock: { real.wallClock() + skew.components.seconds * 1_000_000 }, entropy: real.entropy,
-                transport: real.transport, runUserCode: real.runUserCode, makeEventLoop: real.makeEventLoop)
-            skewed.taskExecutor = real.taskExecutor
-            skewed.heartbeatInterval = real.heartbeatInterval
-            let redlock = try ClientEnvironment.$current.withValue(skewed) {
-                try Redlock(configuration: fleet.configuration, logger: log.logger)
-            }
-            let task = Task(executorPreference: real.taskExecutor) {
-                try await redlock.every(self.period, "report") { try await self.run($0, on: machine) }
-            }
-            processes.withLock { $0[machine] = (redlock, task) }
-        }
-
-        private func run(_ job: Redlock.JobRun, on machine: Int) async throws {
-            let run = Run(
-                machine: machine, period: Int(((job.periodStart - Self.firstPeriodStart) / period).rounded()), attempt: job.attempt,
-                missedPeriods: job.missedPeriods, began: fleet.elapsed)
-            let index = state.withLock { state in
-                #expect(state.active.subtracting(state.dead).isEmpty, "the job runs beside itself")
-                state.active.insert(machine)
-                state.runs.append(run)
-                return state.runs.count - 1
-            }
-            defer { _ = state.withLock { $0.active.remove(machine) } }
-            try await work(run)
-            state.withLock { $0.runs[index].isCompleted = !$0.dead.contains(machine) }
-        }
-
-        /// Freezes a process for the rest of the test, which is how its death looks to the others.
-        func crash(_ machine: Int) async {
-            guard let process = processes.withLock({ $0.removeValue(forKey: machine) }) else { return }
-            state.withLock { _ = $0.dead.insert(machine) }
-            await fleet.pause(process.redlock)
-        }
-
-        /// Freezes a process while `body` runs.
-        func freeze(_ machine: Int, during body: () async throws -> Void) async throws {
-            let redlock = try #require(processes.withLock { $0[machine]?.redlock })
-            await fleet.pause(redlock)
-            try await body()
-            await fleet.resume(redlock)
-        }
-
-        func stop(_ machine: Int) async throws {
-            guard let process = processes.withLock({ $0.removeValue(forKey: machine) }) else { return }
-            process.task.cancel()
-            try await process.task.value
-            await process.redlock.shutdown()
-        }
-
-        func stopAll() async throws {
-            for machine in processes.withLock({ $0.keys.sorted() }) { try await stop(machine) }
-        }
-    }
-
     @Test func `an hourly job runs once in each hour of a day, on three machines with restarts and skewed clocks`() async throws {
         try await inEachOrder(seeds: 1..<2) { fleet in
             await fleet.stepClock(node: 1, by: .milliseconds(-700))
             await fleet.stepClock(node: 3, by: .milliseconds(900))
             let skews: [Duration] = [.seconds(-1_200), .zero, .seconds(35)]
-            let deployment = Deployment(fleet, period: .seconds(3600)) { run in
+            let deployment = JobDeployment(fleet, period: .seconds(3600)) { run in
                 try await fleet.clock.sleep(for: .seconds(20))
                 if run.period % 5 == 2, run.attempt == 1 { throw Broken() }
             }
@@ -143,7 +51,7 @@ import MetricsTestKit
 
     @Test func `after a failure, another process tries again, each time later`() async throws {
         try await inEachOrder(seeds: 0..<3) { fleet in
-            let deployment = Deployment(fleet, period: .seconds(200)) { if $0.attempt < 4 { throw Broken() } }
+            let deployment = JobDeployment(fleet, period: .seconds(200)) { if $0.attempt < 4 { throw Broken() } }
             for machine in 0..<2 { try deployment.start(machine) }
             await fleet.advance(by: .seconds(199))
             try await deployment.stopAll()
@@ -159,7 +67,7 @@ import MetricsTestKit
 
     @Test func `when a process dies in a run, another one repeats the run within the period`() async throws {
         try await inEachOrder(seeds: 0..<3) { fleet in
-            let deployment = Deployment(fleet, period: .seconds(60)) { _ in try await fleet.clock.sleep(for: .seconds(10)) }
+            let deployment = JobDeployment(fleet, period: .seconds(60)) { _ in try await fleet.clock.sleep(for: .seconds(10)) }
             for machine in 0..<2 { try deployment.start(machine) }
             await fleet.advance(by: .seconds(7))
             await deployment.crash(try #require(deployment.runs.first).machine)
@@ -173,7 +81,7 @@ import MetricsTestKit
 
     @Test func `after an outage the job runs late, once, and reports the periods that it missed`() async throws {
         try await inEachOrder(seeds: 0..<3) { fleet in
-            let deployment = Deployment(fleet, period: .seconds(60))
+            let deployment = JobDeployment(fleet, period: .seconds(60))
             for machine in 0..<2 { try deployment.start(machine) }
             await fleet.advance(by: .seconds(30))
             for node in 1...2 { await fleet.pause(node: node) }
@@ -194,7 +102,7 @@ import MetricsTestKit
 
     @Test func `a run that completes during an outage is not repeated`() async throws {
         try await inEachOrder(seeds: 0..<3) { fleet in
-            let deployment = Deployment(fleet, period: .seconds(600)) { _ in
+            let deployment = JobDeployment(fleet, period: .seconds(600)) { _ in
                 for node in 1...2 { await fleet.pause(node: node) }
             }
             for machine in 0..<2 { try deployment.start(machine) }
@@ -212,7 +120,7 @@ import MetricsTestKit
     func `a process that was frozen beyond its lease does not overwrite another's completion`(frozenAtMs: Int) async throws {
         try await inEachOrder(seeds: 0..<2) { fleet in
             for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(100)) }
-            let deployment = Deployment(fleet, period: .seconds(600))
+            let deployment = JobDeployment(fleet, period: .seconds(600))
             try deployment.start(0)
             await fleet.advance(by: .milliseconds(frozenAtMs))
             try await deployment.freeze(0) {
@@ -228,7 +136,7 @@ import MetricsTestKit
 
     @Test func `a run that outlasts its period delays the next one`() async throws {
         try await inEachOrder(seeds: 0..<3) { fleet in
-            let deployment = Deployment(fleet, period: .seconds(20)) { run in
+            let deployment = JobDeployment(fleet, period: .seconds(20)) { run in
                 if run.period == 0 { try await fleet.clock.sleep(for: .seconds(50)) }
             }
             for machine in 0..<2 { try deployment.start(machine) }
@@ -240,7 +148,7 @@ import MetricsTestKit
 
     @Test func `a running process restores the record to a node that has lost it, so a new process does not repeat the run`() async throws {
         try await inEachOrder(nodes: 1, seeds: 0..<3) { fleet in
-            let deployment = Deployment(fleet, period: .seconds(3600))
+            let deployment = JobDeployment(fleet, period: .seconds(3600))
             try deployment.start(0)
             await fleet.advance(by: .seconds(10))
             await fleet.wipe(node: 1)
@@ -259,6 +167,14 @@ import MetricsTestKit
                 let error = await #expect(throws: RedlockError.self) { try await redlock.every(period, "report", ttl: ttl) {} }
                 #expect(error?.code == .invalidConfiguration)
             }
+            for limits in [Redlock.JobLimits(attempts: 0), Redlock.JobLimits(startWithin: .milliseconds(999))] {
+                let error = await #expect(throws: RedlockError.self) { try await redlock.every(.seconds(60), "report", limits: limits) {} }
+                #expect(error?.code == .invalidConfiguration)
+            }
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.every(.seconds(60), "report", options: .extending(atLeast: .seconds(60))) {}
+            }
+            #expect(error?.message.contains("would block the job's next period") == true)
             #expect(fleet.elapsed == .zero)
             async let ending = #expect(throws: RedlockError.self) { try await redlock.every(.seconds(86_400), "report") {} }
             await fleet.advance(by: .seconds(5))
@@ -271,7 +187,7 @@ import MetricsTestKit
     @Test func `runs, failures and missed periods reach the metrics`() async throws {
         try await inEachOrder(seeds: 0..<1) { fleet in
             let metrics = TestMetrics()
-            let deployment = Deployment(fleet, period: .seconds(20)) { if $0.period == 0 { throw Broken() } }
+            let deployment = JobDeployment(fleet, period: .seconds(20)) { if $0.period == 0 { throw Broken() } }
             try withMetricsFactory(metrics) { try deployment.start(0) }
             await fleet.advance(by: .seconds(30))
             try await deployment.stopAll()
@@ -282,6 +198,35 @@ import MetricsTestKit
             try await fleet.withClockStopped { try await eventually("the last report") { runs("completed") == 1 } }
             #expect(runs("failed") == deployment.runs.count - 1 && runs("failed") > 1 && runs("abandoned") == 0)
             #expect(metrics.counterTotal(label: "redlock_job_missed_periods_total", dimensions: []) == 1)
+        }
+    }
+
+    @Test func `the gauges tell a job that is blocked from a living one beside it`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let metrics = TestMetrics()
+            let redlock = try withMetricsFactory(metrics) {
+                try Redlock(configuration: fleet.configuration, logger: WarningTests.Log().logger)
+            }
+            async let blocked: Void = redlock.every(.seconds(60), "blocked") {}
+            async let living: Void = redlock.every(.seconds(10), "living") {}
+            await fleet.advance(by: .seconds(30))
+            await fleet.take("blocked", for: .seconds(600))
+            await fleet.advance(by: .seconds(95))
+
+            func gauge(_ label: String, _ name: String, cause: String? = nil) -> Int? {
+                let dimensions = [("name", name)] + (cause.map { [("cause", $0)] } ?? [])
+                return (try? metrics.expectMeter(label, dimensions))?.lastValue.map { Int($0) }
+            }
+            let lastSuccess = "redlock_job_last_success_timestamp_seconds"
+            try await fleet.withClockStopped {
+                try await eventually("the last report") { gauge(lastSuccess, "living").map { $0 >= 1_800_000_119 } == true }
+            }
+            #expect(gauge(lastSuccess, "blocked").map { $0 < 1_800_000_005 } == true)
+            #expect(gauge("redlock_job_period_seconds", "blocked") == 60 && gauge("redlock_job_period_seconds", "living") == 10)
+            #expect(gauge("redlock_job_overdue", "blocked", cause: "held") == 1)
+            #expect(gauge("redlock_job_overdue", "living", cause: "held") == 0)
+            await redlock.shutdown()
+            _ = (try? await blocked, try? await living)
         }
     }
     #endif

@@ -21,9 +21,9 @@ enum JobObstacle: String, CaseIterable, Sendable {
         switch self {
         case .held: "no other lock may have the name of a job"
         case .longRun: "set maximumHold to cancel a run that hangs, and make the body honour cancellation"
-        case .cooldown: "end the cooldown with `redlock release --force`, and use no atLeast or --at-least with the job's name"
-        case .tooLate: "`redlock jobs run` starts it now"
-        case .futureRecord: "correct the nodes' clocks, and then run `redlock jobs repair`"
+        case .cooldown: "end the cooldown with `redlock release NAME --force`, and use no atLeast or --at-least with the job's name"
+        case .tooLate: "`redlock jobs NAME --run-now` starts it now"
+        case .futureRecord: "correct the nodes' clocks, and then run `redlock jobs NAME --repair`"
         case .foreignKey, .outage: nil
         }
     }
@@ -113,7 +113,7 @@ final class JobReporter: Sendable {
 
     func retired(_ record: JobRecord) {
         guard isNew(.retired(revision: record.revision)) else { return }
-        log(.warning, "a job is retired, so it does not run; remove its call of `every`, or start it with `redlock jobs run`")
+        log(.warning, "a job is retired, so it does not run; remove its call of `every`, or start it with `redlock jobs NAME --run-now`")
     }
 
     /// Sets the job's gauges.
