@@ -10,7 +10,7 @@ import Testing
 @Suite("The doctor's diagnosis")
 struct DiagnosisTests {
     /// The checks that apply if no node fails over.
-    private static let plainChecks = Finding.Check.allCases.filter { $0 != .failover }
+    private static let plainChecks = Finding.Check.allCases.filter { $0 != .failover && $0 != .jobs }
 
     private static func healthy(_ number: Int) -> NodeFacts {
         var facts = NodeFacts(name: "redis://10.0.0.\(number):6379")
@@ -223,7 +223,9 @@ struct DiagnosisTests {
             try diagnosis(of: url, change).findings.filter { $0.level > .ok }
         }
         let findings = try diagnosis(of: url).findings
-        #expect(findings.map(\.check) == Finding.Check.allCases && findings.allSatisfy { $0.level == .ok }, "\(findings)")
+        #expect(
+            findings.map(\.check) == Finding.Check.allCases.filter { $0 != .jobs } && findings.allSatisfy { $0.level == .ok }, "\(findings)"
+        )
         #expect(findings.contains { $0.detail.contains("cannot be checked") } == url.hasSuffix("20s"))
 
         for seconds: Int64? in [0, 10, nil] { #expect(try problems { $0.failover?.backlogTTL = seconds }.isEmpty) }

@@ -28,7 +28,8 @@ struct RedlockCommand: AsyncParsableCommand {
             EXIT STATUS
               0    success                     74   the output could not be written
               1    doctor --strict: warnings   75   run: the lock was not obtained;
-              2    doctor: errors                   release, admit: it was not done
+              2    doctor: errors;                  release, admit: it was not done
+                   jobs: a problem
               64   wrong usage                 126  run: the command cannot be run
               69   too few nodes answer        127  run: the command was not found
                    or vote
@@ -38,7 +39,7 @@ struct RedlockCommand: AsyncParsableCommand {
         version: Redlock.version,
         subcommands: [
             RunCommand.self, InspectCommand.self, StatusCommand.self, DoctorCommand.self, ListCommand.self,
-            WatchCommand.self,
+            WatchCommand.self, JobsCommand.self,
             ReleaseCommand.self, AdmitCommand.self, BenchCommand.self, CompletionsCommand.self,
         ])
 

@@ -40,7 +40,7 @@ struct DoctorCommand: AsyncParsableCommand {
                            of them), detail, why, remedy
               Checks: nodes, reachable, quorum, distinct, role, mode, version, round_trip,
               budget, memory, persistence, uptime, clock, clients, rights, writes, tls,
-              leftovers, and failover if a node fails over.
+              leftovers, failover if a node fails over, and jobs if any are found.
 
             EXIT STATUS
               0  healthy, or only warnings     64  wrong usage
@@ -66,9 +66,11 @@ struct DoctorCommand: AsyncParsableCommand {
         try require(
             (.milliseconds(10)...longest).contains(ttl ?? longest),
             "--ttl is \(ttl?.text ?? ""); it must be 10ms to \(longest.text), which --max-ttl raises")
+        let collector = NodeFactCollector(deployment: deployment)
+        let facts = await collector.facts()
         let diagnosis = Diagnosis(
-            facts: await NodeFactCollector(deployment: deployment).facts(), deployment: deployment,
-            ttl: Nanoseconds(ttl ?? min(.seconds(30), longest)), now: Int64(Date().timeIntervalSince1970))
+            facts: facts, deployment: deployment, ttl: Nanoseconds(ttl ?? min(.seconds(30), longest)),
+            now: Int64(Date().timeIntervalSince1970), jobs: await collector.jobs(in: facts))
         let report = DoctorReport(diagnosis, explains: explain)
         try StandardOutput.write(report, json: json)
         if report.verdict == .error { throw ExitCode(ExitStatus.unhealthy) }

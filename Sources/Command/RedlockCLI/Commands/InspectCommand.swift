@@ -18,7 +18,7 @@ struct InspectCommand: AsyncParsableCommand {
               quarantined  nodes that restarted or failed over may lack the lock
               unknown      too many nodes do not answer
 
-            A lock that was released within its --at-least is in its cooldown: nobody holds it, and \
+            A lock that was released within its --at-least or --once-per is in its cooldown: nobody holds it, and \
             nobody can take it. Its verdict is held, and its holder is "cooldown".
 
             VOTE is "no" for a quarantined node, with the time that is left. TTL is what \
@@ -38,7 +38,8 @@ struct InspectCommand: AsyncParsableCommand {
               locks        for each: resource, key, verdict, detail, holder, holder_name,
                            held_by (how many nodes), ttl_ms, fencing_token, sharing,
                            sharing_names, waiting, waiting_names, nodes, and in its
-                           cooldown also cooldown (true) and ran_at
+                           cooldown also cooldown (true) and ran_at; for the lock of a
+                           scheduled job also job, as in redlock jobs
               nodes        for each: node, state, holder, holder_name, ttl_ms,
                            fencing_token, quarantine_ms, type, reason
               The state is held, free, wrong_type, unreachable or unfit. Keys without a
@@ -62,10 +63,14 @@ struct InspectCommand: AsyncParsableCommand {
         let deployment = try nodes.deployment()
         for resource in resources { try ResourceName.validate(resource, prefix: deployment.prefix) }
         let names = Self.locks(of: resources, permits: permits)
-        let snapshots = await LockSnapshot.read(names.map { deployment.key(of: $0) }, on: deployment)
-        let locks = zip(names, snapshots).map { name, snapshots in
+        let connections = NodeConnections(deployment)
+        let snapshots = await LockSnapshot.read(names.map { deployment.key(of: $0) }, from: connections)
+        var locks = zip(names, snapshots).map { name, snapshots in
             InspectReport.Lock(name, key: deployment.key(of: name), nodes: deployment.nodes, snapshots)
         }
+        var survey = JobSurvey(connections)
+        let jobs = await survey.read(names)
+        for (index, job) in jobs.enumerated() where survey.isComplete && job.record != nil { locks[index].job = JobRow(job) }
         let inspection = InspectReport(locks, quorum: deployment.quorum)
         try StandardOutput.write(inspection, json: json)
         if inspection.verdict == "unknown" { throw ExitCode(ExitStatus.unavailable) }
@@ -97,6 +102,8 @@ struct InspectReport: Report {
         let sharing, waiting: Int?
         let sharingNames, waitingNames: [String]?
         let nodes: [NodeRow]
+        /// The job that `Redlock.every` runs under this lock, if any.
+        var job: JobRow?
     }
 
     init(_ locks: [Lock], quorum: Int) {
@@ -166,6 +173,7 @@ extension InspectReport.Lock {
             verb, count, names in
             WaiterTally(count: count ?? 0, names: names ?? []).sentence(verb)
         }
-        return section(resource, [detail] + tokenOwners + others + quorumWarning, table, width: width)
+        let sentences = [detail] + tokenOwners + others + quorumWarning + (job.map { [$0.sentence] } ?? [])
+        return section(resource, sentences, table, width: width)
     }
 }

@@ -129,12 +129,7 @@ struct LockList: Encodable {
         self.counts = counts
         quorum = Quorum(nodes: names.count).needed
         verdict = responses.count { $0.fault == nil } >= quorum ? "known" : "unknown"
-        nodes = zip(names, responses).map { name, response in
-            var row = NodeRow(name, response.votingStatus, response.fault)
-            // A node whose ACL denies SCAN can still vote.
-            if response.fault?.kind == .denied { row.state = "unseen" }
-            return row
-        }
+        nodes = zip(names, responses).map { NodeRow($0, reading: $1) }
     }
 
     /// The lines below the table: the nodes that have problems, and the number of locks.

@@ -19,7 +19,7 @@ struct ReleaseCommand: AsyncParsableCommand {
             holder that it showed. It also prints a new fencing token. Pass that number to the \
             protected storage, and it will reject the old holder's writes.
 
-            --force also ends the cooldown that --at-least leaves, so that a job can run again.
+            --force also ends the cooldown that --at-least or --once-per leaves, so that a job can run again.
 
             EXAMPLES
               redlock release orders/42 --force

@@ -13,12 +13,14 @@ struct Diagnosis: Sendable {
     var ttl: Nanoseconds
     /// The wall-clock time in seconds since 1970. Only the check of certificates uses it.
     var now: Int64
+    /// The jobs that the scan for leftovers has come across.
+    var jobs: [JobRow] = []
 
     /// The findings of all checks, at least one for each that applies. Equal findings of several nodes are merged.
     var findings: [Finding] {
         let all = [
             nodeCount, reachable, quorum, distinct, role, mode, failover, version, roundTrip, budget, memory,
-            persistence, uptime, clock, clients, rights, sentinelRights, writes, verification, certificates, leftovers,
+            persistence, uptime, clock, clients, rights, sentinelRights, writes, verification, certificates, leftovers, jobFindings,
         ]
         return all.joined().reduce(into: []) { found, finding in
             let same = found.firstIndex {

@@ -32,7 +32,7 @@ struct Finding: Encodable, Sendable, Hashable {
     enum Check: String, Encodable, Sendable, CaseIterable {
         case nodes, reachable, quorum, distinct, role, mode, failover, version, roundTrip = "round_trip", budget
         case memory, persistence, uptime
-        case clock, clients, rights, writes, tls, leftovers
+        case clock, clients, rights, writes, tls, leftovers, jobs
 
         /// Why the check matters, as the doctor explains it.
         var why: String {
@@ -61,6 +61,7 @@ struct Finding: Encodable, Sendable, Hashable {
             case .writes: "Taking a lock is a write, so a server that refuses writes cannot vote."
             case .tls: "When the certificate expires, no client can connect to the node any more."
             case .leftovers: "A key without a ttl blocks the lock of that name forever."
+            case .jobs: "A job that does not run is easy to miss, because nothing else fails."
             }
         }
     }

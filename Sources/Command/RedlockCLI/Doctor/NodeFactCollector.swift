@@ -55,6 +55,8 @@ struct NodeFacts: Sendable {
         var isComplete = false
         var count = 0
         var example: String?
+        /// The names of the jobs whose records or cooldowns are among the keys.
+        var jobs: Set<String> = []
     }
 
     /// Why clients would reject this server as a node when they connect, or nil if they would accept it. A server
@@ -126,6 +128,16 @@ struct NodeFactCollector: Sendable {
             facts.failover?.witnesses = surveys[index]
             return facts
         }
+    }
+
+    /// Reads the jobs that the scans of the nodes have found. Returns none unless a quorum answers.
+    func jobs(in facts: [NodeFacts]) async -> [JobRow] {
+        let names = Set(facts.flatMap { $0.leftovers?.jobs ?? [] })
+        guard !names.isEmpty else { return [] }
+        var survey = JobSurvey(NodeConnections(deployment))
+        let jobs = await survey.read(names.sorted())
+        // A cooldown may have ended since the scan, or be left on a minority.
+        return survey.isComplete ? jobs.filter(\.exists).map(JobRow.init) : []
     }
 
     /// For each node, what its Sentinels or Cluster nodes say. This needs no connection to the primary.
@@ -280,6 +292,8 @@ struct NodeFactCollector: Sendable {
                 leftovers.count += 1
                 leftovers.example = leftovers.example ?? Escaping.name(Escaping.text(key))
             }
+            let lasting = zip(keys, ttls).filter { $1 == .integer(-1) || $1.number ?? 0 > deployment.longestKeyTTL.wholeMilliseconds }
+            leftovers.jobs.formUnion(try await JobSurvey.names(ofJobsAmong: lasting.map(\.0), on: node, deployment))
             leftovers.seen += keys.count
         }
     }

@@ -67,7 +67,11 @@ extension NodeResponse {
 extension LockSnapshot {
     /// Reads the locks from all nodes. The result is indexed by lock, then by node.
     static func read(_ keys: [LockKey], on deployment: Deployment) async -> [[LockSnapshot]] {
-        let responses = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
+        await read(keys, from: NodeConnections(deployment))
+    }
+
+    static func read(_ keys: [LockKey], from nodes: NodeConnections) async -> [[LockSnapshot]] {
+        let responses = await nodes.query { node, _ throws(NodeFault) in
             try await read(keys.map(\.name).asBytes, .clients, from: node)
         }
         return keys.indices.map { index in responses.map { $0.snapshot { $0[index] } } }

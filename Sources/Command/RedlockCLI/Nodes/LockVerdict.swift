@@ -89,6 +89,17 @@ enum LockVerdict: Sendable, Hashable {
     /// The cooldown that keeps the lock taken, or nil if a client holds the lock or it is not taken.
     var cooldown: Cooldown? { if case .held(let value, _, .some) = self { Cooldown(value: value) } else { nil } }
 
+    /// Whether a client holds the lock: it is neither in its cooldown nor a key that never expires.
+    var hasHolder: Bool { if case .held(_, _, .some) = self { cooldown == nil } else { false } }
+
+    /// Whether another program's key blocks the lock for ever.
+    var isForeign: Bool {
+        switch self {
+        case .held(_, _, nil), .split(_, isForeign: true): true
+        default: false
+        }
+    }
+
     /// Whether a wrong clock has made the lock's cooldown too long.
     var hasOverlongCooldown: Bool {
         guard let cooldown, case .held(_, _, let left?) = self else { return false }

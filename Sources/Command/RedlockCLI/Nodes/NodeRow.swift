@@ -44,6 +44,13 @@ struct NodeRow: Encodable, Sendable {
         reason = fault?.detail ?? votingStatus?.endlessQuarantineReason
     }
 
+    /// A row with the voting state of a node whose keys were to be read.
+    init(_ node: String, reading response: NodeResponse<Void>) {
+        self.init(node, response.votingStatus, response.fault)
+        // A node whose ACL denies SCAN can still vote.
+        if response.fault?.kind == .denied { state = "unseen" }
+    }
+
     /// - Parameter serverWarnings: the warnings about the server that the node's URL does not accept.
     mutating func addServerDetails(_ server: ServerIdentity, serverWarnings: [NodeWarning]) {
         flavour = server.flavour

@@ -1,0 +1,184 @@
+import ArgumentParser
+import CommandOutput
+import Foundation
+import Redlock
+
+struct JobsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "jobs",
+        abstract: "Show the scheduled jobs, or run, repair or retire one.",
+        usage: """
+            redlock jobs [JOB ...] [OPTIONS]
+            redlock jobs JOB (--run-now | --repair | --retire) [OPTIONS]
+            """,
+        discussion: """
+            Shows the latest run of each job that a service schedules with every, and says what needs \
+            attention. Without a JOB, it looks at all keys under the prefix. For monitoring, name the \
+            jobs: that needs no scan, and notices a job that is missing. The state is one of these:
+
+              waiting      not due yet
+              due          about to run
+              running      a run is under way
+              overdue      due, or running beyond its period, for too long
+              wrong_clock  its record is from the future, which may stop it
+              retired      it does not run until --run-now
+              unknown      its record does not say when it is due
+              cooldown     cron has run it with --once-per or --at-least
+              missing      the nodes know nothing of it
+
+            The outcome is completed, failed, running, abandoned (no result, and nobody holds the \
+            lock), none or unknown. A job of cron shows only during its cooldown, and its outcome is \
+            unknown.
+
+            EXAMPLES
+              redlock jobs
+              redlock jobs report --run-now
+              redlock jobs --json | jq -r '.jobs[] | select(.problem).job'
+
+            JSON
+              verdict      ok, problem, or unknown if too few nodes were read
+              quorum       how many nodes hold a lock together
+              counts       jobs, problems
+              jobs         for each: job, state, outcome, attempt, missed_periods,
+                           holder_name, period_start, ran_at, ended_at,
+                           last_success_at, due_at, blocked_until, problem, remedy
+              nodes        as in list
+              Keys without a value are left out. After a change, there are only job,
+              detail and verdict: changed, unchanged or missing.
+
+            EXIT STATUS
+              0   all is well, or the change is stored or was not needed
+              2   a job is overdue, missing, or stopped by a wrong clock, or its
+                  latest run has failed, was abandoned or was given up
+              64  wrong usage                    74  the output could not be written
+              69  too few nodes answer           75  the job to change has no record
+            """)
+
+    @Argument(help: ArgumentHelp("The jobs to look at. (default: all)", valueName: "job"))
+    var names: [String] = []
+
+    @Flag(help: "Make a process that calls every run the job once more, within a minute. Also ends a retirement.")
+    var runNow = false
+
+    @Flag(help: "Reset a record that is from the future. Correct the nodes' clocks first.")
+    var repair = false
+
+    @Flag(help: "Stop the job in all processes, so that it is never overdue. A run under way finishes.")
+    var retire = false
+
+    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup(title: "Nodes") var nodes: NodeOptions
+
+    func run() async throws {
+        let options: [(isGiven: Bool, change: JobChange)] = [(runNow, .runNow), (repair, .repair), (retire, .retire)]
+        let changes = options.filter(\.isGiven).map(\.change)
+        try require(changes.count <= 1, "--run-now, --repair and --retire exclude each other; leave all but one of them out")
+        try require(changes.isEmpty || names.count == 1, "a change is for one job; write its name, as in: redlock jobs report --run-now")
+        let deployment = try nodes.deployment()
+        for name in names { try ResourceName.validate(name, prefix: deployment.prefix) }
+        if let change = changes.first {
+            try await make(change, to: names[0], deployment)
+        } else {
+            try await show(deployment)
+        }
+    }
+
+    private func show(_ deployment: Deployment) async throws {
+        var survey = JobSurvey(NodeConnections(deployment))
+        let wanted = names.isEmpty ? await survey.findNames() : names
+        // Only a job that was asked for is reported as missing.
+        let jobs = await survey.read(wanted).filter { $0.exists || !names.isEmpty }.map(JobRow.init)
+        let report = JobsReport(jobs, nodes: survey.nodeRows, isComplete: survey.isComplete, quorum: deployment.quorum)
+        try StandardOutput.write(report, json: json)
+        if report.verdict == "unknown" { throw ExitCode(ExitStatus.unavailable) }
+        if report.verdict == "problem" { throw ExitCode(ExitStatus.unhealthy) }
+    }
+
+    private func make(_ change: JobChange, to name: String, _ deployment: Deployment) async throws {
+        var configuration = deployment.configuration
+        configuration.connection.clientName = "redlock-cli"
+        let redlock = try Redlock.withoutLogging(configuration)
+        let outcome: JobChange.Outcome
+        do {
+            outcome = try await redlock.change(job: name, change, waiting: configuration.waitingForNodes ?? configuration.waiting)
+        } catch {
+            await redlock.shutdown()
+            let reasons = error.nodes.filter { $0.reason != nil }.map { "  \($0)" }
+            throw CommandFailure(status: ExitStatus.unavailable, messages: [error.message] + reasons)
+        }
+        await redlock.shutdown()
+        let report = JobChangeReport(name, change, outcome)
+        try StandardOutput.write(report, json: json)
+        if report.verdict == "missing" { throw ExitCode(ExitStatus.notObtained) }
+    }
+}
+
+/// The output of `redlock jobs`.
+struct JobsReport: Report {
+    let verdict: String
+    let quorum: Int
+    let counts: [String: Int]
+    let jobs: [JobRow]
+    let nodes: [NodeRow]
+
+    /// - Parameter isComplete: whether a quorum was read. Otherwise no job is shown, because each may have a later record.
+    init(_ jobs: [JobRow], nodes: [NodeRow], isComplete: Bool, quorum: Int) {
+        self.jobs = isComplete ? jobs : []
+        self.nodes = nodes
+        self.quorum = quorum
+        let problems = self.jobs.count { $0.problem != nil }
+        counts = ["jobs": self.jobs.count, "problems": problems]
+        verdict = !isComplete ? "unknown" : problems == 0 ? "ok" : "problem"
+    }
+
+    func lines(width: Int) -> [String] {
+        var table = Table(JobRow.columns)
+        for job in jobs { table.add(job.cells) }
+        let advice = jobs.compactMap { job in job.advice.map { "\(Escaping.name(job.job)) \($0)" } }
+        // The table is never narrowed, because that would shorten nearly every name.
+        return (jobs.isEmpty ? [] : table.lines()) + (advice + nodes.remarks + [summary]).flatMap { wrapped($0, width: width) }
+    }
+
+    private var summary: String {
+        if verdict == "unknown" { return "unknown: too few nodes were read" }
+        if jobs.isEmpty { return "no jobs; a service with a key prefix needs the same --prefix here" }
+        let count = "\(jobs.count) \(jobs.count == 1 ? "job" : "jobs")"
+        let problems = jobs.count { $0.problem != nil }
+        if problems > 0 { return "\(count), \(problems) \(problems == 1 ? "needs" : "need") attention" }
+        let isAllKnown = !jobs.contains { $0.state == "unknown" || $0.outcome == "unknown" }
+        return "\(count), \(isAllKnown ? "no problem" : "no known problem")"
+    }
+}
+
+/// The output of `redlock jobs` with `--run-now`, `--repair` or `--retire`.
+struct JobChangeReport: Report {
+    let job, verdict, detail: String
+
+    init(_ job: String, _ change: JobChange, _ outcome: JobChange.Outcome) {
+        self.job = job
+        switch outcome {
+        case .changed:
+            verdict = "changed"
+            detail =
+                switch change {
+                case .runNow: "a run is requested; a process that calls `every` starts it within a minute"
+                case .repair: "the record is repaired; the job runs when its next period begins, or with --run-now"
+                case .retire: "retired; no process runs it until --run-now"
+                }
+        case .unchanged:
+            verdict = "unchanged"
+            detail =
+                switch change {
+                case .runNow: "a run is requested already"
+                case .repair: "nothing to repair: the record is not from the future"
+                case .retire: "retired already"
+                }
+        case .noSuchJob:
+            verdict = "missing"
+            detail =
+                "the nodes have no record of it; check the name and --prefix. For a job of cron, `redlock release --force` ends the cooldown"
+        }
+    }
+
+    func lines(width: Int) -> [String] { wrapped("\(Escaping.name(job)): \(detail)", width: width) }
+}

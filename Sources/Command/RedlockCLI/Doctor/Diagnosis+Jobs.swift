@@ -1,0 +1,13 @@
+import CommandOutput
+
+/// The doctor's check of scheduled jobs and cooldowns.
+extension Diagnosis {
+    /// A warning for each job that needs attention. There is no finding if the doctor has come across no job.
+    var jobFindings: [Finding] {
+        guard !jobs.isEmpty else { return [] }
+        let problems = jobs.compactMap { job in
+            job.problem.map { Finding(.jobs, .warning, "\(Escaping.name(job.job)) \($0)", job.remedy) }
+        }
+        return ok(.jobs, "no problem with the \(jobs.count) that were found; `redlock jobs` shows all", unless: problems)
+    }
+}

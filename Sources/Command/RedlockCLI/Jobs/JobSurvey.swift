@@ -1,0 +1,117 @@
+import Redlock
+import RedlockCore
+import RedlockNode
+import Synchronization
+
+/// What the nodes store about one job: the record that `Redlock.every` keeps, and the lock of the same name.
+struct JobSnapshot: Sendable {
+    let name: String
+    /// The current record; nil for a job that cron starts, and for a name that is no job.
+    var record: JobRecord?
+    var lock = LockVerdict.free
+    /// The nodes' time, in milliseconds since 1970.
+    let timeMs: Int64
+
+    var exists: Bool { record != nil || lock.cooldown != nil }
+}
+
+/// Finds and reads jobs on all nodes. It writes nothing.
+struct JobSurvey {
+    private let nodes: NodeConnections
+    /// For each node, its voting status and its first fault.
+    private var outcomes: [NodeResponse<Void>] = []
+
+    /// The last byte of a record that is read. A foreign value could have megabytes.
+    private static let lastRecordByte = "4095"
+
+    init(_ nodes: NodeConnections) { self.nodes = nodes }
+
+    /// Whether a quorum has answered every query so far. Otherwise, a later record may exist.
+    var isComplete: Bool { outcomes.count { $0.fault == nil } >= nodes.deployment.quorum }
+
+    var nodeRows: [NodeRow] { zip(nodes.deployment.nodes, outcomes).map { NodeRow($0, reading: $1) } }
+
+    /// Scans all keys under the prefix for records and cooldowns, and returns the names of their jobs in order.
+    mutating func findNames() async -> [String] {
+        let found = Mutex(Set<String>())
+        let deployment = nodes.deployment
+        outcomes = await nodes.query { node, _ throws(NodeFault) in
+            var scan = KeyScan(pattern: deployment.prefix.asPattern + "*")
+            while let keys = try await scan.next(from: node) {
+                let names = try await Self.names(ofJobsAmong: keys, on: node, deployment)
+                found.withLock { $0.formUnion(names) }
+            }
+        }
+        return found.withLock { $0.sorted() }
+    }
+
+    /// The names of the jobs whose records or cooldowns are among these keys, which are under the prefix.
+    static func names(ofJobsAmong keys: [[UInt8]], on node: ConnectedNode, _ deployment: Deployment) async throws(NodeFault) -> [String] {
+        guard !keys.isEmpty else { return [] }
+        let uses = try await KeyUse.read(keys, from: node, deployment)
+        return zip(keys, uses).compactMap { key, use in
+            let name = key.dropFirst(deployment.prefix.utf8.count)
+            if use == .cooldown { return String(validating: name, as: UTF8.self) }
+            guard use == .jobRecord, name.starts(with: JobRecord.namePrefix.utf8) else { return nil }
+            return String(validating: name.dropFirst(JobRecord.namePrefix.utf8.count), as: UTF8.self)
+        }
+    }
+
+    /// Reads the jobs from all nodes. Returns none if no node answers.
+    mutating func read(_ names: [String]) async -> [JobSnapshot] {
+        let jobs = await readOnce(names)
+        // A lock and its record are not read at the same instant, so a run that has just begun can seem to lack its lock.
+        let doubtful = jobs.filter { $0.record?.lastOutcome == .started && !$0.lock.hasHolder }
+        guard !doubtful.isEmpty else { return jobs }
+        let again = await readOnce(doubtful.map(\.name))
+        return jobs.map { job in again.first { $0.name == job.name } ?? job }
+    }
+
+    private mutating func readOnce(_ names: [String]) async -> [JobSnapshot] {
+        let faults = outcomes.map(\.fault)
+        let prefix = nodes.deployment.prefix
+        let responses = await nodes.query { node, _ throws(NodeFault) in
+            if !faults.isEmpty, let fault = faults[node.id.index] { throw fault }
+            return try await Self.read(names, under: prefix, from: node)
+        }
+        outcomes = responses.map(\.outcome)
+        let readings = responses.compactMap { try? $0.vote.get() }
+        let times = readings.map(\.timeMs).sorted()
+        guard !times.isEmpty else { return [] }
+        let timeMs = times[(times.count - 1) / 2]
+        return names.enumerated().map { index, name in
+            let locks = responses.map { response in
+                var lock = response.snapshot { $0.locks[index] }
+                // A key on a paused node is no vote, but still tells of a run.
+                lock.quarantine = nil
+                return lock
+            }
+            let record = JobRecord.merged(readings.compactMap { $0.records[index] }, at: timeMs)
+            return JobSnapshot(name: name, record: record, lock: LockVerdict(locks), timeMs: timeMs)
+        }
+    }
+
+    /// One node's clock, and what it stores for each job.
+    private struct Reading: Sendable {
+        let records: [JobRecord?]
+        let locks: [LockSnapshot]
+        let timeMs: Int64
+    }
+
+    private static func read(_ names: [String], under prefix: String, from node: ConnectedNode) async throws(NodeFault) -> Reading {
+        let locks = try await LockSnapshot.read(names.map { prefix + $0 }.asBytes, .holder, from: node)
+        var records: [JobRecord?] = []
+        while records.count < names.count {
+            let batch = names.dropFirst(records.count).prefix(LockSnapshot.batchSize)
+            let commands = batch.map { ["GETRANGE", prefix + JobRecord.namePrefix + $0, "0", lastRecordByte].asBytes }
+            for reply in try await node.replies(to: commands) {
+                if case .error(let text) = reply, !text.hasPrefix("WRONGTYPE") { throw NodeFault(errorReply: text, of: node.spelling) }
+                records.append(reply.text.flatMap(JobRecord.init(text:)))
+            }
+        }
+        guard let time = try await node.send(["TIME"]).serverTime else {
+            throw NodeFault(.protocolViolation, "does not answer TIME as Redis does")
+        }
+        return Reading(records: records, locks: locks, timeMs: time.wholeMilliseconds)
+    }
+}
