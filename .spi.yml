@@ -1,4 +1,4 @@
 version: 1
 builder:
   configs:
-    - documentation_targets: [Redlock, RedlockTesting]
+    - documentation_targets: [Redlock, RedlockCalendar, RedlockTesting]

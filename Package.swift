@@ -52,6 +52,7 @@ let package = Package(
     platforms: [.macOS(.v15)],
     products: [
         .library(name: "Redlock", targets: ["Redlock"]),
+        .library(name: "RedlockCalendar", targets: ["RedlockCalendar"]),
         .library(name: "RedlockTesting", targets: ["RedlockTesting"]),
         .executable(name: "redlock", targets: ["RedlockCLI"]),
         .executable(name: "redlock-chaos", targets: ["RedlockChaos"]),
@@ -103,6 +104,8 @@ let package = Package(
                 "RedlockCore", "RedlockNode", nioCore, nioPosix, nioSSL, deque, logging, lifecycle, configuration, metrics, tracing,
             ],
             swiftSettings: settings),
+        // Schedules by the calendar. A module of its own, because Foundation's time zones link ICU.
+        .target(name: "RedlockCalendar", dependencies: ["Redlock"], swiftSettings: settings),
 
         // An in-memory model of a Redis node: a value that executes commands.
         .target(name: "RedlockNodeModel", dependencies: ["RedlockCore", "RedlockNode"], swiftSettings: settings),
@@ -183,8 +186,8 @@ let package = Package(
         .testTarget(
             name: "RedlockTests",
             dependencies: [
-                "CSQLite", "Redlock", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport", configuration, lifecycle, logging,
-                metrics, metricsTestKit, nioCore, nioPosix, tracing, inMemoryTracing,
+                "CSQLite", "Redlock", "RedlockCalendar", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport", configuration,
+                lifecycle, logging, metrics, metricsTestKit, nioCore, nioPosix, tracing, inMemoryTracing,
             ],
             swiftSettings: settings),
         // Tests with real servers.
@@ -197,12 +200,14 @@ let package = Package(
         // A lock holder in a process of its own, which tests pause and kill.
         .executableTarget(
             name: "Holder", dependencies: ["Redlock", "RedlockCore", "RedlockNode"], path: "Tests/Holder", swiftSettings: settings),
+        // A program that imports nothing but the library and the testing kit, so that a test can see what they link.
+        .executableTarget(
+            name: "PlainService", dependencies: ["Redlock", "RedlockTesting"], path: "Tests/PlainService", swiftSettings: settings),
         .testTarget(
             name: "RedlockIntegrationTests",
             dependencies: [
-                "FaultyLinks", "Holder", "RedisServers", "Redlock", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport",
-                configuration,
-                lifecycle, logging, nioCore, nioPosix, nioSSL,
+                "FaultyLinks", "Holder", "PlainService", "RedisServers", "Redlock", "RedlockCore", "RedlockNode", "RedlockTesting",
+                "TestSupport", configuration, lifecycle, logging, nioCore, nioPosix, nioSSL,
             ],
             swiftSettings: settings),
         .testTarget(

@@ -535,7 +535,10 @@ cmd_setup() {
 
 cmd_package() { cmd_setup && need_swift && "$ROOT/.ci/package" "${1:-$ROOT/.build/package}"; }
 
-cmd_docs() { need_swift && swift build --package-path "$ROOT" --target RedlockTesting && "$ROOT/.ci/docs" "${1:-$ROOT/.build/docs}"; }
+cmd_docs() {
+    need_swift && swift build --package-path "$ROOT" --target RedlockTesting &&
+        swift build --package-path "$ROOT" --target RedlockCalendar && "$ROOT/.ci/docs" "${1:-$ROOT/.build/docs}"
+}
 
 cmd_test() { cmd_setup && need_swift && "$ROOT/.ci/test" "$@"; }
 

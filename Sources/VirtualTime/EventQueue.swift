@@ -1,6 +1,6 @@
 import HeapModule
 
-/// A priority queue of scheduled events, ordered by virtual time. Simultaneous events keep their insertion order.
+/// A priority queue of scheduled events, ordered by virtual time. Simultaneous events stay in insertion order.
 package struct EventQueue {
     package struct Event: Comparable {
         /// The virtual time at which the event is due, in nanoseconds.

@@ -1,7 +1,7 @@
 package import Dispatch
 package import NIOCore
 
-/// The clock and scheduler behind a `VirtualLoop`, which the simulator and the testing kit each implement.
+/// The clock and scheduler behind a `VirtualLoop`, which both the simulator and the testing kit implement.
 package protocol VirtualTimers: AnyObject {
     /// The reading of the clock that timers use, in nanoseconds. That clock may stop while the machine is suspended.
     var timerClock: Int64 { get }

@@ -307,7 +307,7 @@ import Configuration
             let text = try Repository.text(document)
             let shown = blocks(text, from: { $0 == "```swift" }, to: "```")
             #expect(!shown.isEmpty)
-            for line in shown.joined() where line != "import Redlock" {
+            for line in shown.joined() where !line.hasPrefix("import Redlock") {
                 #expect(compiled.contains(line), "\(document): \(line)")
             }
         }

@@ -1,0 +1,126 @@
+import Foundation
+import Logging
+import Redlock
+import RedlockCalendar
+import RedlockTesting
+import Testing
+
+/// `every` with a calendar schedule, with real clients in virtual time.
+@Suite(.timeLimit(.minutes(5))) struct CalendarJobTests {
+    private static let hour = Duration.seconds(3_600)
+
+    @Test func `three machines run a job once a night at 3 in Berlin, through failovers and both changes of summer time`() async throws {
+        let nights = try [
+            "2027-03-27T03:00:00+01:00", "2027-03-28T03:00:00+02:00", "2027-03-29T03:00:00+02:00",
+            "2027-10-30T03:00:00+02:00", "2027-10-31T03:00:00+01:00", "2027-11-01T03:00:00+01:00",
+        ].map { try Date($0, strategy: .iso8601) }
+        let (shortNight, longNight) = (nights[1], nights[4])
+        try await TestFleet.inVirtualTime(nodes: 1, startingAt: nights[0] - 5_400) { fleet in
+            var configuration = fleet.configuration
+            configuration.failover = .seconds(2)
+            let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
+            let skipped = Shared<TimeInterval>(0)
+            let runs = Shared<[(periodStart: Date, began: Date)]>([])
+            let limits = Redlock.JobLimits(startWithin: Self.hour * 2)
+
+            try await withThrowingTaskGroup { group in
+                for _ in 0..<3 {
+                    let redlock = try Redlock(configuration: configuration, logger: quiet)
+                    group.addTask {
+                        try await redlock.every(.day(at: "03:00", in: "Europe/Berlin"), "report", limits: limits) { run in
+                            let periodStart = Date(timeIntervalSince1970: run.periodStart / .seconds(1))
+                            let began = fleet.date + skipped.withLock { $0 }
+                            runs.withLock { $0.append((periodStart, began)) }
+                            try await fleet.clock.sleep(for: .seconds(60))
+                        }
+                    }
+                }
+                // The test lives through the three hours around each run. It skips the days, which would take it minutes.
+                for night in nights {
+                    let step = (night - 5_400).timeIntervalSince(fleet.date + skipped.withLock { $0 }).rounded()
+                    skipped.withLock { $0 += step }
+                    await fleet.stepClocks(by: .seconds(step))
+                    await fleet.advance(by: .seconds(5_400 + 30))
+                    // One primary dies during a run, and one just after. Their replicas have no record of the job.
+                    if night == shortNight { try await fleet.failOver(node: 1) }
+                    await fleet.advance(by: .seconds(40))
+                    if night == longNight { try await fleet.failOver(node: 1) }
+                    await fleet.advance(by: .seconds(5_400 - 70))
+                }
+                group.cancelAll()
+                try await group.waitForAll()
+            }
+
+            let all = runs.withLock { $0 }
+            #expect(all.map(\.periodStart) == nights)
+            #expect(all.allSatisfy { abs($0.began.timeIntervalSince($0.periodStart)) < 2 }, "\(all)")
+        }
+    }
+
+    @Test func `a monthly job that is deployed at the end of a month runs at once, and again on the first`() async throws {
+        let start = try Date("2027-02-28T23:50:00+01:00", strategy: .iso8601)
+        try await TestFleet.inVirtualTime(nodes: 3, startingAt: start) { fleet in
+            let redlock = try Redlock(configuration: fleet.configuration)
+            let months = Shared<[String]>([])
+            async let _ = redlock.every(.month(onDay: 1, at: "00:00", in: "Europe/Berlin"), "invoices") { run in
+                let periodStart = Date(timeIntervalSince1970: run.periodStart / .seconds(1))
+                months.withLock { $0.append(periodStart.formatted(.iso8601)) }
+            }
+            await fleet.advance(by: .seconds(1_200))
+            #expect(months.withLock { $0 } == ["2027-01-31T23:00:00Z", "2027-02-28T23:00:00Z"])
+        }
+    }
+
+    @Test func `an impossible schedule is refused at once, with the job's name`() async throws {
+        try await withVirtualClient(seeds: 0..<1) { fleet, redlock in
+            let error = await #expect(throws: RedlockError.self) { try await redlock.every(.day(at: "03:00", in: "Berlin"), "report") {} }
+            #expect(error?.code == .invalidConfiguration && error?.resource == "report")
+            #expect(fleet.elapsed == .zero)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `the manual's nightly job runs when it is deployed in the morning, unless it has a limit`(hasLimit: Bool) async throws {
+        try await withVirtualClient(seeds: 0..<1) { fleet, redlock in
+            let reports = Shared(0)
+            @Sendable func writeReport() async throws { reports.withLock { $0 += 1 } }
+            @Sendable func withLimit() async throws {
+                // example: ScheduledJobs
+                let limits = Redlock.JobLimits(startWithin: .seconds(2 * 3600))  // never later than 05:00, also when first deployed
+                try await redlock.every(.day(at: "03:00", in: "Europe/Berlin"), "report", limits: limits) { try await writeReport() }
+                // end
+            }
+            @Sendable func withoutLimit() async throws {
+                // example: README
+                try await redlock.every(.day(at: "03:00", in: "Europe/Berlin"), "report") { try await writeReport() }
+                // end
+            }
+            async let _ = hasLimit ? withLimit() : withoutLimit()
+            await fleet.advance(by: .seconds(60))
+            #expect(reports.withLock { $0 } == (hasLimit ? 0 : 1))
+        }
+    }
+
+    @Test func `a process is killed during the nightly job, as the article shows it`() async throws {
+        // example: TestingYourService
+        let start = try Date("2027-03-28T00:59:00Z", strategy: .iso8601)  // 01:59 in Berlin, a minute before 03:00
+        try await TestFleet.inVirtualTime(nodes: 1, startingAt: start) { fleet in
+            let (attempts, attempt) = AsyncStream.makeStream(of: Int.self)
+            let limits = Redlock.JobLimits(startWithin: .seconds(3600))
+            let processes = try (0..<2).map { _ in
+                let redlock = try Redlock(configuration: fleet.configuration)
+                return Task {
+                    try await redlock.every(.day(at: "03:00", in: "Europe/Berlin"), "report", limits: limits) { run in
+                        attempt.yield(run.attempt)
+                        if run.attempt == 1 { await fleet.kill(redlock) }
+                    }
+                }
+            }
+            await fleet.advance(by: .seconds(600))
+            for process in processes { process.cancel() }
+            attempt.finish()
+            #expect(await attempts.reduce(into: []) { $0.append($1) } == [1, 2])
+        }
+        // end
+    }
+}
