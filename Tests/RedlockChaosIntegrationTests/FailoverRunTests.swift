@@ -22,6 +22,8 @@ struct FailoverRunTests {
         let faults: [Fault]
         let failover: Failover
         let violations: [Violation]
+        let checkers: [String: String]
+        let completedJobRuns: Int
     }
 
     /// Makes one fault on a node of this kind.
@@ -47,6 +49,14 @@ struct FailoverRunTests {
         let (status, report) = try await run("stale-address", on: "address")
         #expect(status == 1, "\(report.reason)")
         #expect(report.violations.contains { $0.checker == "mutual exclusion" }, "\(report.reason)")
+    }
+
+    @Test("Jobs go on after Sentinels have replaced a dead primary, and none repeats a completed run")
+    func jobs() async throws {
+        let (status, report) = try await run("kill", on: "sentinel")
+        #expect(status == 0, "\(report.reason)")
+        #expect(report.completedJobRuns > 0)
+        #expect(report.checkers["a repeated run has a cause"] == "holds" && report.checkers["job runs never overlap"] == "holds")
     }
 
     @Test("Locks come back while a replica still waits for its full synchronization, although a Sentinel died with the primary")

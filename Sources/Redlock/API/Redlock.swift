@@ -77,7 +77,7 @@ public final class Redlock: Sendable {
         in environment: ClientEnvironment, isObserved: Bool = false
     ) throws(RedlockError) {
         let validated = try ValidatedConfiguration(configuration)
-        let logQueue = LogQueue(logger)
+        let logQueue = LogQueue(logger, logsInPlace: environment.logsInPlace)
         #if Services || Metrics
         let recordMetrics = isObserved ? MetricsRecorder(nodes: validated.endpoints)?.record : nil
         #else

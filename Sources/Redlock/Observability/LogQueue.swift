@@ -11,11 +11,13 @@ final class LogQueue: Sendable {
 
     /// The user's logger; nil if its handler discards everything.
     private let logger: UserObject<Logger>?
-    private let queue = SerialUserQueue()
+    /// Nil with `ClientEnvironment.logsInPlace`.
+    private let queue: SerialUserQueue?
     /// The number of messages that are queued or being logged.
     private let pendingCount = Atomic<Int>(0)
 
-    init(_ logger: Logger) {
+    init(_ logger: Logger, logsInPlace: Bool = false) {
+        queue = logsInPlace ? nil : SerialUserQueue()
         self.logger = logger.handler is SwiftLogNoOpLogHandler ? nil : UserObject(logger)
     }
 
@@ -32,9 +34,10 @@ final class LogQueue: Sendable {
         let metadata: Logger.Metadata = [
             "redlock.resource": resource, "redlock.node": node?.description, "redlock.reason": reason(),
         ].compactMapValues { $0.map { .string($0) } }
-        queue.run {
+        let deliver: @Sendable () -> Void = {
             logger.value.log(level: level, message, metadata: metadata)
             self.pendingCount.subtract(1, ordering: .relaxed)
         }
+        if let queue { queue.run(deliver) } else { deliver() }
     }
 }

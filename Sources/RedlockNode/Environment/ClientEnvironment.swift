@@ -20,6 +20,8 @@ package struct ClientEnvironment: Sendable {
     package let makeEventLoop: (@Sendable () -> any EventLoop)?
     /// The executor of the tasks that the client starts, such as the body of a `withLock`; nil for the global executor.
     package var taskExecutor: (any TaskExecutor)?
+    /// Whether the log handler is called at once on the thread that logs, so that a simulation sees each message at its virtual time.
+    package var logsInPlace = false
     /// How long until a client next checks idle nodes. A test that advances by hours lengthens this, because the checks
     /// would take most of its time.
     package var heartbeatInterval: @Sendable () -> Nanoseconds = { ClientEnvironment.usualHeartbeatInterval }

@@ -25,6 +25,8 @@ package enum Need: Sendable {
     /// Events inside a client: queue entries, leases that extend themselves, starts of bodies, and which calls are made
     /// at once.
     case steps
+    /// Each fault that may have kept one process from the nodes. A run on real servers tells these only at its end.
+    case impairments
 }
 
 /// A history as the checkers read it, and the evidence that one checker has found.
@@ -36,6 +38,7 @@ struct Search {
     let byID: [Int: HeldLease]
     /// Nil in a history without `Operation.What.configured`.
     let truth: GroundTruth?
+    let jobs: [Job]
     var evidence: [Evidence] = []
     /// Why the history does not say enough to tell.
     var unknown: String?
@@ -46,6 +49,7 @@ struct Search {
         leases = history.leases
         byID = Dictionary(leases.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         truth = GroundTruth(operations)
+        jobs = Job.all(in: operations)
     }
 
     mutating func found(_ sentence: String, at instant: Instant, _ leases: Int...) {
@@ -100,6 +104,7 @@ package struct Judgement: Hashable, Sendable {
         let all: [Checker] = [
             .mutualExclusion, .continuity, .fencing, .foreignRelease, .lossTold(margin: margin), .orphans, .resource, .entry, .removal,
             .flushTold, .steadiness, .ties, .shutdown, .queueOrder, .liveness, .contention, .reachability, .punctuality, .readiness,
+            .jobExclusion(margin: margin), .jobRepetition, .missedPeriods, .jobLiveness, .jobReports,
         ]
         return all.filter { $0.needs.isDisjoint(with: missing) }
     }

@@ -43,19 +43,41 @@ extension Operation {
     }
 }
 
+/// A name and its numbers, as a part of a JSON object.
+private func put(_ name: String, _ fields: (String, Int64?)...) -> String {
+    "\"\(name)\"" + fields.compactMap { key, value in value.map { ",\"\(key)\":\($0)" } }.joined()
+}
+
+/// A name and its text, as a part of a JSON object.
+private func put(_ name: String, _ key: String, _ text: String) -> String {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = .withoutEscapingSlashes
+    // Every text can be encoded.
+    return "\"\(name)\",\"\(key)\":" + String(decoding: (try? encoder.encode(text)) ?? Data(), as: UTF8.self)
+}
+
+extension JobEvent {
+    /// The event's name and fields, as a part of a JSON object.
+    fileprivate var json: String {
+        switch self {
+        case .joins(let settings):
+            put("joins", ("period", settings.period.count), ("offset", settings.offset.count), ("clockError", settings.clockError.count))
+                + ",\"kind\":\"\(settings.kind.rawValue)\""
+        case .began(let periodStartMs, let missed): put("began", ("periodStartMs", periodStartMs), ("missedPeriods", Int64(missed)))
+        case .reported(let message): put("reported", "text", message)
+        case .blocked(let until): put("blocked", ("until", until.nanoseconds))
+        case .leaves, .cancelled, .completed, .failed: put("\(self)")
+        }
+    }
+
+    /// The events without fields, by their names.
+    fileprivate static let plain = Dictionary(uniqueKeysWithValues: [Self.leaves, .cancelled, .completed, .failed].map { ("\($0)", $0) })
+}
+
 extension Operation.What {
     /// The operation's name and fields, as a part of a JSON object.
     fileprivate var json: String {
-        func put(_ name: String, _ fields: (String, Int64?)...) -> String {
-            "\"\(name)\"" + fields.compactMap { key, value in value.map { ",\"\(key)\":\($0)" } }.joined()
-        }
-        func put(_ name: String, _ key: String, _ text: String) -> String {
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = .withoutEscapingSlashes
-            // Every text can be encoded.
-            return "\"\(name)\",\"\(key)\":" + String(decoding: (try? encoder.encode(text)) ?? Data(), as: UTF8.self)
-        }
-        return switch self {
+        switch self {
         case .acquire(let resource): put("acquire", "resource", resource)
         case .granted(let until, let fence): put("granted", ("until", until.nanoseconds), ("fence", Int64(clamping: fence)))
         case .refused(let reason): put("refused", "reason", reason)
@@ -82,6 +104,7 @@ extension Operation.What {
         case .partOf(let lease): put("partOf", ("call", Int64(lease)))
         case .impaired(let node, let until, let impairment):
             put("impaired", ("node", Int64(node)), ("until", until.nanoseconds)) + ",\"impairment\":\"\(impairment.rawValue)\""
+        case .job(let name, let event): put("job", "resource", name) + ",\"event\":" + event.json
         case .configured(let settings):
             put(
                 "configured", ("nodes", Int64(settings.nodes)), ("attemptTimeout", settings.attemptTimeout.count),
@@ -105,7 +128,7 @@ extension Operation: Decodable {
     private enum Key: String, CodingKey {
         case at, process, lease, what, resource, until, fence, reason, orderedWithin, value, cleanWithin, token, node, by, text, assumption
         case liveBy, waiting, permits, call, impairment, nodes, attemptTimeout, maxTTL, waitingForNodes, recovery, slack
-        case failoverOverlap
+        case failoverOverlap, event, kind, period, offset, clockError, periodStartMs, missedPeriods
     }
 
     package init(from decoder: any Decoder) throws {
@@ -118,6 +141,21 @@ extension Operation: Decodable {
         func node() throws -> Int { try fields.decode(Int.self, forKey: .node) }
         func wrong(_ what: String) -> DecodingError {
             .dataCorruptedError(forKey: .what, in: fields, debugDescription: "there is no \(what)")
+        }
+        func jobEvent() throws -> JobEvent {
+            switch try text(.event) {
+            case "joins":
+                guard let kind = JobSettings.Kind(rawValue: try text(.kind)) else { throw wrong("such kind of job") }
+                return .joins(JobSettings(kind, period: try span(.period), offset: try span(.offset), clockError: try span(.clockError)))
+            case "began":
+                let periodStartMs = try fields.decode(Int64.self, forKey: .periodStartMs)
+                return .began(periodStartMs: periodStartMs, missedPeriods: try fields.decode(Int.self, forKey: .missedPeriods))
+            case "reported": return .reported(try text(.text))
+            case "blocked": return .blocked(until: try instant())
+            case let name:
+                guard let plain = JobEvent.plain[name] else { throw wrong("event \"\(name)\" of a job") }
+                return plain
+            }
         }
 
         let at = try instant(.at)
@@ -152,6 +190,7 @@ extension Operation: Decodable {
         case "impaired":
             guard let impairment = Impairment(rawValue: try text(.impairment)) else { throw wrong("such impairment") }
             what = .impaired(node: try node(), until: try instant(), impairment)
+        case "job": what = .job(try text(.resource), try jobEvent())
         case "configured":
             what = .configured(
                 RunSettings(

@@ -67,6 +67,9 @@ package struct Operation: Hashable, Sendable {
         /// The protected storage rejected a read or a write, because its fencing token was too small.
         case turnedAway
 
+        /// Something happened to the job with this name.
+        case job(String, JobEvent)
+
         // Processes.
         case died
         case paused

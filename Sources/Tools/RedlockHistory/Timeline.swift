@@ -7,7 +7,8 @@ extension History {
     package func timeline(_ judgement: Judgement, margin: Nanoseconds) -> [String] {
         let found = judgement.violated?.verdict.evidence.first
         let grants = leases.filter { found?.leases.contains($0.id) == true }.map(\.grantedAt)
-        let window = found.map { (grants.min() ?? $0.at) - margin...$0.at + margin / 4 }
+        let runs = Job.all(in: operations).flatMap(\.runs).filter { found?.leases.contains($0.id) == true }.map(\.beganAt)
+        let window = found.map { ((grants + runs).min() ?? $0.at) - margin...$0.at + margin / 4 }
         return operations.filter { window?.contains($0.at) != false }.map { operation in
             let time = operation.at.text
             let who =
@@ -48,6 +49,7 @@ extension Operation.What {
         case .writes(let value): "writes value #\(value)"
         case .wrote: "has written"
         case .turnedAway: "is turned away by the resource: stale fencing token"
+        case .job(let name, let event): "\(name): \(event.text)"
         case .died: "DIES"
         case .paused: "pauses"
         case .resumed: "runs again"
@@ -70,6 +72,21 @@ extension Operation.What {
         case .outside(let assumption): "— outside the model: \(assumption.sentence)"
         case .quiet, .majorityServes: "— a majority serves all the time"
         case .healed: "— healed: nothing fails from here on"
+        }
+    }
+}
+
+extension JobEvent {
+    fileprivate var text: String {
+        switch self {
+        case .joins(let settings): "takes part, \(settings.kind.rawValue), every \(settings.period) from \(settings.offset)"
+        case .leaves: "takes part no more"
+        case .began(let periodStartMs, let missed): "RUNS in the period from \(periodStartMs)\(missed == 0 ? "" : ", \(missed) missed")"
+        case .cancelled: "the body is cancelled"
+        case .completed: "COMPLETED"
+        case .failed: "FAILED"
+        case .reported(let message): "logs: \(message)"
+        case .blocked(let until): "another key has its name until \(until.text)"
         }
     }
 }

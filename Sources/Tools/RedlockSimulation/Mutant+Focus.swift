@@ -123,6 +123,10 @@ extension Mutant {
             options.faultCount = 40
             options.extendsItself = 0
             options.extendsByHand = 0
+        case .jobRecordDeleted, .jobWarningsDropped, .cooldownDeleted:
+            repeat {
+                options.runJobs(failingOver: random.chance(1, in: 2), drawing: &random)
+            } while self == .cooldownDeleted && options.jobs?.cron == nil
         case .heirNeverProved:
             options.letNodesFailOver(drawing: &random)
             options.failoverNodes = options.nodes

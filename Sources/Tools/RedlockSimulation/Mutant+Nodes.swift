@@ -31,7 +31,8 @@ extension Mutant {
         case (.removalForgotten, .extend(let key, let token, _, _)):
             node.keys[.broken(key, .token(token))] = nil
             return node.apply(command, at: now)
-        case (.keptLockDeleted, .release(let key, let token, let member, _?, _)):
+        case (.keptLockDeleted, .release(let key, let token, let member, _?, _)),
+            (.cooldownDeleted, .release(let key, let token, let member, _?, _)):
             return node.apply(.release(key, token: token, member: member), at: now)
         case (.lastReaderNotWaitedFor, .releaseShared(let key, _, _, _)):
             let reply = node.apply(command, at: now)

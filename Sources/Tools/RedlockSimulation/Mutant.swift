@@ -20,6 +20,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case lookupNeverExpires, pauseOfFormerTerm, pauseWithoutQuarantine, failbackUnnoticed, extensionsCountTooEarly, nameOutlastsDelay
     case ageOfDNSQueryIgnored, oldMarkerBelieved, leaderTakenAtItsWord, ownAddressBelieved, preferredEndpointIgnored
     case fullSyncHidden, heirsLeadIgnored, importHidden, heirNeverProved, everyEpochPauses
+    case jobRecordDeleted, jobWarningsDropped, cooldownDeleted
 
     /// The rule that the mutant breaks, and how.
     package var sentence: String { facts.sentence }
@@ -86,6 +87,9 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .importHidden: ("F6: an heir is proved while keys of its slot are on another primary", 200)
         case .heirNeverProved: ("F6: every new primary pauses, also after a failover that lost nothing", 10)
         case .everyEpochPauses: ("F4c: a voter pauses when only its epoch changes", 20)
+        case .jobRecordDeleted: ("jobs: the nodes do not keep a job's record", 20)
+        case .jobWarningsDropped: ("jobs: an overdue job logs nothing", 100)
+        case .cooldownDeleted: ("jobs: a release stores no cooldown", 40)
         }
     }
 

@@ -60,7 +60,7 @@ struct RunResultTests {
     func checkers() {
         let judged = verdict(twoHolders).findings.map(\.checker)
         let all = Judgement.checkers()
-        #expect(judged == all.filter(\.needs.isEmpty).map(\.name) && judged.count >= 7)
+        #expect(judged == all.filter { $0.needs.isSubset(of: [.impairments]) }.map(\.name) && judged.count >= 7)
         #expect(
             Set(all.map(\.name)).subtracting(judged) == [
                 "no foreign release", "taken away for good", "nothing left after shutdown", "no body without a lock", "served in order",

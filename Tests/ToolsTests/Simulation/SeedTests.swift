@@ -78,6 +78,17 @@ struct SeedTests {
         }
     }
 
+    @Test("A tenth of the seeds have jobs: on each kind of node, with cooldowns and limits, and with each fault of their own")
+    func jobs() {
+        let runs = (1...2_000 as ClosedRange<UInt64>).map { Simulation(seed: $0) }.filter { "\($0.options)".contains(" job every ") }
+        #expect((150...250).contains(runs.count))
+        for feature in ["clocks jump", "sentinel", "voters", "upgrades", "a cooldown of", "a limited job", "hangs in 4"] {
+            #expect(runs.contains { "\($0.options)".contains(feature) }, "no run with \(feature)")
+        }
+        #expect(
+            Set(runs.flatMap(\.faults).map(\.kind)).isSuperset(of: [.foreignKey, .foreignCooldown, .deploy, .kill, .powerCut, .failOver]))
+    }
+
     @Test("A step of a node's clock or a flush is outside the model, whatever comes of it")
     func outside() async {
         for kind in [Fault.Kind.stepClock, .flush] {

@@ -40,9 +40,11 @@ final class Client: Sendable {
         configuration.connection.requestLimit = plan.settings.inFlightLimit
         configuration.connection.longestSilence = .milliseconds(1500)
         configuration.connection.clientName = ClientPlan.connectionName(ofProcess: plan.process)
-        var logger = Logger(label: "redlock", factory: { StreamLogHandler.standardError(label: $0) })
+        var standardError = StreamLogHandler.standardError(label: "redlock")
         // Says why a node is down.
-        logger.logLevel = .debug
+        standardError.logLevel = .debug
+        let reports = Logger.jobReports { [file] report in file.note(report) }
+        let logger = Logger(label: "redlock") { [standardError] _ in MultiplexLogHandler([standardError, reports.handler]) }
         redlock = try Redlock(configuration: configuration, logger: logger)
         vault = try await RedisFencingGuard(plan.vault)
         StallDetector.start(margin: ClientPlan.safetyMargin(plan.ttl), in: file)
@@ -60,9 +62,11 @@ final class Client: Sendable {
 
     func run() async {
         let sampling = Task { await recordOutages() }
+        let jobs = Task { await takePart(in: plan.jobs) }
         var done: ClientPhase?
         while true {
             let phase = phase.withLock(\.self)
+            if [.burst, .rest, .finish].contains(phase) { jobs.cancel() }
             switch phase {
             case .work:
                 if options.usesFamily, draw({ $0.chance(1, in: 32) }) { await permitsAtOnce() } else { await cycle() }
@@ -87,6 +91,7 @@ final class Client: Sendable {
             case .finish:
                 sampling.cancel()
                 await sampling.value
+                await jobs.value
                 file.note(.shutsDown)
                 await redlock?.shutdown()
                 return

@@ -20,6 +20,7 @@ struct ClientPlan: Codable, Sendable {
     /// The file to which it appends what happens.
     var history: String
     var keyPrefix = ClientPlan.keyPrefix
+    var runsJobs = false
 
     /// The clients' settings of these names, which are the library's defaults.
     static let attemptTimeout = Duration.milliseconds(500)

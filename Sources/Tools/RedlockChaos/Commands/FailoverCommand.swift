@@ -8,8 +8,8 @@ struct FailoverCommand: AsyncParsableCommand {
         abstract: "Fail real servers over under load, check every promise, and measure the pauses.",
         discussion: """
             Starts one node of the chosen kind: a primary and a replica behind one address, a primary and two replicas with three \
-            Sentinels, or a Cluster of six servers, which with `voters` is three nodes. Client processes use exclusive locks, shared locks and permits on it. There must be \
-            no second holder and no falling fencing token, and locks must come back by themselves after every fault. A fault's pause is \
+            Sentinels, or a Cluster of six servers, which with `voters` is three nodes. Client processes use exclusive locks, shared locks and permits on it, and run jobs. There must be \
+            no second holder, no falling fencing token and no repeated run without a cause, and locks and jobs must come back by themselves after every fault. A fault's pause is \
             the longest time in which a client that tries all the time got no lock. Needs Redis 7 or Valkey.
 
             Faults, which come one after the other:

@@ -61,7 +61,7 @@ struct FailoverRun: Sendable {
             ClientPlan(
                 process: client + 1, firstLease: 0, seed: random.next(), nodes: [node.url(for: client)], vault: vault.url,
                 resources: plan.resources, ttl: plan.ttl, maxTTL: plan.maxTTL, quarantine: true, settings: plan.settings, history: "",
-                keyPrefix: FailoverPlan.keyPrefix)
+                keyPrefix: FailoverPlan.keyPrefix, runsJobs: plan.workers.contains(client))
         }
         clients = ClientProcesses(plans, folder: plan.folder, log: log)
     }
@@ -124,7 +124,8 @@ struct FailoverRun: Sendable {
         judge(fault, number, pause: pause, isLockKept: isLockKept, marker: try? await node.markers()[0])
         try await injection.undo()
         try await node.settle()
-        return await waitForHoarderAndProber(after: "the repair of \(fault.rawValue)")
+        guard await waitForHoarderAndProber(after: "the repair of \(fault.rawValue)") else { return false }
+        return await waitForJob(after: formerTermEnd, fault.rawValue)
     }
 
     /// Records how the first node's term began after a fault, and judges that and the fault's target.
@@ -178,6 +179,13 @@ struct FailoverRun: Sendable {
         }
     }
 
+    private func waitForJob(after instant: Instant, _ event: String) async -> Bool {
+        let limit = (timing.pause + Self.recoveryTimeout).duration
+        return await require("jobs come back", "\(ClientPlan.frequentJob) had no run within \(limit.text) after \(event)", within: limit) {
+            log.clients.lastJobRun > instant
+        }
+    }
+
     private func waitForClients(_ phase: ClientPhase, _ goal: String) async -> Bool {
         let limit = Self.recoveryTimeout.duration + plan.maxTTL * 3
         return await require("no hang", "some client did not \(goal) within \(limit.text), although everything had healed", within: limit) {
@@ -215,6 +223,9 @@ struct FailoverRun: Sendable {
     private func judge(startedAt: Instant, isComplete: Bool) -> RunResult {
         log.collect(clients.histories)
         screen.say("checking \(log.clients.operations) operations")
+        for operation in Impairments.ofLinks(log.faults, in: plan) {
+            log.note(operation.what, process: operation.process, at: operation.at)
+        }
         log.note(.note("end"))
         let crashes = clients.crashes
         for crash in crashes where !crash.isHarnessFailure { log.violate("no crash", crash.sentence) }

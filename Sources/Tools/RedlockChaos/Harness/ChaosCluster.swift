@@ -41,7 +41,8 @@ struct ChaosCluster: Sendable {
             ClientPlan(
                 process: client + 1, firstLease: 0, seed: random.next(),
                 nodes: proxy.urls(for: client, trusting: certificate?.authorityPath), vault: vault.url, resources: plan.resources,
-                ttl: plan.ttl, maxTTL: plan.maxTTL, quarantine: plan.quarantine, settings: plan.settings, history: "")
+                ttl: plan.ttl, maxTTL: plan.maxTTL, quarantine: plan.quarantine, settings: plan.settings, history: "",
+                runsJobs: !plan.faults.contains(where: \.isWatched))
         }
         return ChaosCluster(
             plan: plan, log: log, fleet: fleet, replicas: replicas, vault: vault, proxy: proxy,
@@ -129,7 +130,8 @@ struct ChaosCluster: Sendable {
         var found: [(node: Int, token: UInt64)] = []
         for (node, server) in fleet.servers.enumerated() {
             let names = (try? await server.cli("KEYS", "\(ClientPlan.keyPrefix)*")) ?? ""
-            for name in names.split(separator: "\n") {
+            // A job's record and cooldown stay on purpose.
+            for name in names.split(separator: "\n") where !name.contains(ClientPlan.jobPrefix) {
                 guard let token = try? await server.cli("GET", String(name)), !token.isEmpty else { continue }
                 found.append((node + 1, token.utf8.prefix(7).reduce(0) { $0 << 8 | UInt64($1) }))
             }

@@ -72,8 +72,9 @@ final class ChaosRun: Sendable {
         screen.say("checking \(log.clients.operations) operations")
         let now = BootClock.now()
         log.note(.configured(Impairments.settings(of: plan)), at: log.history().operations.first?.at ?? now)
-        for operation in Impairments.of(log.faults, in: plan) + Impairments.ofStalledClients(in: log.history(), nodes: plan.nodes) {
-            log.note(operation.what, at: operation.at)
+        let ofFaults = Impairments.of(log.faults, in: plan) + Impairments.ofLinks(log.faults, in: plan)
+        for operation in ofFaults + Impairments.ofStalledClients(in: log.history(), nodes: plan.nodes) {
+            log.note(operation.what, process: operation.process, at: operation.at)
         }
         log.note(.note("end"), at: now)
         for crash in crashes where !crash.isHarnessFailure { log.violate("no crash", crash.sentence) }

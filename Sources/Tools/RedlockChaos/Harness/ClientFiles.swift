@@ -12,6 +12,8 @@ struct ClientFiles: Sendable {
     private(set) var said: [ClientPhase: Int] = [:]
     /// When each process was last granted a lock.
     private(set) var lastGrant: [Int: Instant] = [:]
+    /// When a run of `ClientPlan.frequentJob` last ended, with any outcome.
+    private(set) var lastJobRun = Instant.distantPast
     private var offsets: [String: UInt64] = [:]
 
     /// What is new in a file. A line that is not whole is left for the next time.
@@ -39,6 +41,7 @@ struct ClientFiles: Sendable {
             granted += 1
             lastGrant[operation.process] = operation.at
         case .refused: refused += 1
+        case .job(ClientPlan.frequentJob, .completed), .job(ClientPlan.frequentJob, .failed): lastJobRun = max(lastJobRun, operation.at)
         case .note(let text): if let phase = ClientPhase(rawValue: text) { said[phase, default: 0] += 1 }
         default: break
         }

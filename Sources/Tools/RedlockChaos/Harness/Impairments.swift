@@ -47,6 +47,18 @@ enum Impairments {
         }
     }
 
+    /// The faults that may have kept a client from the nodes while another one reached them. Only a stopped server is the same for all.
+    static func ofLinks(_ faults: [FaultRecord], in plan: RunPlan) -> [Operation] {
+        let isAlike: (FaultRecord) -> Bool = plan.failover == nil ? { stopping.contains($0.kind) } : { $0.clients.isEmpty }
+        return faults.filter { !isAlike($0) }.flatMap { fault in
+            let clients = plan.failover == nil ? Array(0..<plan.clients) : fault.clients
+            // A fault that names no node is one of a client's process, which the history tells by itself.
+            return impair(fault.nodes.prefix(1), .degraded, during: fault.interval).flatMap { operation in
+                clients.map { Operation(at: operation.at, process: $0 + 1, operation.what) }
+            }
+        }
+    }
+
     /// If one client got no CPU for long, the nodes and the proxy may have got none either.
     static func ofStalledClients(in history: History, nodes: Int) -> [Operation] {
         var since: [Int: Instant] = [:]

@@ -38,8 +38,8 @@ struct RunResult: Sendable {
     /// Real servers do not tell which keys they delete, and real clients do not tell what happens inside them.
     ///
     /// A holder must be told before its validity ends. A process that was frozen, or got no CPU, shortly before that is excused.
-    private static func checkers(_ plan: RunPlan) -> [Checker] {
-        Judgement.checkers(without: [.keys, .steps], margin: ClientPlan.safetyMargin(plan.ttl))
+    private static func checkers(_ plan: RunPlan, without missing: Set<RedlockHistory.Need> = []) -> [Checker] {
+        Judgement.checkers(without: missing.union([.keys, .steps]), margin: ClientPlan.safetyMargin(plan.ttl))
     }
 
     /// Fencing tokens must protect the storage even if two clients hold the lock. So a lost update is never excused.
@@ -47,7 +47,8 @@ struct RunResult: Sendable {
 
     /// Violations of safety up to now, of a run that is not over.
     static func violationsSoFar(_ plan: RunPlan, _ history: History, _ faults: [FaultRecord]) -> [Violation] {
-        violations(Judgement(on: history, checkers: checkers(plan).filter { !$0.isLiveness }).findings, faults, plan.maxTTL)
+        let ofSafety = checkers(plan, without: [.impairments]).filter { !$0.isLiveness }
+        return violations(Judgement(on: history, checkers: ofSafety).findings, faults, plan.maxTTL)
     }
 
     /// - Parameters:

@@ -12,6 +12,7 @@ extension RunResult {
             "\(word.rawValue): \(reason)",
             "\(file.granted) granted, \(refused)\(file.turnedAway) stale accesses turned away by the resource, \(faults.count) faults",
         ]
+        if file.completedJobRuns > 0 { lines.append("\(file.completedJobRuns) completed runs of jobs") }
         lines += broken.prefix(5).map { "  \($0.checker) at \(seconds($0.evidence.at)) s: \($0.evidence.sentence)" }
         if !outside.isEmpty {
             lines.append("outside the promise, so not counted: \(outside.count)")

@@ -30,6 +30,7 @@ struct VerdictFile: Encodable {
     /// The number of failed acquisitions for each reason.
     private(set) var refused: [String: Int] = [:]
     private(set) var extended = 0, lost = 0, released = 0, written = 0, turnedAway = 0
+    private(set) var completedJobRuns = 0
     let checkers: [String: String]
     let violations: [Violation]
     let faults: [Fault]
@@ -64,6 +65,7 @@ struct VerdictFile: Encodable {
             case .released: released += 1
             case .wrote: written += 1
             case .turnedAway: turnedAway += 1
+            case .job(_, .completed): completedJobRuns += 1
             default: break
             }
         }

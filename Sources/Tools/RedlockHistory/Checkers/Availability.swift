@@ -26,6 +26,8 @@ struct Availability {
     /// When keys that belong to no running call or holder may have blocked a quorum: their rollback or release had not reached the nodes,
     /// or their process was paused or dead.
     private(set) var strayKeys = Intervals()
+    /// The part of `strayKeys` that is due to the nodes and the network.
+    private(set) var strayKeysOfOutages = Intervals()
 
     subscript(process: Int) -> View { views[process] ?? View() }
 
@@ -52,9 +54,9 @@ struct Availability {
                 outages: Intervals(Intervals(down, depth: settings.blockingNodes).all.flatMap(paused.gaps)),
                 doubts: Intervals(Intervals(doubtful, depth: settings.blockingNodes).all + paused.all), pauses: paused)
         }
-        let atNodes = Intervals(unreliable.values.flatMap { Intervals($0).all }, depth: settings.blockingNodes)
+        strayKeysOfOutages = Intervals(unreliable.values.flatMap { Intervals($0).all }, depth: settings.blockingNodes)
         let ofTheDead = operations.filter { $0.what == .died }.map { $0.at...$0.at + settings.keyLifetime }
-        strayKeys = Intervals(atNodes.all + ofTheDead + pauses.values.joined())
+        strayKeys = Intervals(strayKeysOfOutages.all + ofTheDead + pauses.values.joined())
     }
 
     /// When one node may not have served one process.

@@ -45,11 +45,15 @@ package struct Fault: Hashable, Sendable {
         case deleteMarker
         /// All keys of all nodes are deleted at once. Two holders are possible then, but the first one must be told.
         case flushAll
+        /// An application's key, or the cooldown of a cron line, has the name of the periodic job.
+        case foreignKey, foreignCooldown
+        /// A process shuts down, and its successor runs the periodic job on the other schedule.
+        case deploy
 
-        package static let insideTheModel: [Kind] = allCases.filter {
-            ![.stepClock, .correctClock, .flush, .takeAway, .arrive, .failOver, .renameDataSet, .lateDNS, .deleteMarker, .flushAll]
-                .contains($0)
-        }
+        package static let insideTheModel: [Kind] = [
+            .cut, .isolateNode, .isolateProcess, .breakConnection, .breakAll, .forget, .crash, .amnesia, .powerCut, .freeze, .complain,
+            .pause, .suspend, .kill, .shutDown, .forgetScripts, .slow,
+        ]
         /// The kinds of faults that affect one node, for all of its clients.
         static let ofOneNode: [Kind] = [.isolateNode, .crash, .amnesia, .freeze, .complain, .forgetScripts]
     }
@@ -116,6 +120,9 @@ extension Fault: CustomStringConvertible {
             case .lateDNS: "delay the DNS replies about node \(node) to process \(process)"
             case .deleteMarker: "delete the term marker of node \(node)"
             case .flushAll: "flush every node"
+            case .foreignKey: "store a key under the job's name"
+            case .foreignCooldown: "store a cooldown under the job's name"
+            case .deploy: "deploy the other schedule to process \(process)"
             }
         return "\(what), \(span)"
     }
@@ -161,6 +168,7 @@ extension Fault {
             faults.append(fault)
         }
         if options.failoverNodes > 0, options.deployment.trouble != .flushes { faults += failovers(options, drawing: &random) }
+        if let jobs = options.jobs { faults += incidents(of: jobs, options, drawing: &random) }
         if options.clocksJump { faults += stepsBack(among: faults, options, drawing: &random) }
         for node in 0..<options.newcomers {
             faults.append(Fault(kind: .arrive, at: random.between(0, options.hostile / 4), lasts: 0, process: 0, node: node))

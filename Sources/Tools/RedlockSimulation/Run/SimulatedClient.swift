@@ -7,8 +7,9 @@ struct SimulatedClient: LockUser {
     let simulator: Simulator
     let process: SimulatedProcess
 
-    /// Uses locks until the end of the hostile phase.
+    /// Uses locks until the end of the hostile phase, or takes part in jobs until the healing.
     func run() async {
+        if options.jobs != nil { return await takePart(in: simulator.jobs(of: index)) }
         await sleep(draw { $0.between(0, options.maxTTL / 4) })
         while now < options.hostile, !isShutDown, !Task.isCancelled {
             if options.asksAtOnce {

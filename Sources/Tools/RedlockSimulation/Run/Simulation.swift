@@ -49,6 +49,10 @@ package struct Simulation: Hashable, Sendable {
         // A stream in which no recorded seed draws a run with failovers.
         var failovers = PRNG(seed: ~seed &+ 11128)
         if mutant == nil, focus == nil, failovers.chance(1, in: 5) { options.letNodesFailOver(drawing: &failovers) }
+        // A stream in which no recorded seed draws a run with jobs. Failovers are what repeats a run, so these get more.
+        var jobs = PRNG(seed: ~seed &+ 30086)
+        let failsOver = options.failoverNodes > 0
+        if mutant == nil, focus == nil, jobs.chance(failsOver ? 4 : 1, in: 16) { options.runJobs(failingOver: failsOver, drawing: &jobs) }
         (focus ?? mutant)?.focus(&options, drawing: &random)
         // A stream that leaves the recorded seeds as they are.
         var saving = PRNG(seed: ~seed &+ 4)
@@ -118,12 +122,12 @@ package struct SimulationResult: Hashable, Sendable {
 
     /// The steps as `Fixtures/proof/check.py` reads them, or only the seed for a run that it cannot compare with the proof.
     ///
-    /// The proof excludes forced releases and clock steps. With slewed clocks, the true time of a key's expiry is unknown
+    /// The proof excludes forced releases, clock steps and the foreign keys of runs with jobs. With slewed clocks, the true time of a key's expiry is unknown
     /// when it is stored. Failovers, and extensions after a restart of the only node (F5), have a proof of their own.
     package var stepLines: String {
         let options = simulation.options
         let restartsOnlyNode = options.nodes == 1 && simulation.faults.contains { [.crash, .amnesia, .powerCut].contains($0.kind) }
         let isComparable = !options.mayLoseKeys && !options.clocksAreCorrected && options.failoverNodes == 0 && !restartsOnlyNode
-        return (["{\"seed\":\(simulation.seed)}"] + (isComparable ? steps : [])).joined(separator: "\n") + "\n"
+        return (["{\"seed\":\(simulation.seed)}"] + (isComparable && options.jobs == nil ? steps : [])).joined(separator: "\n") + "\n"
     }
 }

@@ -86,6 +86,7 @@ package struct SimulationOptions: Hashable, Sendable {
     /// Whether an operator has admitted the nodes that fail over, so that they do not pause at first use.
     package var admitsFirstTerms = false
     var deployment = Deployment()
+    var jobs: Jobs?
 
     package init() {}
 
@@ -251,7 +252,7 @@ extension SimulationOptions {
 
     /// Turns the quarantine off and lets nodes restart with their data, if only clocks go wrong. Other faults may let nodes forget.
     mutating func saveEveryWrite() {
-        guard faults == [.stepClock] || faults == [.correctClock] else { return }
+        guard jobs == nil, faults == [.stepClock] || faults == [.correctClock] else { return }
         savesEveryWrite = true
         faults.append(.crash)
     }
@@ -307,6 +308,7 @@ extension SimulationOptions: CustomStringConvertible {
             + (clocksAreCorrected ? ", clocks are corrected" : "") + (savesEveryWrite ? ", no quarantine" : "")
             + (hasLongOutages ? ", long outages" : "") + (workload == .mixed ? "" : ", workload \(workload.rawValue)")
             + failoverDescription + (waitingForNodes.map { ", waiting \(ms($0)) for nodes" } ?? "")
+            + (jobs?.description ?? "")
             + ", hostile for \(ms(hostile)), \(faultCount) faults of [\(faults.map(\.rawValue).joined(separator: " "))]"
     }
 }

@@ -44,6 +44,11 @@ extension Simulator {
         case .shutDown:
             shutDown(process)
             end(fault) { self.replace(process) }
+        case .deploy:
+            rescheduled.formSymmetricDifference([fault.process])
+            shutDown(process)
+            end(fault) { self.replace(process) }
+        case .foreignKey, .foreignCooldown: blockJob(by: fault)
         case .forgetScripts: server.node.scripts = []
         case .stepClock:
             if !options.clocksJump { record(.outside(.clockStep)) }
@@ -144,6 +149,7 @@ extension Simulator {
     /// Takes a snapshot of each primary twice per `maxTTL`, for crashes that lose the latest writes.
     func takeSnapshots() {
         guard !isCalm else { return }
+        if mutant == .jobRecordDeleted { deleteJobRecord() }
         for server in servers where server.isUp { server.snapshot = server.node }
         queue.push(at: now + options.maxTTL / 2) { self.takeSnapshots() }
     }
@@ -221,6 +227,8 @@ extension Simulator {
             process.isClosed = true
             if process.hasHeir { self.queue.push(at: self.now) { self.replace(process) } }
             // Holders who had time until now may still be at work, and keep their keys.
+            // The locks of jobs are not among the holdings.
+            guard self.options.jobs == nil else { return }
             guard self.isQuiet, process.holdings.isEmpty || self.now < end, self.now >= process.keepsUntil else { return }
             self.record(.closed(cleanWithin: .milliseconds(100)), process: process.index)
         }
@@ -245,17 +253,23 @@ extension Simulator {
             replace(process)
             releaseHeld(process)
         }
+        queue.push(at: now + timeToSettle) { self.heal() }
+    }
+
+    /// The time from `calmDown` to the healing.
+    var timeToSettle: Int64 {
         // A client that asks for nothing notices a dead connection only when it reads the clocks. It may meet a new server only then.
         let settled = options.quarantine.count * 11 / 10 + options.maxTTL + options.stallTimeout + options.spike + 11_000_000_000
         // Keys live longer by every step back.
         let stepsBack = faults.filter { $0.kind == .stepClock && $0.step < 0 }.reduce(0) { $0 - $1.step }
-        queue.push(at: now + settled + stepsBack + timeToSettleFailovers) { self.heal() }
+        return settled + stepsBack + timeToSettleFailovers
     }
 
     /// Begins the final phase, in which every request for a lock must be granted, and released keys must be deleted at
     /// once.
     private func heal() {
         isHealed = true
+        endJobs()
         let patience = options.patienceAtEnd + options.maxTTL * 3
         record(.healed(liveBy: Instant(nanoseconds: now + patience), cleanWithin: .milliseconds(20)))
         for process in processes {
@@ -294,7 +308,8 @@ extension Simulator {
         configuration.fencing = options.fencing == .always || options.fencing == .mixed && process.isMultiple(of: 2)
         configuration.usesScripts = process >= options.scriptless
         if !configuration.usesScripts { configuration.fencing = false }
-        configuration.holderName = process.isMultiple(of: 3) ? HolderName("process-\(process)") : nil
+        // Without a name, a job's record would have this machine's.
+        configuration.holderName = process.isMultiple(of: 3) || options.jobs != nil ? HolderName("process-\(process)") : nil
         configuration.lanes = options.lanes
         if mutant == .extensionsCountTooEarly { configuration.maxTTL += .nanoseconds(options.failoverDelay * 9 / 8) }
         return configuration

@@ -21,7 +21,10 @@ extension Simulator {
             slack: .milliseconds(5) + Nanoseconds(roundTrips + slewing + delayedGrants),
             failoverOverlap: options.failoverNodes > 0 ? options.failoverTiming.overlap : nil)
         record(.configured(settings))
-        if !isQuick { impair(servers.indices, .degraded, until: options.hostile + options.spike + options.delayMax * 8) }
+        // A slow network delays each process in its own way.
+        for process in 0..<options.processes where !isQuick {
+            impair(servers.indices, .degraded, until: options.hostile + options.spike + options.delayMax * 8, for: process)
+        }
         if !options.admitsFirstTerms { impair(0..<options.failoverNodes, .restarting, until: 0) }
         if options.hasAlias { impair([options.nodes - 1], .degraded, until: .max) }
         for fault in faults where fault.kind == .arrive { impair([fault.node], .down, until: fault.at) }
@@ -32,7 +35,10 @@ extension Simulator {
         let end = min(now + fault.lasts, options.hostile)
         switch fault.kind {
         case .cut: impair([fault.node], .down, until: end, for: fault.process)
-        case .isolateNode: impair([fault.node], .down, until: end)
+        case .isolateNode:
+            impair([fault.node], .down, until: end)
+            // Each process notices the end of a partition after its own timeouts.
+            for process in processes { impair([fault.node], .degraded, until: end, for: process.index) }
         case .isolateProcess: impair(servers.indices, .down, until: end, for: fault.process)
         case .slow: impair([fault.node], .degraded, until: end + options.delayMax * 8, for: fault.process)
         case .breakConnection: impair([fault.node], .degraded, until: now, for: fault.process)
@@ -73,7 +79,7 @@ extension Simulator {
         case .renameDataSet: impair([fault.node], .restarting, until: now)
         // The lookups of a process expire while it is paused.
         case .pause, .suspend: impair(0..<options.failoverNodes, .degraded, until: end, for: fault.process)
-        case .kill, .shutDown, .forgetScripts, .correctClock, .flush, .takeAway, .arrive: break
+        case .kill, .shutDown, .forgetScripts, .correctClock, .flush, .takeAway, .arrive, .foreignKey, .foreignCooldown, .deploy: break
         }
     }
 

@@ -41,6 +41,8 @@ final class Simulator: @unchecked Sendable {
     var processes: [SimulatedProcess] = []
     /// The dead processes, whose tasks end when the run is over.
     var deadProcesses: [SimulatedProcess] = []
+    /// The processes whose successors run the periodic job on its changed schedule.
+    var rescheduled: Set<Int> = []
     /// The network faults that are active, which may overlap.
     var networkFaults: [Fault] = []
     var network: PRNG

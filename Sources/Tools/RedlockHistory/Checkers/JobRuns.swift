@@ -1,0 +1,82 @@
+import RedlockCore
+
+/// The checkers of the runs that a job has made.
+extension Checker {
+    /// With how many earlier runs each run is compared, so that a long history takes linear time.
+    private static let comparedRuns = 16
+
+    /// A run begins only after every other one has ended or was cancelled, unless one of the two processes was frozen.
+    ///
+    /// - Parameter margin: how long a process needs after a freeze to cancel a body.
+    static func jobExclusion(margin: Nanoseconds) -> Checker {
+        Checker("job runs never overlap") { search in
+            // Cancellation handlers run on another thread, which takes a moment even in the simulator.
+            let pauses = Pauses(search.history, grace: max(margin, .milliseconds(1)))
+            for job in search.jobs {
+                for (index, run) in job.runs.enumerated() {
+                    for other in job.runs[..<index].suffix(comparedRuns) where other.cancelledAt ?? other.endedAt > run.beganAt {
+                        let processes = [other, run].map { job.members[$0.member].process }
+                        if processes.contains(where: { pauses.overlap(from: run.beganAt, until: run.beganAt, of: $0) }) { continue }
+                        search.found(
+                            "run \(run.id) of \(job.name) began while run \(other.id) was under way, and not cancelled", at: run.beganAt,
+                            other.id, run.id)
+                    }
+                }
+            }
+        }
+    }
+
+    /// No run begins in a period that has a completed run, or within the cooldown of another run, without a cause (`JobMemory`).
+    static let jobRepetition = Checker("a repeated run has a cause", needs: [.impairments]) { search in
+        for job in search.jobs {
+            let memory = JobMemory(of: job, in: search)
+            for (index, run) in job.runs.enumerated() {
+                for other in job.runs[..<index].suffix(comparedRuns).reversed() where job.isRepetition(run, of: other) {
+                    guard let reason = memory.reasonToKnow(other, at: run) else { continue }
+                    search.found(
+                        "run \(run.id) of \(job.name) repeated run \(other.id), although \(reason)", at: run.beganAt, other.id, run.id)
+                    break
+                }
+            }
+        }
+    }
+
+    /// A run reports no more missed periods than have passed since a completed run that the nodes have stored.
+    static let missedPeriods = Checker("missed periods were missed", isLiveness: true, needs: [.impairments]) { search in
+        for job in search.jobs {
+            let memory = JobMemory(of: job, in: search)
+            for (index, run) in job.runs.enumerated() where run.missedPeriods > 0 {
+                let known = job.runs[..<index].suffix(comparedRuns).last { $0.isCompleted && memory.isOnNodes($0, at: run) }
+                guard let known, run.missedPeriods > job.mostPeriods(between: known, and: run) else { continue }
+                search.found(
+                    "run \(run.id) of \(job.name) reported \(run.missedPeriods) missed periods, but fewer had passed since run \(known.id)",
+                    at: run.beganAt, known.id, run.id)
+            }
+        }
+    }
+}
+
+extension Job {
+    /// Whether `run` does the work that `earlier` has done.
+    fileprivate func isRepetition(_ run: Run, of earlier: Run) -> Bool {
+        let old = members[earlier.member].settings
+        if old.kind == .cooldown {
+            // A cooldown counts from the grant, which may come a moment before the body.
+            return run.beganAt < earlier.beganAt + old.period * 9 / 10 - old.clockError
+        }
+        // A period of another schedule is a new one only if it begins well after the completed one.
+        // A retry keeps the period of the failed attempt, so either run may have that of any schedule.
+        let shortestPeriod = schedules.map(\.period).min() ?? old.period
+        return earlier.isCompleted && run.periodStart - earlier.periodStart < shortestPeriod / 2
+    }
+
+    /// How many periods lie between two runs. If the schedule has changed, each one counts from when it was first deployed.
+    fileprivate func mostPeriods(between earlier: Run, and later: Run) -> Int {
+        func count(_ span: Nanoseconds, _ settings: JobSettings) -> Int { Int(max(span.count / max(settings.period.count, 1), 0)) }
+        if schedules.count == 1, let only = schedules.first { return count(later.periodStart - earlier.periodStart - only.period, only) }
+        return schedules.reduce(0) { sum, settings in
+            let deployedAt = members.first { $0.settings == settings }?.joinedAt ?? earlier.beganAt
+            return sum + 1 + count((later.beganAt - max(deployedAt, earlier.beganAt)) * 101 / 100 + settings.clockError, settings)
+        }
+    }
+}
