@@ -59,7 +59,7 @@ extension NodeServer {
         let origin = TermMarker.Origin(word: words.text(6))
         if origin == .heir {
             let leadKey = NodeKey.lock(LockKey(words.text(4)))
-            var lead = max(now.nanoseconds / 1_000 - words.number(7), 0)
+            var lead = max(max(now.nanoseconds, old.since.count) / 1_000 - words.number(7), 0)
             if case .text(let earlier)? = node.entry(leadKey, at: now)?.value { lead += Int64(earlier) ?? 0 }
             guard lead <= words.number(8) else { return }
             _ = node.apply(.set(leadKey, .text("\(lead)"), ttl: words.number(9)), at: now)

@@ -54,6 +54,8 @@ struct TermMarkerContractTests {
                 (Self.record("b", "y", "0", lookedUp: "0"), .first), (heir, .first),
                 (Self.record("a", "x", "0", lookedUp: afterPause), .successor(.formerPaused)),
                 (Self.record("b", "y", "0", lookedUp: afterPause), .candidate(nil)),
+                (["SET", Self.key, "b y 0 5000000000000000 \(afterPause) candidate"], .candidate(nil)), (heir, .candidate(nil)),
+                (["SET", Self.key, "b y 0 1 \(afterPause) candidate"], .candidate(nil)),
                 (TermMarker.command(noting: .clockAhead, of: term, prefix: ""), .successor(.clockAhead)), (heir, .successor(.clockAhead)),
                 (Self.record("a", "x", "0", lookedUp: afterPause), .candidate(nil)),
                 (Self.record("b", "y", "0", lookedUp: "\(Self.recentLookup)"), .candidate(nil)), (tooEarly, .candidate(nil)),

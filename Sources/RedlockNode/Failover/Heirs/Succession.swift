@@ -20,6 +20,8 @@ final class Succession {
     private let startedAt: Instant
     /// The timer that begins the next try. While a try is under way, it ends that try if the servers stay silent.
     private var timer: Scheduled<Void>?
+    /// The greatest time that the new primary has reported. Keys have expired by it, also if its clock was set back since.
+    private var heirTime = Nanoseconds.zero
     private var isOver = false
     private var hasReportedPause = false
 
@@ -60,10 +62,11 @@ final class Succession {
         guard isPending else { return end() }
         // An examination has up to three steps.
         schedule(in: access.options.connectTimeout * 3) { $0.fail(.formerSilent) }
-        keeper?.readServerTime { [weak self] heirTime in
+        keeper?.readServerTime { [weak self] time in
             guard let self, !self.isOver else { return }
-            guard let heirTime else { return self.retry() }
-            self.examineFormerPrimary(after: heirTime)
+            guard let time else { return self.retry() }
+            self.heirTime = max(self.heirTime, time)
+            self.examineFormerPrimary(after: self.heirTime)
         }
     }
 

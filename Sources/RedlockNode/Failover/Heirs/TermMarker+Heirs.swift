@@ -37,7 +37,8 @@ extension TermMarker {
         if oldTerm ~= term or since == '0' then return old end
         if origin == 'heir' then
           local time = redis.call('TIME')
-          local ownLead = math.max(time[1] * 1000000 + time[2] - formerTime, 0)
+          -- Keys have expired by the time in `since`, also if the clock was set back afterwards.
+          local ownLead = math.max(math.max(time[1] * 1000000 + time[2], tonumber(since)) - formerTime, 0)
           local lead = ownLead + (tonumber(redis.call('GET', leadKey) or '0') or 0)
           if not (lead <= greatestLead) then return old end
           redis.call('SET', leadKey, string.format('%.0f', lead), 'PX', leadTtlMs)
