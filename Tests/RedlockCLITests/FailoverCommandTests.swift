@@ -1,5 +1,6 @@
 import Foundation
 import RedisServers
+import Redlock
 import TestSupport
 import Testing
 
@@ -60,6 +61,56 @@ extension EndToEnd {
                 let owner = try await cluster.owner(ofSlot: cluster.slot(ofKey: "{redlock}"))
                 try await useEverySubcommand(Program(nodes: [cluster.url]), primary: owner)
             }
+        }
+
+        @Test("in a Cluster with voters, also with two on one shard, and with a shard down")
+        func voters() async throws {
+            try await withRedisCluster(.init(nodeTimeoutMilliseconds: 60_000)) { cluster in
+                let program = Program(nodes: [cluster.url + "?voters=3"], variables: ["REDLOCK_PREFIX": "app:"])
+                #expect(try await program("status", "--json")["nodes.pause_cause"] == ["first_use", "first_use", "first_use"])
+                #expect(try await program("admit", "--yes").status == 0)
+                #expect(try await program("status").output.contains("\nvoter2  votes"))
+                #expect(try await program("doctor", "--json", "--timeout", "10s")["verdict"] == "ok")
+                #expect(try await program("bench", "--duration", "200ms", "--workers", "2").status == 0)
+                let crowded = try await Program(nodes: [cluster.url + "?voters=5"])("doctor", "--json", "--timeout", "10s")
+                #expect(crowded["nodes.state"] == Array(repeating: "quarantined", count: 5), "\(crowded)")
+                for url in [cluster.url + "?voters=4", cluster.servers[0].url + "?voters=3"] {
+                    let refused = try await Program(nodes: [url])("status")
+                    #expect(refused.status == 64 && refused.errors.contains("voters"), "\(refused)")
+                }
+
+                var configuration = RedlockConfiguration(nodes: program.nodes)
+                configuration.keyPrefix = "app:"
+                let redlock = try Redlock(configuration: configuration)
+                let service = Task { try await redlock.every(.seconds(366 * 86_400), "report") {} }
+                try await eventually("the job's run") { try await program("jobs", "--json")["jobs.outcome"] == ["completed"] }
+                service.cancel()
+                _ = await service.result
+                await redlock.shutdown()
+
+                try await useLocksAndJobs(program, voters: 3)
+                let firstShard = try await cluster.owner(ofSlot: cluster.slot(ofKey: "{voter1-720}"))
+                await firstShard.kill()
+                #expect(try await program("status", "--json")["nodes.state"] == ["unreachable", "votes", "votes"])
+                #expect(try await program("doctor", "--timeout", "10s").status == 2)
+                try await useLocksAndJobs(program, voters: 2)
+            }
+        }
+
+        /// Expects the subcommands to see a lock, a cooldown and the job `report` on this many voters.
+        private func useLocksAndJobs(_ program: Program, voters: Int) async throws {
+            #expect(try await program("run", "cron", "--try", "--at-least", "1h", "--", "true").status == 0)
+            let holder = try await Holder(program, "--ttl", "6s", script: Holder.started("sleep 60"))
+            defer { holder.remove() }
+            try await eventually("the lock on all voters") { try await program("inspect", "x", "--json")["locks.held_by"] == [voters] }
+            let listed: [String]? = try await program("list", "--json")["locks.resource"]
+            #expect(listed == ["cron", "x"])
+            #expect(try await program("watch", "--json", "--count", "1").output.contains("\"voting\":\(voters)"))
+            #expect(try await program("jobs", "--json")["jobs.job"] == ["cron", "report"])
+            #expect(try await program("jobs", "report", "--retire", "--json")["verdict"] == "changed")
+            #expect(try await program("jobs", "report", "--run-now", "--json")["verdict"] == "changed")
+            for lock in ["cron", "x"] { #expect(try await program("release", lock, "--force", "--yes", "--json")["verdict"] == "released") }
+            #expect(await holder.process.end.status == 70)
         }
 
         @Test("behind one address, whose pause after a failover run waits through, and admit --yes does not end")

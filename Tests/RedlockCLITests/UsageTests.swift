@@ -26,6 +26,9 @@ struct UsageTests {
             (["run", "job", "--node", node, node, "--", "ls"], "write --node before each URL"),
             (["release", "--node", node, "x"], "REDLOCK_TOKEN"),
             (["release", "--node", node, "x", "--force"], "--yes"),
+            (["jobs", "--node", node, "--run-now"], "write its name"),
+            (["jobs", "--node", node, "x", "--repair", "--retire"], "exclude each other"),
+            (["run", "--node", node, "x", "--once-per", "5m", "--at-least", "4m", "--", "ls"], "leave one of them out"),
             (["bogus"], "bogus"),
             (["runn", "j", "--", "true"], "did you mean run?"),
         ])
@@ -86,7 +89,7 @@ struct UsageTests {
         "--help succeeds, and has examples and exit statuses",
         arguments: [
             "redlock", "redlock run", "redlock inspect", "redlock status", "redlock release", "redlock watch", "redlock doctor",
-            "redlock list", "redlock admit", "redlock bench", "redlock completions",
+            "redlock list", "redlock jobs", "redlock admit", "redlock bench", "redlock completions",
         ])
     func help(command: String) async throws {
         let result = try await Program.help(of: command)
@@ -106,7 +109,8 @@ struct UsageTests {
     @Test(
         "help describes every key of the JSON output",
         arguments: [
-            ("status", "status.json"), ("doctor", "doctor.json"), ("list", "list.json"), ("inspect", "inspect-named.json"),
+            ("status", "status.json"), ("doctor", "doctor.json"), ("list", "list.json"), ("jobs", "jobs.json"),
+            ("inspect", "inspect-named.json"),
             ("inspect", "inspect-waited.json"), ("release", "release-forced.json"),
         ])
     func schema(command: String, fixture: String) async throws {
