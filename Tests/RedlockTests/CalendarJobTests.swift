@@ -15,7 +15,7 @@ import Testing
             "2027-10-30T03:00:00+02:00", "2027-10-31T03:00:00+01:00", "2027-11-01T03:00:00+01:00",
         ].map { try Date($0, strategy: .iso8601) }
         let (shortNight, longNight) = (nights[1], nights[4])
-        try await TestFleet.inVirtualTime(nodes: 1, startingAt: nights[0] - 5_400) { fleet in
+        try await TestFleet.inVirtualTime(nodes: 1, startingAt: nights[0] - 3_720) { fleet in
             var configuration = fleet.configuration
             configuration.failover = .seconds(2)
             let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
@@ -35,17 +35,21 @@ import Testing
                         }
                     }
                 }
-                // The test lives through the three hours around each run. It skips the days, which would take it minutes.
+                // Clients of a node that fails over never stop checking it, so whole days would take minutes. The test steps the
+                // clocks to each run, and to the hours before and after it, where a mistake about summer time would put one.
                 for night in nights {
-                    let step = (night - 5_400).timeIntervalSince(fleet.date + skipped.withLock { $0 }).rounded()
-                    skipped.withLock { $0 += step }
-                    await fleet.stepClocks(by: .seconds(step))
-                    await fleet.advance(by: .seconds(5_400 + 30))
-                    // One primary dies during a run, and one just after. Their replicas have no record of the job.
-                    if night == shortNight { try await fleet.failOver(node: 1) }
-                    await fleet.advance(by: .seconds(40))
-                    if night == longNight { try await fleet.failOver(node: 1) }
-                    await fleet.advance(by: .seconds(5_400 - 70))
+                    for moment in [night - 3_600, night, night + 3_600] {
+                        let step = (moment - 120).timeIntervalSince(fleet.date + skipped.withLock { $0 }).rounded()
+                        skipped.withLock { $0 += step }
+                        await fleet.stepClocks(by: .seconds(step))
+                        await fleet.advance(by: .seconds(130))
+                        guard moment == night else { continue }
+                        // One primary dies during a run, and one just after. Their replicas have no record of the job.
+                        if night == shortNight { try await fleet.failOver(node: 1) }
+                        await fleet.advance(by: .seconds(60))
+                        if night == longNight { try await fleet.failOver(node: 1) }
+                        await fleet.advance(by: .seconds(120))
+                    }
                 }
                 group.cancelAll()
                 try await group.waitForAll()
