@@ -11,7 +11,10 @@ final class Readiness: Service {
     init(_ redlock: Redlock) { self.redlock = redlock }
 
     var status: HTTPResponse.Status {
-        redlock.outage == nil && !isLeaving.load(ordering: .relaxed) ? .ok : .serviceUnavailable
+        if isLeaving.load(ordering: .relaxed) { return .serviceUnavailable }
+        // A pause hits all processes alike, so this one may as well tell callers when to come back.
+        if let outage = redlock.outage, outage.retryAfter == nil { return .serviceUnavailable }
+        return .ok
     }
 
     func run() async throws {

@@ -10,7 +10,7 @@ struct Reminders: Service {
     let send: @Sendable () async throws -> Void
 
     func run() async throws {
-        try await redlock.lead("reminders", ttl: .seconds(10)) {
+        try await redlock.lead("reminders", ttl: .seconds(60)) {
             while true {
                 do {
                     try await send()

@@ -16,16 +16,18 @@ struct Shop: Sendable {
         return router
     }
 
-    private func pay(_ order: String) async throws -> HTTPResponse.Status {
+    private func pay(_ order: String) async throws -> Response {
         do {
-            return try await redlock.withLock("orders/\(order)") { lease in
+            let status: HTTPResponse.Status = try await redlock.withLock("orders/\(order)") { lease in
                 guard try await ledger.get(order, fencingToken: lease.fencingToken) == nil else { return .ok }
                 try await charge(order)
                 try await ledger.set(order, to: "paid", fencingToken: lease.fencingToken)
                 return .created
             }
-        } catch is RedlockError {
-            return .serviceUnavailable  // the caller may retry
+            return Response(status: status)
+        } catch let error as RedlockError {
+            let seconds = ((error.retryAfter ?? .seconds(1)) / .seconds(1)).rounded(.up)
+            return Response(status: .serviceUnavailable, headers: [.retryAfter: "\(Int(seconds))"])
         }
     }
 }

@@ -29,6 +29,33 @@ import Testing
         }
     }
 
+    @Test func `after a failover, requests are told at once when to come back, and the worker keeps its lock`() async throws {
+        try await TestFleet.inVirtualTime(nodes: 1) { fleet in
+            var configuration = fleet.configuration
+            configuration.failover = .seconds(5)
+            let requestLocks = try Redlock(configuration: configuration.forRequests)
+            let shop = Shop(redlock: requestLocks, readiness: Readiness(requestLocks), ledger: MemoryLedger()) { _ in }
+            let sent = Counter()
+            let reminders = Reminders(redlock: try Redlock(configuration: configuration), clock: fleet.clock) { sent.add() }
+            async let _ = reminders.run()
+            await fleet.advance(by: .seconds(80))  // the second prefix pauses at its first use
+            try await fleet.failOver(node: 1)
+            await fleet.advance(by: .seconds(1))
+
+            try await Application(router: shop.router).test(.router) { client in
+                let refusal = try await client.execute(uri: "/orders/42/payment", method: .post)
+                let seconds = try #require(refusal.headers[.retryAfter].flatMap { Int($0) })
+                #expect(refusal.status == .serviceUnavailable && (15...18).contains(seconds))
+                #expect(fleet.elapsed < .seconds(82))
+                #expect(shop.readiness.status == .ok)
+                await fleet.advance(by: .seconds(seconds))
+                #expect(try await client.execute(uri: "/orders/42/payment", method: .post).status == .created)
+            }
+            await fleet.advance(by: .seconds(45))
+            #expect(sent.count == 2, "a new leader could not have been elected yet")
+        }
+    }
+
     @Test func `when a process ends, another one sends the reminders`() async throws {
         try await TestFleet.inVirtualTime { fleet in
             let sent = [Counter(), Counter()]
