@@ -147,7 +147,7 @@ public final class TestFleet: Sendable {
     /// ```
     ///
     /// For an outage before the promotion, call ``kill(node:)`` or ``pause(node:)`` first. Unlike a real node, a node of a
-    /// fleet does not pause at its first use.
+    /// fleet does not pause at its first use. It does for a second `keyPrefix`.
     public func failOver(node number: Int) async throws {
         guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()
