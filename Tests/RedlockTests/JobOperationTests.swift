@@ -23,6 +23,22 @@ import Testing
         }
     }
 
+    @Test func `when the process of the last allowed attempt dies, another one says so`() async throws {
+        try await inEachOrder(seeds: 0..<2) { fleet in
+            let deployment = JobDeployment(fleet, period: .seconds(600), limits: .init(attempts: 1)) { _ in
+                try await fleet.clock.sleep(for: .seconds(100))
+            }
+            for machine in 0..<2 { try deployment.start(machine) }
+            await fleet.advance(by: .seconds(50))
+            #expect(deployment.log.count("no result") == 0)
+            await deployment.crash(try #require(deployment.runs.first).machine)
+            await fleet.advance(by: .seconds(200))
+            try await deployment.stopAll()
+            #expect(deployment.runs.count == 1)
+            try await deployment.expectLog("its limits allow no other", count: 1)
+        }
+    }
+
     @Test func `a job that is deployed late waits for its next period, which an operator can see`() async throws {
         try await inEachOrder(seeds: 0..<2) { fleet in
             let deployment = JobDeployment(fleet, period: .seconds(200), limits: .init(startWithin: .seconds(30)))

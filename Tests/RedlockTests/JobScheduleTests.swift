@@ -76,7 +76,22 @@ import Testing
         }
     }
 
+    @Test func `a request starts a retired job whose record is from the far future`() throws {
+        let timeMs = 5 * Self.hour + 9
+        let retired = try #require(JobChange.retire.applied(to: try run(on: hourly, hour: 9_000), at: timeMs))
+        let request = try #require(JobChange.runNow.applied(to: retired, at: timeMs))
+        #expect(JobRecord.merged([retired, request], at: timeMs) == request && !request.isRetired)
+        #expect(hourly.isPlausible(request, at: timeMs) && request.awaitsRequestedRun)
+    }
+
     // MARK: The schedule
+
+    @Test func `a failure while the clocks were ahead within the period does not delay the retry`() throws {
+        let failed = try run(on: daily(at: 0), hour: 40, isCompleted: false)
+        #expect(try attempt(on: daily(at: 0), after: failed, hour: 25).attempt == 2)
+        let completed = try run(on: daily(at: 0), hour: 40)
+        #expect(daily(at: 0).step(after: completed, at: 25 * Self.hour) == .wait(untilMs: 48 * Self.hour))
+    }
 
     @Test func `an offset moves the start of each period, in either direction`() {
         for nightly in [daily(at: 3), daily(at: -21)] {

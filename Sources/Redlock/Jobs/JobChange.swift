@@ -23,8 +23,9 @@ package enum JobChange: Sendable {
         var changed = record
         switch self {
         case .runNow:
-            guard record.isRetired || !record.awaitsRequestedRun else { return nil }
-            changed = Self.reopening(record, at: timeMs)
+            guard record.isRetired || record.isFromTheFuture(at: timeMs) || !record.awaitsRequestedRun else { return nil }
+            // Processes would ignore a request whose period is in the far future.
+            changed = Self.reopening(Self.repair.applied(to: record, at: timeMs) ?? record, at: timeMs)
         case .repair:
             guard record.isFromTheFuture(at: timeMs) else { return nil }
             changed = JobRecord(idleSince: timeMs)

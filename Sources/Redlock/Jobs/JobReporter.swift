@@ -88,6 +88,10 @@ final class JobReporter: Sendable {
         log(isStopping && !outcome.isGivenUp ? .warning : .error, message, reason: "\(text(of: outcome)): \(failure)")
     }
 
+    func lastAttemptIsAbandoned(_ attempt: JobRecord) {
+        log(.error, "a job's run has left no result, and its limits allow no other before the next period", reason: text(of: attempt))
+    }
+
     func completionIsNotStored() {
         log(.warning, "a job has completed, but too few nodes have stored that; if this process ends first, another may run it again")
     }

@@ -32,6 +32,8 @@ struct JobRunner {
     private var unusedClaim: (attempt: JobRecord, previous: JobRecord?)?
     /// Until when this process leaves a retry to the others, because the cause of its failure may be on this machine.
     private var yieldsUntil = Instant.distantPast
+    /// The latest attempt that `watchLastAttempt` has found to be over.
+    private var abandoned: JobRecord?
     private var lateness = JobLateness()
     private var outageWarning = OutageWarning()
 
@@ -100,8 +102,10 @@ struct JobRunner {
         }
         switch step {
         case .wait(let untilMs):
+            try await watchLastAttempt(before: untilMs)
             return (.milliseconds(untilMs - store.timeMs), nil)
         case .skip(let untilMs):
+            try await watchLastAttempt(before: untilMs)
             // Without a record, an operator could neither see the job nor start it.
             if store.record == nil { try await store.write(schedule.annotating(JobRecord(idleSince: store.timeMs), at: store.timeMs)) }
             return (.milliseconds(untilMs - store.timeMs), (.tooLate, "its startWithin has passed, so it waits for the next period"))
@@ -187,6 +191,18 @@ struct JobRunner {
     }
 
     // MARK: Reports
+
+    /// Reports an attempt that has left no result, if the limits allow no other that would. Only a free lock shows that it is over.
+    private mutating func watchLastAttempt(before untilMs: Int64) async throws {
+        guard schedule.limits != Redlock.JobLimits(), let record = store.record, record.state == .started, !record.isRetired else { return }
+        guard untilMs == schedule.nextPeriodStart(after: record), !record.isSameAttempt(as: abandoned), !mustStop else { return }
+        guard let lease = try await redlock.tryAcquire(request) else { return }
+        await lease.releaseUnused()
+        try await store.refresh()
+        guard record.isSameAttempt(as: store.record) else { return }
+        abandoned = record
+        reporter.lastAttemptIsAbandoned(record)
+    }
 
     private func obstacle(behind refusal: RedlockError) -> JobObstacle {
         switch refusal.cause {

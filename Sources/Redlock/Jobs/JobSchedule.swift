@@ -117,9 +117,20 @@ package struct JobSchedule: Sendable {
     /// What follows `record` at `timeMs`. No limit applies to the run that an operator has asked for.
     func step(after record: JobRecord?, at timeMs: Int64) -> Step {
         if let record, record.awaitsRequestedRun { return .run(attempt(after: record, at: timeMs)) }
-        if let dueMs = record.map(dueTime), dueMs > timeMs { return .wait(untilMs: dueMs) }
+        if let record {
+            let dueMs = dueTime(after: Self.withoutWrongBackoff(record, at: timeMs))
+            if dueMs > timeMs { return .wait(untilMs: dueMs) }
+        }
         let next = attempt(after: record, at: timeMs)
         return isTooLate(timeMs, for: next) ? .skip(untilMs: nextPeriodStart(after: next)) : .run(next)
+    }
+
+    /// A backoff that began by a clock that was ahead is over. Otherwise it would delay the retry by the clock's error.
+    private static func withoutWrongBackoff(_ record: JobRecord, at timeMs: Int64) -> JobRecord {
+        guard let lastMs = record.endedAtMs ?? record.beganAtMs, JobRecord.isFuture(lastMs, at: timeMs) else { return record }
+        var corrected = record
+        if !record.isFromTheFuture(at: timeMs) { corrected.retryAtMs = timeMs }
+        return corrected
     }
 
     private func isTooLate(_ timeMs: Int64, for record: JobRecord) -> Bool {
