@@ -19,6 +19,14 @@ struct CronPeriodTests {
         #expect(period.remainder(atLocalTime: Self.someMidnight + Self.minutes(1, 30)) < Self.minutes(23))
     }
 
+    @Test("the hour that summer time skips does not prolong the cooldown of a shorter period")
+    func skippedHour() throws {
+        let period = try #require(try CronPeriod(oncePer: Self.minutes(6), at: "00:00"))
+        let midnight = Self.someMidnight - Self.minutes(1)
+        let remainder = period.remainder(at: midnight) { Self.minutes($0 < midnight + Self.minutes(2) ? 1 : 2) }
+        #expect(remainder == Self.minutes(4, 42))
+    }
+
     @Test("a run that a pause has delayed does not block the next five-minute tick", arguments: [-10, 0, 90, 284])
     func ticks(secondsLate: Int) throws {
         let period = try #require(try CronPeriod(oncePer: .seconds(300), at: nil))

@@ -77,6 +77,26 @@ struct CooldownFailureTests {
         }
     }
 
+    @Test("a cooldown that only a minority has does not count as stored")
+    func minority() async throws {
+        try await withVirtualClient(nodes: 3) { fleet, redlock in
+            let lease = try await redlock.acquire("nightly", options: Self.daily)
+            await fleet.settle()
+            await fleet.kill(node: 3)
+            await fleet.kill(node: 2)
+            await lease.release()
+            await fleet.advance(by: .seconds(60))
+            try await fleet.restart(node: 2)
+            await fleet.advance(by: .seconds(120))
+            let error = await #expect(throws: RedlockError.self) { try await lease.storeCooldown(within: .seconds(5)) }
+            #expect(error?.code == .unreachable)
+
+            try await fleet.restart(node: 3)
+            try await lease.storeCooldown(within: .seconds(300))
+            #expect(await fleet.nodes(holding: "nightly") == 3)
+        }
+    }
+
     @Test("a cooldown that no node takes is given up, and logged")
     func givenUp() async throws {
         try await inEachOrder(nodes: 1) { fleet in

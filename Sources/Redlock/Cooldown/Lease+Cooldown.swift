@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockNode
 
 // Storing a cooldown late, for `redlock run`.
 //
@@ -51,14 +52,31 @@ extension Lease {
                 let successor = try await client.acquireWithoutWaiting(request)
                 await successor.release()
             } catch {
-                // A release has arrived, and only its confirmation was lost.
-                if let grantedAtMs = record.cooldown?.grantedAtMs, error.cause == .cooldown(grantedAtMs: grantedAtMs) { return }
-                guard error.isRetryable, error.code != .contended else { throw error }
-                failure = error
+                if let grantedAtMs = record.cooldown?.grantedAtMs, error.cause == .cooldown(grantedAtMs: grantedAtMs) {
+                    // A release has arrived, and perhaps only its confirmations were lost.
+                    if await hasQuorum(cooldownGrantedAt: grantedAtMs, of: record) { return }
+                    failure = RedlockError(.unreachable, "too few nodes have the cooldown, or can take it", resource: record.resource)
+                } else {
+                    guard error.isRetryable, error.code != .contended else { throw error }
+                    failure = error
+                }
             }
             guard record.hasUnconfirmedCooldown(at: client.now) else { return }
             guard client.now < giveUpAt else { throw failure }
             await client.sleep(until: client.now + Self.cooldownRetryInterval)
         }
+    }
+
+    /// Whether a quorum stores this cooldown. A refusal shows the value of only one node.
+    private func hasQuorum(cooldownGrantedAt grantedAtMs: Int64, of record: LeaseRecord) async -> Bool {
+        let needed = client.configuration.quorum.needed
+        let poll = NodePoll(on: record.coordinator, timeout: client.configuration.attemptTimeout)
+        let copies = await poll.ask([[Array("GET".utf8), Array(record.key.name.utf8)]]) { replies -> Cooldown? in
+            guard case .bulk(let value)? = replies.first, let cooldown = Cooldown(value: value) else { return nil }
+            return cooldown.grantedAtMs == grantedAtMs ? cooldown : nil
+        } until: { copies in
+            copies.count == needed
+        }
+        return copies.count == needed
     }
 }

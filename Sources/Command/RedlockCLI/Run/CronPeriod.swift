@@ -49,13 +49,19 @@ struct CronPeriod: Sendable, Hashable {
         return length - .milliseconds(elapsedMs)
     }
 
-    /// The time since 1970-01-01 00:00 on the wall clock of this machine's time zone.
-    static func localTime() -> Duration {
-        let now = Date().timeIntervalSince1970
-        var seconds = time_t(now)
+    /// How long the period lasts that contains a time since 1970-01-01 00:00 UTC. An hour that summer time skips does not count.
+    func remainder(at time: Duration, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)) -> Duration {
+        let onWallClock = remainder(atLocalTime: time + utcOffset(time))
+        let skipped = max(utcOffset(time + onWallClock) - utcOffset(time), .zero)
+        return max(onWallClock - skipped, .zero)
+    }
+
+    /// How far this machine's time zone is ahead of UTC at a time since 1970.
+    static func utcOffset(at time: Duration) -> Duration {
+        var seconds = time_t(time.components.seconds)
         var fields = tm()
         tzset()
         localtime_r(&seconds, &fields)
-        return .seconds(now) + .seconds(fields.tm_gmtoff)
+        return .seconds(fields.tm_gmtoff)
     }
 }

@@ -68,7 +68,7 @@ struct RunRequest: Sendable {
     func takeLock(of redlock: Redlock, pauseWaiter: PauseWaiter) async throws(CommandFailure) -> Lease {
         do throws(RedlockError) {
             if let lease = try await lease(of: redlock, pauseWaiter: pauseWaiter) {
-                if let period { lease.endCooldown(in: period.remainder(atLocalTime: CronPeriod.localTime())) }
+                if let period { lease.endCooldown(in: period.remainder(at: .seconds(Date().timeIntervalSince1970))) }
                 return lease
             }
         } catch {
