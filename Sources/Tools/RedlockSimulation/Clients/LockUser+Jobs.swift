@@ -9,7 +9,7 @@ package struct JobPlan: Hashable, Sendable {
     /// How long a body works at most, unless it hangs.
     package var longestRun: Int64
     package var failures = 2
-    /// The chance that a body hangs for up to four periods.
+    /// The chance that a body hangs, for up to `longestStall`.
     package var hangs = 0
     package var maximumHold: Nanoseconds?
     var limits = Redlock.JobLimits()
@@ -19,6 +19,9 @@ package struct JobPlan: Hashable, Sendable {
         self.settings = settings
         self.longestRun = longestRun
     }
+
+    /// For how long a body or a key stops the job at most. That is well above the time in which the checkers demand a warning.
+    var longestStall: Int64 { settings.period.count * 4 + 40_000_000_000 }
 }
 
 /// The workload of jobs.
@@ -66,7 +69,7 @@ extension LockUser {
     private func perform(_ job: JobPlan, _ beginning: JobEvent) async throws(JobFailure) {
         let id = newLease()
         note(.job(job.name, beginning), id)
-        let longest = chance(job.hangs) ? job.settings.period.count * 4 : job.longestRun
+        let longest = chance(job.hangs) ? job.longestStall : job.longestRun
         let end = max(self.end(after: draw { $0.between(0, longest) }), now)
         let ignoresStop = chance(options.ignoresStop)
         await withTaskCancellationHandler {

@@ -24,14 +24,15 @@ extension Fault {
         for _ in 0...random.below(3) {
             let periodStart = firstPeriodStart + period * random.between(0, options.hostile / period - 2)
             let at = periodStart + random.between(0, jobs.periodic.longestRun * random.pick([1, 2]))
-            faults += self.faults(of: random.pick(jobs.incidents), at: at, period: period, options, drawing: &random)
+            faults += self.faults(of: random.pick(jobs.incidents), at: at, in: jobs.periodic, options, drawing: &random)
         }
         return faults
     }
 
     private static func faults(
-        of incident: Incident, at: Int64, period: Int64, _ options: SimulationOptions, drawing random: inout PRNG
+        of incident: Incident, at: Int64, in job: JobPlan, _ options: SimulationOptions, drawing random: inout PRNG
     ) -> [Fault] {
+        let period = job.settings.period.count
         let process = random.below(options.processes)
         func fault(_ kind: Kind, lasts: Int64, node: Int = 0) -> Fault {
             Fault(kind: kind, at: at, lasts: lasts, process: process, node: node)
@@ -52,7 +53,7 @@ extension Fault {
             absence.direction = random.pick([.both, .toNode])
             return [absence]
         case .foreignKey, .foreignCooldown:
-            return [fault(incident == .foreignKey ? .foreignKey : .foreignCooldown, lasts: random.between(period / 2, period * 5))]
+            return [fault(incident == .foreignKey ? .foreignKey : .foreignCooldown, lasts: random.between(period / 2, job.longestStall))]
         case .deployment:
             let step = random.between(0, period)
             return (0..<options.processes).map { process in

@@ -14,6 +14,9 @@ extension SimulationOptions {
         /// What goes wrong at the start of some periods.
         var incidents: [Incident]
 
+        /// Whether a body or a key may stop the periodic job.
+        var canStall: Bool { periodic.hangs > 0 || incidents.contains(.foreignKey) || incidents.contains(.foreignCooldown) }
+
         var description: String {
             func text(_ settings: JobSettings) -> String { "\(settings.period) from \(settings.offset)" }
             return ", a \(periodic.settings.kind.rawValue) job every \(text(periodic.settings))"
@@ -52,6 +55,8 @@ extension SimulationOptions {
         // A client that connects after a clock step cannot know of it, and an upgrade must meet no other fault.
         if clocksJump || deployment.trouble == .upgrades { jobs.incidents.removeAll { $0 != .foreignKey && $0 != .foreignCooldown } }
         if period >= 16 * second, !clocksJump, random.chance(1, in: 5) { jobs.addLimits(drawing: &random) }
+        // Only these runs are steady for long enough to miss a warning.
+        if !failingOver, jobs.canStall { hostile += jobs.periodic.longestStall }
         self.jobs = jobs
     }
 
