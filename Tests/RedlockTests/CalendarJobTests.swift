@@ -28,7 +28,7 @@ import Testing
                     let redlock = try Redlock(configuration: configuration, logger: quiet)
                     group.addTask {
                         try await redlock.every(.day(at: "03:00", in: "Europe/Berlin"), "report", limits: limits) { run in
-                            let periodStart = Date(timeIntervalSince1970: run.periodStart / .seconds(1))
+                            let periodStart = Date(timeIntervalSince1970: TimeInterval(run.periodStart.components.seconds))
                             let began = fleet.date + skipped.withLock { $0 }
                             runs.withLock { $0.append((periodStart, began)) }
                             try await fleet.clock.sleep(for: .seconds(60))
@@ -67,7 +67,7 @@ import Testing
             let redlock = try Redlock(configuration: fleet.configuration)
             let months = Shared<[String]>([])
             async let _ = redlock.every(.month(onDay: 1, at: "00:00", in: "Europe/Berlin"), "invoices") { run in
-                let periodStart = Date(timeIntervalSince1970: run.periodStart / .seconds(1))
+                let periodStart = Date(timeIntervalSince1970: TimeInterval(run.periodStart.components.seconds))
                 months.withLock { $0.append(periodStart.formatted(.iso8601)) }
             }
             await fleet.advance(by: .seconds(1_200))
