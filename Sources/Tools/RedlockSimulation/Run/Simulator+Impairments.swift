@@ -70,8 +70,11 @@ extension Simulator {
                 return impair([fault.node], .degraded, until: known + fault.failover.followsAfter + options.failoverDelay)
             }
             impair([fault.node], .restarting, until: known + options.failoverTiming.overlap.count)
-        // The reply may lead to a former primary, which the client leaves after its next lookup.
-        case .lateDNS: impair([fault.node], .degraded, until: end + options.failoverTiming.lookupValidity.count, for: fault.process)
+        case .lateDNS:
+            // Voters share one URL, and so its hosts.
+            let nodes = options.deployment.hasVoters ? Array(servers.indices) : [fault.node]
+            // The reply may lead to a former primary, which the client leaves after its next lookup.
+            impair(nodes, .degraded, until: end + options.failoverTiming.lookupValidity.count, for: fault.process)
         // The next lookup writes a new marker, and so begins a pause.
         case .deleteMarker: impair([fault.node], .restarting, until: now + options.failoverTiming.lookupValidity.count)
         case .flushAll: impair(servers.indices, .restarting, until: now + options.failoverTiming.lookupValidity.count)
