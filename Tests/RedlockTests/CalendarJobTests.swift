@@ -13,7 +13,7 @@ import Testing
         let nights = try [
             "2027-03-27T03:00:00+01:00", "2027-03-28T03:00:00+02:00", "2027-03-29T03:00:00+02:00",
             "2027-10-30T03:00:00+02:00", "2027-10-31T03:00:00+01:00", "2027-11-01T03:00:00+01:00",
-        ].map { try Date($0, strategy: .iso8601) }
+        ].map { try Date.ISO8601FormatStyle().parse($0) }
         let (shortNight, longNight) = (nights[1], nights[4])
         try await TestFleet.inVirtualTime(nodes: 1, startingAt: nights[0] - 3_720) { fleet in
             var configuration = fleet.configuration
@@ -62,7 +62,7 @@ import Testing
     }
 
     @Test func `a monthly job that is deployed at the end of a month runs at once, and again on the first`() async throws {
-        let start = try Date("2027-02-28T23:50:00+01:00", strategy: .iso8601)
+        let start = try Date.ISO8601FormatStyle().parse("2027-02-28T23:50:00+01:00")
         try await TestFleet.inVirtualTime(nodes: 3, startingAt: start) { fleet in
             let redlock = try Redlock(configuration: fleet.configuration)
             let months = Shared<[String]>([])
@@ -107,7 +107,7 @@ import Testing
 
     @Test func `a process is killed during the nightly job, as the article shows it`() async throws {
         // example: TestingYourService
-        let start = try Date("2027-03-28T00:59:00Z", strategy: .iso8601)  // 01:59 in Berlin, a minute before 03:00
+        let start = try Date.ISO8601FormatStyle().parse("2027-03-28T00:59:00Z")  // 01:59 in Berlin, a minute before 03:00
         try await TestFleet.inVirtualTime(nodes: 1, startingAt: start) { fleet in
             let (attempts, attempt) = AsyncStream.makeStream(of: Int.self)
             let limits = Redlock.JobLimits(startWithin: .seconds(3600))

@@ -5,7 +5,7 @@ import Testing
 
 /// The periods of calendar schedules. The expected instants are written in local time, with the offset from UTC.
 @Suite struct CalendarScheduleTests {
-    private func date(_ text: String) throws -> Date { try Date(text.replacing(" ", with: ":00"), strategy: .iso8601) }
+    private func date(_ text: String) throws -> Date { try Date.ISO8601FormatStyle().parse(text.replacing(" ", with: ":00")) }
 
     /// Expects that these are consecutive starts of periods, seen from both ends of each period and from its middle.
     private func expectStarts(of schedule: CalendarSchedule, _ texts: String..., at location: SourceLocation = #_sourceLocation) throws {
@@ -112,7 +112,9 @@ import Testing
         await #expect(processExitsWith: .success) {
             setenv("TZ", "Pacific/Chatham", 1)
             setenv("LC_ALL", "th_TH.UTF-8", 1)
+            #if os(Linux)
             NSTimeZone.default = try #require(TimeZone(identifier: "Pacific/Chatham"))
+            #endif
             try CalendarScheduleTests().expectStarts(
                 of: .weekday(at: "03:00", in: "Europe/Berlin"), "2027-03-26T03:00 +01:00", "2027-03-29T03:00 +02:00")
         }

@@ -18,7 +18,7 @@ import Testing
     // MARK: Dates
 
     @Test func `a test begins at the date that it chooses, and only advancing moves that`() async throws {
-        let start = try Date("2031-03-29T12:00:00Z", strategy: .iso8601)
+        let start = try Date.ISO8601FormatStyle().parse("2031-03-29T12:00:00Z")
         try await TestFleet.inVirtualTime(nodes: 3, startingAt: start, skipsIdleTime: true) { fleet in
             #expect(fleet.date == start)
             await fleet.advance(by: .seconds(90))
