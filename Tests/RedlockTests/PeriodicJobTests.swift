@@ -96,6 +96,7 @@ import MetricsTestKit
                 try await eventually("the warnings") {
                     deployment.log.count("has missed periods") == 1 && deployment.log.count("a job cannot run") == 2
                 }
+                try await eventually("each process's all-clear") { deployment.log.count("serves a job again") == 2 }
             }
         }
     }

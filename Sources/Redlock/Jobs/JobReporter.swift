@@ -54,6 +54,8 @@ final class JobReporter: Sendable {
     private let coordinator: QuorumCoordinator
     private let schedule: JobSchedule
     private let state = Mutex<(notices: [Notice], levels: JobLevels?)>(([], nil))
+    /// Whether a warning about a missing quorum still lacks its all-clear.
+    private let awaitsQuorum = Atomic(false)
 
     init(of request: LockRequest, _ schedule: JobSchedule, in redlock: Redlock) {
         name = request.resource
@@ -93,12 +95,21 @@ final class JobReporter: Sendable {
     }
 
     func completionIsNotStored() {
+        awaitsQuorum.store(true, ordering: .relaxed)
         log(.warning, "a job has completed, but too few nodes have stored that; if this process ends first, another may run it again")
     }
 
     // MARK: Conditions
 
-    func outage(reason: String) { log(.warning, "a job cannot run until a quorum of the nodes serves it", reason: reason) }
+    func outage(reason: String) {
+        awaitsQuorum.store(true, ordering: .relaxed)
+        log(.warning, "a job cannot run, if it is due, until a quorum of the nodes serves it", reason: reason)
+    }
+
+    func quorumHasRecord() {
+        guard awaitsQuorum.exchange(false, ordering: .relaxed) else { return }
+        log(.notice, "a quorum of the nodes serves a job again, and has stored its latest run")
+    }
 
     func overdue(sinceMs: Int64, because obstacle: JobObstacle, _ detail: String) {
         guard isNew(.overdue(sinceMs: sinceMs, obstacle)) else { return }

@@ -96,6 +96,7 @@ struct JobRunner {
     /// - Returns: How long to sleep before the next check, and what has kept the job from running.
     private mutating func check() async throws -> (Nanoseconds, JobLateness.Sighting?) {
         try await store.refresh()
+        reporter.quorumHasRecord()
         if let record = store.record {
             let annotated = schedule.annotating(record, at: store.timeMs)
             if annotated != record { try await store.write(annotated) }

@@ -120,7 +120,8 @@ struct NodeLog {
     func warnOfClockStep(on id: NodeID, by step: Nanoseconds) {
         logger.log(
             .warning, "the clock of a node was set, which can end locks early; adjust clocks slowly, as chrony does",
-            node: nodes[id.index].endpoint, reason: "set by \(step)")
+            node: nodes[id.index].endpoint,
+            reason: step > .zero ? "set forward by \(TimeText.span(step))" : "set back by \(TimeText.span(.zero - step))")
     }
 
     /// Warns once if the nodes' clocks are too far apart to replace lost fencing counters (A5).

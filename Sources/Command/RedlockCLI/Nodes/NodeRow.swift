@@ -158,7 +158,12 @@ enum PauseCause {
 
 extension [NodeRow] {
     /// A sentence for each node that does not vote or whose locks cannot be read, with the reason.
-    var remarks: [String] { filter { $0.state != "votes" }.map { "\(NodeRow.label(of: $0.node)): \($0.vote)" } }
+    var remarks: [String] {
+        filter { $0.state != "votes" }.map { row in
+            let isCountdown = row.problem == nil && row.quarantineMs != nil
+            return "\(NodeRow.label(of: row.node)): \(row.vote)\(isCountdown ? " more, and grants no lock until then" : "")"
+        }
+    }
 }
 
 extension Table {
