@@ -27,7 +27,7 @@ struct PendingReleaseTests {
         #expect(release.owed == nodes(2, 4))
     }
 
-    @Test("A node that cannot delete the key owes nothing more, and is not taken for free of it")
+    @Test("A node that is given up owes nothing more, and is not taken for free of it")
     func giveUp() {
         var release = pending(.all(5))
         for node in 0..<3 { release.giveUp(on: NodeID(node)) }
@@ -35,6 +35,22 @@ struct PendingReleaseTests {
         #expect(release.answered == nodes(3, 4))
         #expect(release.isSettled)
         #expect(!release.isConfirmed)
+    }
+
+    @Test func `a rejected release is due again after delays that grow by a quarter, until the node confirms it`() {
+        var release = pending(nodes(0, 2, 4))
+        #expect(release.resendAt == .distantFuture)
+        for node in [0, 1, 2] { release.recordRejection(by: NodeID(node), at: .ms(10 + Int64(node))) }
+        #expect(release.resendAt == .ms(110))
+        #expect(release.takeDueResends(at: .ms(109)) == .empty)
+        #expect(release.takeDueResends(at: .ms(110)) == nodes(0, 2))
+        #expect(release.resendAt == .distantFuture)
+
+        for node in [2, 4] { release.recordRejection(by: NodeID(node), at: .ms(120)) }
+        release.answer(from: NodeID(4))
+        #expect(release.resendAt == .ms(245))
+        #expect(release.takeDueResends(at: .ms(245)) == nodes(2))
+        #expect(release.owed == nodes(0, 2))
     }
 
     @Test("Confirmed once a quorum of nodes is known to be free of the key")

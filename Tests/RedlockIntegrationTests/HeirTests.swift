@@ -118,6 +118,29 @@ import Testing
         }
     }
 
+    @Test func `a release while the Cluster is down frees the lock when it is up again`() async throws {
+        try await withRedisCluster(.init(nodeTimeoutMilliseconds: 30_000)) { cluster in
+            let node = FailoverDeployment(cluster)
+            let slot = ClusterSlots.slot(of: node.prefix.utf8)
+            try await withClients([node.url], maxTTL: Self.maxTTL) { mine, _ in
+                try await node.admit()
+                let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                let owner = try await cluster.owner(ofSlot: slot)
+                // A slot without an owner takes the Cluster down, as a failed shard does.
+                let otherSlot = String(slot + 1)
+                _ = try await owner.cli("CLUSTER", "DELSLOTS", otherSlot)
+                try await eventually("the Cluster is down") { try await owner.cli("CLUSTER", "INFO").contains("cluster_state:fail") }
+                await lease.release()
+                #expect(try await owner.cli("CLUSTER", "GETKEYSINSLOT", String(slot), "100").contains("{redlock}held"))
+                _ = try await owner.cli("CLUSTER", "ADDSLOTS", otherSlot)
+                try await eventually("the key is gone", within: .seconds(60)) {
+                    try await owner.cli("CLUSTER", "GETKEYSINSLOT", String(slot), "100").split(whereSeparator: \.isNewline)
+                        .allSatisfy { $0 != "{redlock}held" }
+                }
+            }
+        }
+    }
+
     @Test func `with voters, every kind of lock goes on when a shard has crashed`() async throws {
         try await withRedisCluster(.init(nodeTimeoutMilliseconds: 3_000)) { cluster in
             let voters = try #require(ClusterVoter.all(count: 3))

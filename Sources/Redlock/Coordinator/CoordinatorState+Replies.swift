@@ -32,6 +32,7 @@ extension CoordinatorState {
         if ticket.kind.isEnqueue { receiveReleaseReply(vote, ticket, from: id) }
         let round = RoundID(ticket.round)
         guard let record = leases[ticket.lease] else { return }
+        if vote != .failed, ticket.kind != .probeHolder { record.runtime.servingNodes.insert(id) }
         if record.runtime.status.openRound != round {
             // The votes beyond a quorum arrive after their round is decided, and most need no full step.
             switch vote {
@@ -80,8 +81,9 @@ extension CoordinatorState {
             break
         default:
             if ticket.kind == .coolDown, vote == .granted() { record.cooldown?.recordStored(on: node) }
-            let isSettled = record.runtime.recordReleaseReply(at: index, from: node, isDeleted: vote != .failed)
-            guard isSettled else { return }
+            let rejectedAt = vote == .failed ? environment.now() : nil
+            let isSettled = record.runtime.recordReleaseReply(at: index, from: node, rejectedAt: rejectedAt)
+            guard isSettled || rejectedAt != nil else { return }
             if record.cooldown != nil { warnIfCooldownIsMissing(of: record, at: environment.now()) }
             leases.reschedule(record)
         }

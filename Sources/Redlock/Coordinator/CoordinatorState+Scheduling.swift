@@ -38,10 +38,11 @@ extension CoordinatorState {
 
     // MARK: Deadlines
 
-    /// Does what is due for a lease whose deadline has come: drops its expired releases, counts its delayed grants,
+    /// Does what is due for a lease whose deadline has come: drops or resends its releases, counts its delayed grants,
     /// and begins its attempt or wakes its state machine.
     mutating func wake(_ record: LeaseRecord, at now: Instant) {
         record.runtime.dropExpiredReleases(at: now)
+        resendRejectedReleases(of: record, at: now)
         warnIfCooldownIsMissing(of: record, at: now)
         deliverDueGrants(to: record, at: now)
         if record.isHeldBack, now >= record.waitsUntil {

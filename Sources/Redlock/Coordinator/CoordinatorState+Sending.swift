@@ -72,6 +72,14 @@ extension CoordinatorState {
         addToBatch(release, of: record, to: nodes)
     }
 
+    /// Adds a lease's releases to the batch again for the nodes that have rejected them, if that is due.
+    mutating func resendRejectedReleases(of record: LeaseRecord, at now: Instant) {
+        for index in record.runtime.releases.indices {
+            let nodes = record.runtime.releases[index].takeDueResends(at: now)
+            addToBatch(record.runtime.releases[index], of: record, to: nodes)
+        }
+    }
+
     /// Adds a release to the batch for those of `nodes` that are connected. The others get it when they reconnect.
     mutating func addToBatch(
         _ release: PendingRelease, of record: LeaseRecord, as form: CommandBatch.ScriptForm = .digest, to nodes: NodeSet

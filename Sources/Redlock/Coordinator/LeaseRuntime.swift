@@ -27,6 +27,8 @@ struct LeaseRuntime {
     var waitsSince: Int64?
     /// The nodes that refused the latest request because the key belongs to another program: it never expires, or is no string.
     var nodesWithForeignKey = NodeSet.empty
+    /// The nodes that have not failed all of the lease's requests, and so may well store a key of it.
+    var servingNodes = NodeSet.empty
     /// The value of the lock's key when a node last reported it, from which the `contended` error names the holder.
     var blockingValue: [UInt8]?
     /// The grants of the open round that do not count yet.
@@ -64,11 +66,16 @@ struct LeaseRuntime {
 
     /// Records a node's reply to `releases[index]`, and resumes the caller of `release` once the lock is free for others.
     ///
-    /// - Returns: whether all nodes have replied, so that the release was removed.
-    mutating func recordReleaseReply(at index: Int, from node: NodeID, isDeleted: Bool) -> Bool {
-        if isDeleted {
+    /// - Parameter rejectedAt: when the node answered with an error; nil if it has executed the release.
+    /// - Returns: whether no node owes a reply any more, so that the release was removed.
+    mutating func recordReleaseReply(at index: Int, from node: NodeID, rejectedAt: Instant?) -> Bool {
+        switch rejectedAt {
+        case nil:
             releases[index].answer(from: node)
-        } else {
+        case let now? where servingNodes.contains(node):
+            releases[index].recordRejection(by: node, at: now)
+        default:
+            // A node that fails every request would otherwise collect one pending release for each attempt.
             releases[index].giveUp(on: node)
         }
         let isSettled = releases[index].isSettled

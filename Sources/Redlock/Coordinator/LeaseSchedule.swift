@@ -123,11 +123,11 @@ extension LeaseRecord {
 }
 
 extension [PendingRelease] {
-    /// When the first of these releases expires, or its caller stops waiting for it.
+    /// When the first of these releases expires or is resent, or its caller stops waiting for it.
     ///
     /// Not a property of `LeaseRuntime`, because reading one would copy the whole runtime.
     fileprivate func nextDeadline(isAwaited: Bool) -> Instant {
-        let expiry = reduce(.distantFuture) { Swift.min($0, $1.until) }
-        return isAwaited ? Swift.min(expiry, last?.confirmedBy ?? expiry) : expiry
+        let next = reduce(.distantFuture) { Swift.min($0, $1.until, $1.resendAt) }
+        return isAwaited ? Swift.min(next, last?.confirmedBy ?? next) : next
     }
 }

@@ -1,8 +1,11 @@
 /// A release or rollback that some nodes have not confirmed yet. It is dropped once their keys must have expired.
 ///
 /// A lost connection must not leave a key behind. While the connection lives, the release is written behind the request that it
-/// undoes. If it breaks, the release is sent once more on the next one (Protocol.md#client-states).
+/// undoes. If it breaks, the release is sent once more on the next one. Nor must a passing error, such as the CLUSTERDOWN
+/// with which all shards answer while one fails over, so a rejected release is repeated (Protocol.md#client-states).
 package struct PendingRelease: Hashable, Sendable {
+    private static let firstResendDelay = Nanoseconds.milliseconds(100)
+
     package let token: LockToken
     /// The ID that distinguishes replies to this release from replies to the lease's other requests.
     package let number: RoundID
@@ -19,6 +22,11 @@ package struct PendingRelease: Hashable, Sendable {
     package private(set) var owed: NodeSet
     /// The nodes that have confirmed the release, so that no key with this token is left on them.
     package private(set) var answered = NodeSet.empty
+    /// The nodes that have answered with an error, and get the release again at `resendAt`.
+    private var rejectedBy = NodeSet.empty
+    package private(set) var resendAt = Instant.distantFuture
+    /// Grows by a quarter each time, so that a lock is free soon after a short fault, and a long one costs few requests.
+    private var resendDelay = PendingRelease.firstResendDelay
 
     package init(token: LockToken, number: RoundID, to nodes: NodeSet, confirmedBy: Instant, until: Instant, quorum: Quorum) {
         self.token = token
@@ -37,12 +45,29 @@ package struct PendingRelease: Hashable, Sendable {
         answered.insert(node)
     }
 
-    /// Records that a node answered the release with an error, so the key stays there until it expires.
+    /// Records that a node answered the release with an error, and plans to ask it again.
+    package mutating func recordRejection(by node: NodeID, at now: Instant) {
+        guard owed.contains(node) else { return }
+        rejectedBy.insert(node)
+        resendAt = min(resendAt, now + resendDelay)
+    }
+
+    /// Returns the nodes that must get the release again now. Another rejection plans the next time.
+    package mutating func takeDueResends(at now: Instant) -> NodeSet {
+        guard now >= resendAt else { return .empty }
+        let due = rejectedBy.intersection(owed)
+        rejectedBy = .empty
+        resendAt = .distantFuture
+        resendDelay = resendDelay + resendDelay / 4
+        return due
+    }
+
+    /// Stops asking a node that has not confirmed the release. If it has the key, that stays until it expires.
     package mutating func giveUp(on node: NodeID) {
         owed.remove(node)
     }
 
-    /// Whether every node has confirmed the release or failed it, so that nothing needs to be resent.
+    /// Whether every node has confirmed the release or was given up, so that nothing needs to be resent.
     package var isSettled: Bool { owed.isEmpty }
 
     /// Whether so many nodes have deleted the key that another client can get a quorum.

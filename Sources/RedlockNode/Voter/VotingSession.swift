@@ -172,9 +172,7 @@ final class VotingSession: ConnectionReader {
         throws(NodeFault)
     {
         var error: NodeFault?
-        var answer = NodeAnswer(ticket, reply: reply, of: spelling, fault: &error)
-        // An heir has the key too, so the release stays pending for the next connection.
-        if error != nil, ticket.kind.isRelease, voter.termKeeper != nil, hasLostItsRole(reply) { answer = NodeAnswer(ticket, .unknown) }
+        let answer = NodeAnswer(ticket, reply: reply, of: spelling, fault: &error)
         if ticket.kind == .probeHolder { reportHolder(in: reply, to: ticket) }
         updateAvailability(after: answer, isError: error != nil, at: now)
         if isRefusedByForeignKey(answer, reply) { voter.delegate?.node(voter.id, hasForeignKey: ticket) }
@@ -216,14 +214,7 @@ final class VotingSession: ConnectionReader {
         guard let head = reply.head else { return }
         let text = reply.text(head)
         if NodeFault.stopsAllWrites(text) { voter.recordWriteFault(fault) }
-        if hasLostItsRole(reply) { throw fault }
-    }
-
-    /// Whether an error reply shows that the server is no longer the primary.
-    private func hasLostItsRole(_ reply: ReplyTape) -> Bool {
-        guard let head = reply.head else { return false }
-        let text = reply.text(head)
-        return NodeFault.indicatesDemotion(text) || (voter.endpoint.isCluster && NodeFault.indicatesMovedSlot(text))
+        if NodeFault.indicatesDemotion(text) || (voter.endpoint.isCluster && NodeFault.indicatesMovedSlot(text)) { throw fault }
     }
 
     // MARK: Replies to checks

@@ -99,7 +99,7 @@ package struct Operation: Hashable, Sendable {
         case takenAway(node: Int, token: UInt64)
         /// All keys of all nodes were deleted. Leases that were requested earlier may overlap with others from here on.
         case flushed
-        /// The key was still there at the end of the run.
+        /// The key was still there at the end of the run, or when its release must have arrived.
         case left(node: Int, token: UInt64)
 
         // The world.

@@ -36,7 +36,7 @@ extension Checker {
                 }
                 stored[key] = nil
             case .left(let node, let token):
-                search.found("the key of token \(token) is still on node \(node) after everything is over", in: operation)
+                search.found("the key of token \(token) is still on node \(node), although its release is overdue", in: operation)
             default: break
             }
         }

@@ -34,7 +34,11 @@ extension Simulator {
                 "OOM command not allowed when used memory > 'maxmemory'.", "MISCONF Redis is configured to save RDB snapshots.",
                 "READONLY You can't write against a read only replica.",
             ])
-            end(fault) { server.server.complaint = nil }
+            let releasedBefore = tookBack
+            end(fault) {
+                server.server.complaint = nil
+                self.expectRejectedReleases(self.tookBack.subtracting(releasedBefore), toReach: server, after: fault)
+            }
         case .pause, .suspend:
             pause(process)
             end(fault) { self.resume(process, fromSuspension: fault.kind == .suspend) }
@@ -101,6 +105,18 @@ extension Simulator {
             guard !self.isCalm else { return }
             self.say("ends: \(fault)")
             body()
+        }
+    }
+
+    /// Records the keys that a server still has soon after it has stopped rejecting their releases, if no other fault is near.
+    private func expectRejectedReleases(_ tokens: Set<UInt64>, toReach server: SimulatedServer, after fault: Fault) {
+        // A client's delay is a quarter of the time that has passed, or the backoff of its reconnection.
+        let deadline = now + fault.lasts / 4 + 2_000_000_000
+        let span = fault.at - options.maxTTL...deadline
+        let isAlone = faults.allSatisfy { $0 == fault || !span.overlaps($0.at...$0.at + $0.lasts) }
+        guard isAlone, isQuick, fault.node >= options.failoverNodes, !options.hasAlias else { return }
+        queue.push(at: deadline) {
+            for token in self.lockTokens(on: server) where tokens.contains(token) { self.record(.left(node: fault.node, token: token)) }
         }
     }
 

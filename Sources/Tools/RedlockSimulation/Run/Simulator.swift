@@ -212,15 +212,18 @@ final class Simulator: @unchecked Sendable {
         guard !isOver else { return }
         for process in processes where !process.clients.isEmpty { record(.hangs, process: process.index) }
         for (index, server) in servers.enumerated() {
-            for resource in 0..<max(options.resources, 2) {
-                let key = LockKey(options.keyPrefix(on: index) + SimulatedClient.resource(resource))
-                for token in server.node.holders(of: key, at: server.clock.reading(at: now)) {
-                    record(.left(node: index, token: token.low))
-                }
-            }
+            for token in lockTokens(on: server) { record(.left(node: index, token: token)) }
         }
         record(.note("end"))
         isOver = true
+    }
+
+    /// The tokens that hold the clients' resources on a server now.
+    func lockTokens(on server: SimulatedServer) -> [UInt64] {
+        (0..<max(options.resources, 2)).flatMap { resource in
+            let key = LockKey(options.keyPrefix(on: server.number) + SimulatedClient.resource(resource))
+            return server.node.holders(of: key, at: server.clock.reading(at: now)).map(\.low)
+        }
     }
 
     /// Ends the tasks of all processes, so that nothing stays in memory.

@@ -1,0 +1,33 @@
+import Redlock
+import RedlockTesting
+import Testing
+
+/// Releases that the nodes answer with an error.
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct RejectedReleaseTests {
+    private static let clusterDown = "CLUSTERDOWN The cluster is down"
+
+    @Test(arguments: [1, 8, 20])
+    func `the lock is free within a quarter of the fault's length after it`(seconds: Int) async throws {
+        try await withVirtualClient({ $0.attemptTimeout = .milliseconds(500) }) { fleet, redlock in
+            let lease = try await redlock.acquire("a", ttl: .seconds(60))
+            await fleet.complain(Self.clusterDown)
+            await lease.release()
+            await fleet.advance(by: .seconds(seconds) - fleet.elapsed)
+            #expect(await fleet.nodes(holding: "a") == 3)
+            await fleet.complain(nil)
+            await fleet.advance(by: .seconds(seconds) / 4 + .milliseconds(150))
+            #expect(await fleet.nodes(holding: "a") == 0)
+        }
+    }
+
+    @Test func `an attempt that all nodes have failed leaves no release for the shutdown to wait for`() async throws {
+        try await withVirtualClient { fleet, redlock in
+            try await redlock.withLock("warm") { _ in }
+            await fleet.complain(Self.clusterDown)
+            await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("a") }
+            let failedAt = fleet.elapsed
+            await redlock.shutdown()
+            #expect(fleet.elapsed == failedAt)
+        }
+    }
+}
