@@ -49,7 +49,7 @@ struct PendingReleaseTests {
         for node in [2, 4] { release.recordRejection(by: NodeID(node), at: .ms(120)) }
         release.answer(from: NodeID(4))
         #expect(release.resendAt == .ms(245))
-        #expect(release.takeDueResends(at: .ms(245)) == nodes(2))
+        #expect(release.takeDueResends(at: .ms(245)) == nodes(0, 2))
         #expect(release.owed == nodes(0, 2))
     }
 

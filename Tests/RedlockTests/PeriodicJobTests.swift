@@ -112,6 +112,8 @@ import MetricsTestKit
             await fleet.advance(by: .seconds(100))
             try await deployment.stopAll()
             #expect(deployment.runs.count == 1)
+            try await deployment.expectLog("too few nodes have stored that", count: 1)
+            try await deployment.expectLog("have now stored a job's latest run", count: 1)
         }
     }
 

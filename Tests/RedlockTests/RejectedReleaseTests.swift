@@ -20,6 +20,31 @@ import Testing
         }
     }
 
+    @Test func `a shutdown sends a rejected release once more, although its timer is far away`() async throws {
+        try await withVirtualClient({ $0.attemptTimeout = .milliseconds(100) }) { fleet, redlock in
+            let lease = try await redlock.acquire("a", ttl: .seconds(60))
+            await fleet.complain(Self.clusterDown)
+            await lease.release()
+            await fleet.advance(by: .seconds(20))
+            await fleet.complain(nil)
+            await redlock.shutdown()
+            #expect(fleet.nodesRightNow(holding: "a") == 0)
+        }
+    }
+
+    @Test func `a cooldown is stored when the errors end, and its own token does not count as another holder`() async throws {
+        try await withVirtualClient({ $0.attemptTimeout = .milliseconds(100) }) { fleet, redlock in
+            let lease = try await redlock.acquire("a", ttl: .seconds(60), options: .extending(atLeast: .seconds(3600)))
+            await fleet.complain(Self.clusterDown)
+            await lease.release()
+            let storing = Task { try await lease.storeCooldown(within: .seconds(300)) }
+            await fleet.advance(by: .seconds(20))
+            await fleet.complain(nil)
+            try await storing.value
+            #expect(!lease.hasUnconfirmedCooldown)
+        }
+    }
+
     @Test func `an attempt that all nodes have failed leaves no release for the shutdown to wait for`() async throws {
         try await withVirtualClient { fleet, redlock in
             try await redlock.withLock("warm") { _ in }

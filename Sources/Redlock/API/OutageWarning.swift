@@ -8,7 +8,7 @@ struct OutageWarning {
     private let delay: Nanoseconds
     /// When the loop first failed in the current outage; nil while it makes progress.
     private(set) var failingSince: Instant?
-    private var hasWarned = false
+    private(set) var hasWarned = false
 
     init(after delay: Nanoseconds = usualDelay) { self.delay = delay }
 

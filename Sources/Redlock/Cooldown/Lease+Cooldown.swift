@@ -48,6 +48,8 @@ extension Lease {
         request.cooldown = record.cooldown
         var failure = RedlockError(.unreachable, "the nodes grant the lock, but do not confirm its release", resource: record.resource)
         while record.hasUnconfirmedCooldown(at: client.now) {
+            // Nodes that have stopped answering with errors would otherwise refuse the lock because of this lease's own token.
+            record.coordinator.onLoop { $0.tick { $0.resendRejectedReleases() } }
             do throws(RedlockError) {
                 let successor = try await client.acquireWithoutWaiting(request)
                 await successor.release()

@@ -32,7 +32,7 @@ extension CoordinatorState {
         if ticket.kind.isEnqueue { receiveReleaseReply(vote, ticket, from: id) }
         let round = RoundID(ticket.round)
         guard let record = leases[ticket.lease] else { return }
-        if vote != .failed, ticket.kind != .probeHolder { record.runtime.servingNodes.insert(id) }
+        if vote != .failed, ticket.kind != .probeHolder { record.runtime.nodesWithKey.insert(id) }
         if record.runtime.status.openRound != round {
             // The votes beyond a quorum arrive after their round is decided, and most need no full step.
             switch vote {
@@ -83,9 +83,8 @@ extension CoordinatorState {
             if ticket.kind == .coolDown, vote == .granted() { record.cooldown?.recordStored(on: node) }
             let rejectedAt = vote == .failed ? environment.now() : nil
             let isSettled = record.runtime.recordReleaseReply(at: index, from: node, rejectedAt: rejectedAt)
-            guard isSettled || rejectedAt != nil else { return }
-            if record.cooldown != nil { warnIfCooldownIsMissing(of: record, at: environment.now()) }
-            leases.reschedule(record)
+            if isSettled, record.cooldown != nil { warnIfCooldownIsMissing(of: record, at: environment.now()) }
+            if isSettled || rejectedAt != nil { leases.reschedule(record) }
         }
     }
 

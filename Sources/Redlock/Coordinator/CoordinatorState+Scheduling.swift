@@ -42,7 +42,7 @@ extension CoordinatorState {
     /// and begins its attempt or wakes its state machine.
     mutating func wake(_ record: LeaseRecord, at now: Instant) {
         record.runtime.dropExpiredReleases(at: now)
-        resendRejectedReleases(of: record, at: now)
+        resendDueReleases(of: record, at: now)
         warnIfCooldownIsMissing(of: record, at: now)
         deliverDueGrants(to: record, at: now)
         if record.isHeldBack, now >= record.waitsUntil {

@@ -73,10 +73,17 @@ extension CoordinatorState {
     }
 
     /// Adds a lease's releases to the batch again for the nodes that have rejected them, if that is due.
-    mutating func resendRejectedReleases(of record: LeaseRecord, at now: Instant) {
+    mutating func resendDueReleases(of record: LeaseRecord, at now: Instant) {
         for index in record.runtime.releases.indices {
             let nodes = record.runtime.releases[index].takeDueResends(at: now)
             addToBatch(record.runtime.releases[index], of: record, to: nodes)
+        }
+    }
+
+    /// Adds all rejected releases to the batch without waiting for their timers, for a caller that has no time for those.
+    mutating func resendRejectedReleases() {
+        for record in leases.all {
+            for release in record.runtime.releases { addToBatch(release, of: record, to: release.rejectedBy) }
         }
     }
 

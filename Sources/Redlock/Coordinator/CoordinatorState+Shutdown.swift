@@ -10,6 +10,7 @@ extension CoordinatorState {
         guard shutdown.begin(holdersFinishBy: now + grace, call) else { return }
         nodeGroup.beginShutdown()
         coordinator.outage.withLock { $0 = RedlockError(.shutDown, "no lock can be taken, because the client was shut down") }
+        resendRejectedReleases()
         for record in leases.all {
             leases.postponed.remove(record)
             step(record, .shutDown, at: now)

@@ -27,8 +27,9 @@ struct LeaseRuntime {
     var waitsSince: Int64?
     /// The nodes that refused the latest request because the key belongs to another program: it never expires, or is no string.
     var nodesWithForeignKey = NodeSet.empty
-    /// The nodes that have not failed all of the lease's requests, and so may well store a key of it.
-    var servingNodes = NodeSet.empty
+    /// The nodes that may have stored a key of this lease, because they have answered a request with something other than
+    /// an error. A node is taken out when it rejects a release, which is then responsible for that key.
+    var nodesWithKey = NodeSet.empty
     /// The value of the lock's key when a node last reported it, from which the `contended` error names the holder.
     var blockingValue: [UInt8]?
     /// The grants of the open round that do not count yet.
@@ -72,7 +73,10 @@ struct LeaseRuntime {
         switch rejectedAt {
         case nil:
             releases[index].answer(from: node)
-        case let now? where servingNodes.contains(node):
+        case let now? where releases[index].rejectedBy.contains(node):
+            releases[index].recordRejection(by: node, at: now)
+        case let now? where nodesWithKey.contains(node):
+            nodesWithKey.remove(node)
             releases[index].recordRejection(by: node, at: now)
         default:
             // A node that fails every request would otherwise collect one pending release for each attempt.

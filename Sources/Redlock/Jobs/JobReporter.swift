@@ -54,8 +54,8 @@ final class JobReporter: Sendable {
     private let coordinator: QuorumCoordinator
     private let schedule: JobSchedule
     private let state = Mutex<(notices: [Notice], levels: JobLevels?)>(([], nil))
-    /// Whether a warning about a missing quorum still lacks its all-clear.
-    private let awaitsQuorum = Atomic(false)
+    /// Whether the warning of `completionIsNotStored` still lacks its all-clear.
+    private let hasUnstoredCompletion = Atomic(false)
 
     init(of request: LockRequest, _ schedule: JobSchedule, in redlock: Redlock) {
         name = request.resource
@@ -95,21 +95,20 @@ final class JobReporter: Sendable {
     }
 
     func completionIsNotStored() {
-        awaitsQuorum.store(true, ordering: .relaxed)
+        hasUnstoredCompletion.store(true, ordering: .relaxed)
         log(.warning, "a job has completed, but too few nodes have stored that; if this process ends first, another may run it again")
+    }
+
+    func recordIsStored() {
+        guard hasUnstoredCompletion.exchange(false, ordering: .relaxed) else { return }
+        log(.notice, "enough nodes have now stored a job's latest run")
     }
 
     // MARK: Conditions
 
-    func outage(reason: String) {
-        awaitsQuorum.store(true, ordering: .relaxed)
-        log(.warning, "a job cannot run, if it is due, until a quorum of the nodes serves it", reason: reason)
-    }
+    func outage(reason: String) { log(.warning, "a job cannot run, if it is due, until a quorum of the nodes serves it", reason: reason) }
 
-    func quorumHasRecord() {
-        guard awaitsQuorum.exchange(false, ordering: .relaxed) else { return }
-        log(.notice, "a quorum of the nodes serves a job again, and has stored its latest run")
-    }
+    func outageEnded() { log(.notice, "a quorum of the nodes serves a job again") }
 
     func overdue(sinceMs: Int64, because obstacle: JobObstacle, _ detail: String) {
         guard isNew(.overdue(sinceMs: sinceMs, obstacle)) else { return }

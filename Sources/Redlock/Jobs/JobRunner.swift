@@ -79,6 +79,7 @@ struct JobRunner {
             var obstacle: JobLateness.Sighting?
             do {
                 (delay, obstacle) = try await check()
+                if outageWarning.hasWarned { reporter.outageEnded() }
                 outageWarning.recordQuorum()
             } catch {
                 let reason = (error as? JobStore.NoQuorum)?.reason ?? "\(error)"
@@ -96,7 +97,7 @@ struct JobRunner {
     /// - Returns: How long to sleep before the next check, and what has kept the job from running.
     private mutating func check() async throws -> (Nanoseconds, JobLateness.Sighting?) {
         try await store.refresh()
-        reporter.quorumHasRecord()
+        reporter.recordIsStored()
         if let record = store.record {
             let annotated = schedule.annotating(record, at: store.timeMs)
             if annotated != record { try await store.write(annotated) }

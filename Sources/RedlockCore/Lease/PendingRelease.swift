@@ -22,8 +22,8 @@ package struct PendingRelease: Hashable, Sendable {
     package private(set) var owed: NodeSet
     /// The nodes that have confirmed the release, so that no key with this token is left on them.
     package private(set) var answered = NodeSet.empty
-    /// The nodes that have answered with an error, and get the release again at `resendAt`.
-    private var rejectedBy = NodeSet.empty
+    /// The nodes in `owed` that have answered with an error, and get the release again at `resendAt`.
+    package private(set) var rejectedBy = NodeSet.empty
     package private(set) var resendAt = Instant.distantFuture
     /// Grows by a quarter each time, so that a lock is free soon after a short fault, and a long one costs few requests.
     private var resendDelay = PendingRelease.firstResendDelay
@@ -41,7 +41,7 @@ package struct PendingRelease: Hashable, Sendable {
 
     package mutating func answer(from node: NodeID) {
         guard owed.contains(node) else { return }
-        owed.remove(node)
+        giveUp(on: node)
         answered.insert(node)
     }
 
@@ -55,16 +55,15 @@ package struct PendingRelease: Hashable, Sendable {
     /// Returns the nodes that must get the release again now. Another rejection plans the next time.
     package mutating func takeDueResends(at now: Instant) -> NodeSet {
         guard now >= resendAt else { return .empty }
-        let due = rejectedBy.intersection(owed)
-        rejectedBy = .empty
         resendAt = .distantFuture
         resendDelay = resendDelay + resendDelay / 4
-        return due
+        return rejectedBy
     }
 
-    /// Stops asking a node that has not confirmed the release. If it has the key, that stays until it expires.
+    /// Stops asking a node. If it still has the key, that stays until it expires.
     package mutating func giveUp(on node: NodeID) {
         owed.remove(node)
+        rejectedBy.remove(node)
     }
 
     /// Whether every node has confirmed the release or was given up, so that nothing needs to be resent.
