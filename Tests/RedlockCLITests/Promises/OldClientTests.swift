@@ -1,5 +1,6 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 extension Program {
@@ -55,6 +56,39 @@ extension EndToEnd {
                         #expect(end.status == (knowsFailover ? 75 : 64) && end.output.isEmpty, "\(url): \(end)")
                     }
                 }
+            }
+        }
+
+        /// An old client that meets the new primary first begins a pause, so an heir is certain only if the holder is new.
+        @Test("exclude each other through a planned failover, and an old client accepts an heir", arguments: Version.allCases)
+        func plannedFailover(holder: Version) async throws {
+            let old = try #require(Program.old)
+            guard try await Program().start(["run", "--help"], old).end.output.contains("--failover") else { return }
+            let log = EventLog()
+            defer { log.remove() }
+            try await withRedisCluster(.init(nodeTimeoutMilliseconds: 60_000)) { cluster in
+                let program = Program(nodes: [cluster.url], variables: ["REDLOCK_MAX_TTL": "10m"])
+                #expect(try await program("admit", "--yes").status == 0)
+                let work = "echo \"$REDLOCK_FENCING_TOKEN\" >>\"$0\"; until grep -q go \"$0\"; do sleep 0.01; done"
+                let arguments = ["run", "x", "--ttl", "10m", "--try", "--wait-for-nodes", "3s", "--", "sh", "-c", work, log.path]
+                let first = try program.start(arguments, #require(holder.path))
+                try await eventually("the first client holds the lock", within: .seconds(60)) { log.lines.count == 1 }
+
+                let heir = try await cluster.promoteReplica(of: cluster.owner(ofSlot: cluster.slot(ofKey: "{redlock}")))
+                if holder == .new {
+                    try await eventually("an heir", within: .seconds(60)) {
+                        try await program("status", "--json")["nodes.last_failover"] == ["heir"]
+                    }
+                }
+                let rival = ["run", "x", "--try", "--wait-for-nodes", "3s", "--", "true"]
+                #expect(try await program.start(rival, #require(holder.other.path)).end.status == 75)
+                #expect(try await heir.cli("EXISTS", "{redlock}x") == "1")
+                log.append("go")
+                #expect(await first.end.status == 0)
+                guard holder == .new else { return }
+                #expect(try await program.start(arguments, old).end.status == 0)
+                let tokens = log.lines.compactMap { UInt64($0) }
+                #expect(tokens.count == 2 && tokens[0] < tokens[1], "\(log.lines)")
             }
         }
 
