@@ -7,8 +7,8 @@ extension Redlock {
         public let lease: Lease
         /// When the period of this run began, as the time since 1970-01-01 00:00 UTC by the nodes' clocks.
         ///
-        /// All attempts of a period have the same value, so it serves as an idempotency key. Use `components.seconds` for
-        /// that, and not the description, which is rounded.
+        /// All attempts of a period have the same value, so it serves as an idempotency key. Make the key from both
+        /// `components`, because the description is rounded.
         public let periodStart: Duration
         /// The number of this attempt within its period, from 1.
         public let attempt: Int

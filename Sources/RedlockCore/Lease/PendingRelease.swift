@@ -1,8 +1,8 @@
 /// A release or rollback that some nodes have not confirmed yet. It is dropped once their keys must have expired.
 ///
 /// A lost connection must not leave a key behind. While the connection lives, the release is written behind the request that it
-/// undoes. If it breaks, the release is sent once more on the next one. Nor must a passing error, such as the CLUSTERDOWN
-/// with which all shards answer while one fails over, so a rejected release is repeated (Protocol.md#client-states).
+/// undoes. If it breaks, the release is sent once more on the next one. A release that gets an error is repeated too,
+/// because errors pass: all shards answer CLUSTERDOWN while one fails over (Protocol.md#client-states).
 package struct PendingRelease: Hashable, Sendable {
     private static let firstResendDelay = Nanoseconds.milliseconds(100)
 
@@ -41,7 +41,8 @@ package struct PendingRelease: Hashable, Sendable {
 
     package mutating func answer(from node: NodeID) {
         guard owed.contains(node) else { return }
-        giveUp(on: node)
+        owed.remove(node)
+        rejectedBy.remove(node)
         answered.insert(node)
     }
 
