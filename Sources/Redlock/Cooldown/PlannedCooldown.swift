@@ -20,10 +20,12 @@ final class PlannedCooldown: Sendable {
 
     private let state: Mutex<State>
 
-    /// Returns nil if `atLeast` asks for no cooldown.
-    init?(atLeast: Duration?) {
+    private init(span: Nanoseconds) { state = Mutex(State(span: span)) }
+
+    /// Returns nil if `atLeast` asks for no cooldown. A failable initializer would allocate an object even then.
+    static func plan(atLeast: Duration?) -> PlannedCooldown? {
         guard let atLeast, atLeast > .zero else { return nil }
-        state = Mutex(State(span: Nanoseconds(atLeast)))
+        return PlannedCooldown(span: Nanoseconds(atLeast))
     }
 
     /// When the lock was granted, in milliseconds since 1970 by the nodes' clocks; nil before that.

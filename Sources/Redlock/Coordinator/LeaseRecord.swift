@@ -43,7 +43,7 @@ final class LeaseRecord: Sendable {
     ) {
         resource = request.resource
         key = request.key
-        cooldown = request.cooldown ?? PlannedCooldown(atLeast: request.options.atLeast)
+        cooldown = request.cooldown ?? PlannedCooldown.plan(atLeast: request.options.atLeast)
         isSharedBox = Atomic(request.mode == .shared)
         self.coordinator = coordinator
         self.ttl = parameters.ttl
