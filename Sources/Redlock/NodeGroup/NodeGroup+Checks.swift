@@ -12,7 +12,7 @@ extension NodeGroup {
             log.reportWarnings(about: node)
             // The handshake reports the node's clock too, but on a busy machine its reply is read late.
             node.verify()
-            if node.writeFault != nil { node.probeWrites(on: probeKey) }
+            if node.refusesWrites { node.probeWrites(on: probeKey) }
             compareClients(at: node)
         }
         health.recordAnswer(from: id)
@@ -76,7 +76,7 @@ extension NodeGroup {
     ///
     /// The answer costs the server a few microseconds for each client. If a thousand clients start together, only some of them ask.
     private mutating func compareClients(at node: NodeClient) {
-        guard comparesClients, node.refusal == nil, let others = node.identity?.connectedClients else { return }
+        guard comparesClients, !node.isUnfit, let others = node.identity?.connectedClients else { return }
         comparesClients = false
         guard others <= Self.comparingClientsLimit || handovers.id % UInt64(others) < Self.comparingClientsLimit else { return }
         node.requestClientList()

@@ -201,7 +201,7 @@ struct NodeGroup {
     var checkAt: Instant {
         var next = min(handovers.checkAt, health.silenceDueAt, health.nextQuarantineEnd, log.dueAt)
         if !connectionGate.isOpen, let deadline = connectionGate.deadline { next = min(next, deadline) }
-        for node in nodes { next = min(next, node.link.checkAt ?? .distantFuture) }
+        for link in health.links { next = min(next, link.checkAt ?? .distantFuture) }
         return next
     }
 

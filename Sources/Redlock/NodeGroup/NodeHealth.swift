@@ -9,6 +9,9 @@ struct NodeHealth {
     private static let timeToReadReplies = Nanoseconds.milliseconds(10)
 
     let nodes: [NodeClient]
+    /// The nodes' links, by `NodeID.index`. Every tick scans them, and a `NodeClient` is slower to retain, because it has
+    /// weak references.
+    let links: [NodeLink]
     let configuration: ValidatedConfiguration
     let lateness: LatenessMonitor
 
@@ -27,6 +30,7 @@ struct NodeHealth {
 
     init(of nodes: [NodeClient], _ configuration: ValidatedConfiguration, lateness: LatenessMonitor) {
         self.nodes = nodes
+        links = nodes.map(\.link)
         self.configuration = configuration
         self.lateness = lateness
     }
@@ -39,9 +43,9 @@ struct NodeHealth {
 
     private func service(of node: NodeClient) -> NodeStatus.Service {
         if !node.isUp { return .down }
-        if node.refusal != nil { return .unfit }
+        if node.isUnfit { return .unfit }
         if silent.contains(node.id) { return .silent }
-        return node.writeFault == nil ? .serving : .refusesWrites
+        return node.refusesWrites ? .refusesWrites : .serving
     }
 
     /// Why a node cannot vote or accepts no more requests; nil if it is healthy.
@@ -133,10 +137,10 @@ struct NodeHealth {
             return
         }
         confirmsSilenceAt = nil
-        for node in nodes where node.isUp {
-            guard let since = node.link.silentSince else { continue }
-            if now - since >= lagLimit(of: node) { lagging.insert(node.id) }
-            if now - since >= silenceLimit { silent.insert(node.id) }
+        for (index, link) in links.enumerated() {
+            guard let since = link.silentSince, link.isUp else { continue }
+            if now - since >= lagLimit(of: link) { lagging.insert(NodeID(index)) }
+            if now - since >= silenceLimit { silent.insert(NodeID(index)) }
         }
     }
 
@@ -144,9 +148,9 @@ struct NodeHealth {
     var silenceDueAt: Instant {
         if let instant = confirmsSilenceAt { return instant }
         var next = Instant.distantFuture
-        for node in nodes where node.isUp && !silent.contains(node.id) {
-            guard let since = node.link.silentSince else { continue }
-            next = min(next, since + (lagging.contains(node.id) ? silenceLimit : lagLimit(of: node)))
+        for (index, link) in links.enumerated() where !silent.contains(NodeID(index)) {
+            guard let since = link.silentSince, link.isUp else { continue }
+            next = min(next, since + (lagging.contains(NodeID(index)) ? silenceLimit : lagLimit(of: link)))
         }
         return next
     }
@@ -155,5 +159,5 @@ struct NodeHealth {
     /// by the time an attempt fails.
     private var silenceLimit: Nanoseconds { configuration.attemptTimeout - configuration.attemptTimeout / 16 }
 
-    private func lagLimit(of node: NodeClient) -> Nanoseconds { min(node.link.replacementTimeout * 2, silenceLimit) }
+    private func lagLimit(of link: NodeLink) -> Nanoseconds { min(link.replacementTimeout * 2, silenceLimit) }
 }

@@ -137,8 +137,10 @@ package final class NodeLink: @unchecked Sendable {
     }
 
     private func findServerAndOpen() {
-        owner?.findServer { [weak self] result in
-            guard let self, self.state.awaitsConnection else { return }
+        // The capture makes no cycle, because `owner` is weak. A weak capture would give the link a side table, which
+        // slows every later retain.
+        owner?.findServer { result in
+            guard self.state.awaitsConnection else { return }
             switch result {
             case .success(let destination): self.openConnection(to: destination)
             case .failure(let fault): self.connectionDidEnd(nil, because: fault)

@@ -67,6 +67,13 @@ package final class NodeClient: @unchecked Sendable {
     /// Whether the node has a connection whose handshake is done.
     package var isUp: Bool { session != nil }
 
+    // These two spare other modules a checked copy of the fault, each time that a coordinator reviews its nodes.
+
+    /// Whether there is a `refusal`.
+    package var isUnfit: Bool { refusal != nil }
+    /// Whether there is a `writeFault`.
+    package var refusesWrites: Bool { writeFault != nil }
+
     /// The server process that answered the latest handshake; nil before the first.
     package var identity: ServerIdentity? { quarantine.server }
 
