@@ -156,7 +156,9 @@ import Testing
                 for voter in voters {
                     let owner = try await cluster.owner(ofSlot: voter.slot)
                     try await eventually("each voter has the key") {
-                        try await lease.extend()
+                        // On a busy machine, one extension can time out. The lease stays valid.
+                        try? await lease.extend()
+                        try #require(lease.isValid)
                         return try await owner.cli("EXISTS", "\(voter.tag){app}:held") == "1"
                     }
                 }

@@ -28,12 +28,16 @@ extension Trait where Self == IssueHandlingTrait {
 }
 
 /// Runs `body` once for each seed, in virtual time that skips ahead whenever all tasks wait.
-func inEachOrder(nodes: Int = 3, seeds: Range<Int> = Seed.usual, _ body: @escaping @Sendable (TestFleet) async throws -> Void) async throws
-{
+///
+/// - Parameter realTimeLimit: after how long a run whose clock does not move counts as stuck.
+func inEachOrder(
+    nodes: Int = 3, seeds: Range<Int> = Seed.usual, realTimeLimit: Duration = .seconds(30),
+    _ body: @escaping @Sendable (TestFleet) async throws -> Void
+) async throws {
     for seed in seeds {
         do {
             try await Seed.$current.withValue(seed) {
-                try await TestFleet.inVirtualTime(nodes: nodes, skipsIdleTime: true, seed: seed, waiting: .seconds(30), body)
+                try await TestFleet.inVirtualTime(nodes: nodes, skipsIdleTime: true, seed: seed, waiting: realTimeLimit, body)
             }
         } catch {
             throw Seed.Failure(seed: seed, error: error)
@@ -43,10 +47,11 @@ func inEachOrder(nodes: Int = 3, seeds: Range<Int> = Seed.usual, _ body: @escapi
 
 /// Runs `body` as `inEachOrder` does, with a client that is shut down afterwards.
 func withVirtualClient(
-    nodes: Int = 3, seeds: Range<Int> = Seed.usual, _ configure: @escaping @Sendable (inout RedlockConfiguration) -> Void = { _ in },
+    nodes: Int = 3, seeds: Range<Int> = Seed.usual, realTimeLimit: Duration = .seconds(30),
+    _ configure: @escaping @Sendable (inout RedlockConfiguration) -> Void = { _ in },
     _ body: @escaping @Sendable (TestFleet, Redlock) async throws -> Void
 ) async throws {
-    try await inEachOrder(nodes: nodes, seeds: seeds) { fleet in
+    try await inEachOrder(nodes: nodes, seeds: seeds, realTimeLimit: realTimeLimit) { fleet in
         try await withClient(of: fleet, configure) { try await body(fleet, $0) }
     }
 }
