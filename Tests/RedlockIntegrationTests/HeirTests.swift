@@ -157,8 +157,9 @@ import Testing
                     let owner = try await cluster.owner(ofSlot: voter.slot)
                     try await eventually("each voter has the key") {
                         // On a busy machine, one extension can time out. The lease stays valid.
-                        try? await lease.extend()
+                        let isExtended = (try? await lease.extend()) != nil
                         try #require(lease.isValid)
+                        guard isExtended else { return false }
                         return try await owner.cli("EXISTS", "\(voter.tag){app}:held") == "1"
                     }
                 }

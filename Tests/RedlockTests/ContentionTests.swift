@@ -143,7 +143,7 @@ import Testing
     /// One call's end must not end the next recursively, which could overflow the stack.
     @Test func `thousands of calls that wait for one lock can give up at the same moment`() async throws {
         // All calls are handled at one virtual instant, which takes long on a busy machine.
-        try await withVirtualClient(seeds: 0..<1, realTimeLimit: .seconds(300)) { configuration in
+        try await withVirtualClient(seeds: 0..<1, realTimeLimit: .seconds(240)) { configuration in
             // Whoever has less time left than this ends without another attempt.
             configuration.backoff = .init(base: .seconds(60), cap: .seconds(60))
         } _: { fleet, redlock in
