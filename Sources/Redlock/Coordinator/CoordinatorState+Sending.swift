@@ -69,6 +69,7 @@ extension CoordinatorState {
             until: until, quorum: configuration.quorum)
         release.wasHeld = record.runtime.heldSince != nil
         leases.track(release, of: record)
+        nodeGroup.capacity -= 1
         addToBatch(release, of: record, to: nodes)
     }
 

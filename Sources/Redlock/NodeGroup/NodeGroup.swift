@@ -23,7 +23,7 @@ struct NodeGroup {
     private(set) var availability = NodeAvailability.nobody
     /// Whether a quorum can vote, but no quorum would answer a new attempt promptly because of its backlog.
     private(set) var isOverloaded = false
-    /// How many more requests may be added to the batch before `availability` must be computed again.
+    /// How many more requests and releases may be added to the batch before `availability` must be computed again.
     var capacity = 0
     var health: NodeHealth
     var log: NodeLog
@@ -120,16 +120,16 @@ struct NodeGroup {
 
     // MARK: Flow control
 
-    /// The most requests, not counting releases, after which a batch is written and `availability` is computed again.
+    /// The most requests and releases after which a batch is written and `availability` is computed again.
     ///
     /// A single server gets small batches, so that it works on one while the client prepares the next. With one large batch,
     /// the two would take turns. For several servers, each batch costs several writes, and `redlock-bench` shows no gain.
-    private var largestBatch: Int { nodes.count == 1 ? 16 : 256 }
+    private var largestBatch: Int { nodes.count == 1 ? 32 : 256 }
 
     /// Recomputes which nodes accept requests, and how many more requests may be sent. Does nothing until the
     /// number that was computed last time, `capacity`, is used up.
     mutating func updateAvailability(at now: Instant) {
-        guard capacity == 0 else { return }
+        guard capacity <= 0 else { return }
         // The batch is written first, because its requests count against the nodes' limits too.
         write()
         reviewHealth(at: now)
