@@ -79,6 +79,27 @@ import Testing
         #expect(tracker.window == before)
     }
 
+    @Test func `a new connection to the same server keeps the pause, and the distrust of a stepped clock`() {
+        var previous = tracker()
+        previous.recordClockStep(at: at(1))
+        var stepped = reading(now: 5)
+        stepped.serverTime = .seconds(2_000)
+        var tracker = TermTracker(timing, reading: stepped, lookupStartedAt: at(-1), after: previous)
+        #expect(tracker.window == previous.window)
+        _ = tracker.record(stepped)
+        #expect(tracker.window == previous.window)
+    }
+
+    @Test func `on a new connection, the second reading shortens the pause, and an admission ends it at once`() {
+        let previous = tracker()
+        var tracker = TermTracker(timing, reading: reading(now: 75), lookupStartedAt: at(75), after: previous)
+        #expect(tracker.window.votesFrom == previous.window.votesFrom)
+        _ = tracker.record(reading(now: 75))
+        #expect(tracker.window.votesFrom == at(87))
+        let admitted = TermTracker(timing, reading: reading(since: 0, now: 5), lookupStartedAt: at(5), after: previous)
+        #expect(admitted.window.votesFrom == .distantPast)
+    }
+
     @Test func `a second pause in one term is noticed, also over a new connection, until the term ends`() {
         var tracker = tracker()
         let repeated = reading(since: 1_200, now: 200)

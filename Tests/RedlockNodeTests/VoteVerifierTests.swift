@@ -86,6 +86,29 @@ struct VoteVerifierTests {
         #expect(driver.deliver() == [.refused, .unknown])
     }
 
+    @Test("a restored key raises doubt however its verification fails, and the node does not pass for quarantined")
+    func unverifiedRestoration() throws {
+        var held = Driver(verifiesExtensions: true)
+        held.receive(.restored, to: .extend)
+        held.receive(.granted(), to: .extend)
+
+        var busy = held
+        #expect(try busy.receiveRole(.error("BUSY Redis is busy running a script.")) == false)
+        #expect(busy.deliver() == [.refused, .failed])
+
+        var closed = held
+        closed.verifier.connectionClosed()
+        #expect(closed.deliver() == [.refused, .unknown])
+
+        var expired = held
+        _ = expired.verifier.finishClockCheck(sentAt: Self.start, at: Self.start, votesFrom: Self.start, countsUntil: Self.start)
+        #expect(expired.deliver() == [.refused, .unknown])
+
+        var discarded = held
+        discarded.verifier.discardOutstandingVotes(unanswered: 0)
+        #expect(discarded.deliver() == [.refused, .unknown])
+    }
+
     @Test("no grant counts after the lookup has expired", arguments: [NodeTicket.Kind.acquire, .enqueue, .raise, .extend])
     func expiredLookup(kind: NodeTicket.Kind) {
         for (countsUntil, expected) in [(Self.after(1), Vote.granted()), (Self.start, Vote.unknown)] {
@@ -302,13 +325,13 @@ struct VoteVerifierTests {
         #expect(driver.deliver() == [.granted()])
     }
 
-    @Test("an error in place of the role proves nothing: the grant is ignored, and the role is checked again")
+    @Test("an error in place of the role proves nothing: the grant fails, and the role is checked again")
     func roleError() throws {
         var driver = Driver()
         let now = Self.after(100)
         driver.receive(.granted())
         #expect(try driver.receiveRole(.error("BUSY Redis is busy running a script."), sentAt: now, at: now) == false)
-        #expect(driver.deliver() == [.ignored])
+        #expect(driver.deliver() == [.failed])
         #expect(driver.checks(at: now) == .clockAndRole)
     }
 

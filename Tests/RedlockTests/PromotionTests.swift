@@ -52,6 +52,45 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a clock step does not shorten the pause, even if the client connects again`(isSeenAtOnce: Bool) async throws {
+        // X + Q is over 41 s, so the pause outlasts the quarantine for the step.
+        try await withVirtualClient(nodes: 1) { configuration in
+            configuration.maxTTL = .seconds(20)
+            configuration.failover = .seconds(15)
+        } _: { fleet, redlock in
+            try await redlock.withLock("r", ttl: .seconds(5)) {}
+            try await fleet.failOver(node: 1)
+            let promotedAt = fleet.elapsed
+            await fleet.advance(by: .seconds(2))
+            if isSeenAtOnce { await fleet.stepClock(node: 1, by: .seconds(120)) }
+            await fleet.advance(by: .seconds(2))
+            // The lookup expires while the node is silent, which ends the connection.
+            await fleet.pause(node: 1)
+            await fleet.advance(by: .seconds(10))
+            if !isSeenAtOnce { await fleet.stepClock(node: 1, by: .seconds(120)) }
+            await fleet.resume(node: 1)
+            try await redlock.withLock("r", ttl: .seconds(5), waiting: .seconds(90)) {}
+            #expect((Duration.seconds(41) ... .seconds(50)).contains(fleet.elapsed - promotedAt))
+        }
+    }
+
+    @Test func `a holder learns of its lost key even if the role check behind its extension gets an error`() async throws {
+        try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, redlock in
+            let lease = try await redlock.acquire("r", ttl: .seconds(20))
+            await fleet.advance(by: .milliseconds(100))
+            await fleet.free("r")
+            await fleet.delay(node: 1, by: .milliseconds(100))
+            let extending = Task { try await lease.extend() }
+            // The extension has restored the key by then, and the role is checked when its reply arrives.
+            await fleet.advance(by: .milliseconds(50))
+            await fleet.complain("BUSY Redis is busy running a script.")
+            let error = await #expect(throws: RedlockError.self) { try await extending.value }
+            #expect(error?.code == .lost)
+            #expect(await lease.waitForLoss() == .refused)
+        }
+    }
+
     @Test(arguments: [1, 3])
     func `planned failovers cost no lock and no pause, and a release reaches the heir`(nodes: Int) async throws {
         try await withVirtualClient(nodes: nodes, Self.failsOver) { fleet, redlock in

@@ -55,7 +55,18 @@ struct TermTracker {
         serverTime = reading.serverTime
         window = Self.pause(in: reading, timing)
         isPauseRepeated = previous?.repeatsPause(marker) ?? false
+        if let previous, previous.marker.term.runID == marker.term.runID { resume(previous) }
         recordLookup(of: marker.term, startedAt: lookupStartedAt)
+    }
+
+    /// Keeps what an earlier connection to the same server has shown of its clock and its pause (Protocol.md#clock-steps).
+    ///
+    /// A new connection's first reading has not been checked for a step, so only later ones may shorten the pause.
+    private mutating func resume(_ previous: TermTracker) {
+        distrustsClockUntil = previous.distrustsClockUntil
+        guard previous.marker.since == marker.since else { return }
+        window.votesFrom = previous.window.votesFrom
+        window.extensionsFrom = previous.window.extensionsFrom
     }
 
     /// Records that a lookup has confirmed `term`, so that its votes count for longer. Does nothing if `marker` names

@@ -21,7 +21,7 @@ import RedlockCore
 
 /// Decides which votes of one connection count, and holds back grants until the server's clock and role are verified.
 ///
-/// A pure value: `NodeConnection` reports what it writes and reads, and delivers the answers that this type releases.
+/// A pure value: `VotingSession` reports what it writes and reads, and delivers the answers that this type releases.
 /// Answers are released in the order of their requests. Handovers arrive on another connection with a proof of their
 /// own, which `NodeQuarantine.confirms` checks.
 struct VoteVerifier {
@@ -135,12 +135,8 @@ struct VoteVerifier {
         discardedReplies = unanswered
         for index in (firstHeld ?? answers.count)..<answers.count {
             let ticket = answers[index].ticket
-            let lackedKey = extensionsInPause.removeValue(forKey: ticket)
-            if lackedKey == true || (isPauseRepeated && answers[index].vote == .restored) {
-                answers[index] = NodeAnswer(ticket, .refused)
-            } else if lackedKey == false {
-                answers[index] = NodeAnswer(ticket, .unknown)
-            }
+            guard let lackedKey = extensionsInPause.removeValue(forKey: ticket) else { continue }
+            answers[index] = NodeAnswer(ticket, lackedKey ? .refused : .unknown)
         }
         releaseHeldGrants(as: .unknown)
     }
@@ -201,14 +197,15 @@ struct VoteVerifier {
     ///   - votesFrom: when the server's quarantine ends, in the light of the time that came before this reply.
     ///   - countsUntil: when the latest lookup of a node that fails over expires (F1).
     ///   - replicationID: the server's replication id in the handshake.
-    /// - Returns: false if the reply is an error such as `-BUSY`. That proves nothing, so the held grants are ignored.
+    /// - Returns: false if the reply is an error such as `-BUSY`. That proves nothing, so the held grants fail.
     /// - Throws: if the server is or was a replica. The held grants stay held, and the connection must be closed.
     mutating func finishRoleCheck(
         _ reply: ReplyTape, sentAt: Instant, at now: Instant, votesFrom: Instant, countsUntil: Instant = .distantFuture,
         replicationID: @autoclosure () -> String?
     ) throws(NodeFault) -> Bool {
         guard let head = reply.head, head.kind == .bulk else {
-            releaseHeldGrants(as: .ignored)
+            // Not `ignored`, because other clients may have counted this server's votes.
+            releaseHeldGrants(as: .failed)
             extensionsInPause = [:]
             return false
         }
@@ -315,12 +312,16 @@ struct VoteVerifier {
     }
 
     /// Replaces every held grant by `vote`, and releases it together with the answers behind it.
+    ///
+    /// A restored key becomes a refusal instead, which raises doubt (C20), because the next extension would find the key in place.
     private mutating func releaseHeldGrants(as vote: Vote, exceptExtensions: Bool = false) {
         guard let first = firstHeld else { return }
         firstHeld = nil
         for index in first..<answers.count where needsVerification(answers[index]) {
             let ticket = answers[index].ticket
-            if ticket.kind.isAcquisitionStep || !exceptExtensions { answers[index] = NodeAnswer(ticket, vote) }
+            guard ticket.kind.isAcquisitionStep || !exceptExtensions else { continue }
+            let lackedKey = answers[index].vote == .restored
+            answers[index] = NodeAnswer(ticket, lackedKey ? .refused : vote)
         }
     }
 }
