@@ -240,7 +240,7 @@ struct ClockReadingTests {
             server.answer("+OK\r\n")
             server.failRoleCheck()
         }
-        #expect(server.answers == [.ignored, .ignored])
+        #expect(server.answers == [.failed, .failed])
         #expect(try server.client.lastLockError?.detail.contains("BUSY") == true)
     }
 
