@@ -240,7 +240,7 @@ struct ClockReadingTests {
             server.answer("+OK\r\n")
             server.failRoleCheck()
         }
-        #expect(server.answers == [.failed, .failed])
+        #expect(server.answers == [.ignored, .ignored])
         #expect(try server.client.lastLockError?.detail.contains("BUSY") == true)
     }
 

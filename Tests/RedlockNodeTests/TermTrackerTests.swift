@@ -90,14 +90,21 @@ import Testing
         #expect(tracker.window == previous.window)
     }
 
-    @Test func `on a new connection, the second reading shortens the pause, and an admission ends it at once`() {
-        let previous = tracker()
-        var tracker = TermTracker(timing, reading: reading(now: 75), lookupStartedAt: at(75), after: previous)
-        #expect(tracker.window.votesFrom == previous.window.votesFrom)
-        _ = tracker.record(reading(now: 75))
-        #expect(tracker.window.votesFrom == at(87))
+    @Test func `a new connection shortens the pause if the clock is trusted, or if the node was admitted`() {
+        var previous = tracker()
+        let trusting = TermTracker(timing, reading: reading(now: 75), lookupStartedAt: at(75), after: previous)
+        #expect(trusting.window.votesFrom == at(87))
+        previous.recordClockStep(at: at(1))
         let admitted = TermTracker(timing, reading: reading(since: 0, now: 5), lookupStartedAt: at(5), after: previous)
         #expect(admitted.window.votesFrom == .distantPast)
+    }
+
+    @Test func `a clock step makes the pause doubtful for as long as it can last`() {
+        var tracker = tracker()
+        #expect(!tracker.isPauseDoubtful(at: at(1)))
+        tracker.recordClockStep(at: at(1))
+        #expect(tracker.isPauseDoubtful(at: tracker.window.votesFrom))
+        #expect(!tracker.isPauseDoubtful(at: at(95)))
     }
 
     @Test func `a second pause in one term is noticed, also over a new connection, until the term ends`() {

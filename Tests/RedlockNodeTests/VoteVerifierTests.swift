@@ -60,14 +60,14 @@ struct VoteVerifierTests {
     // MARK: Nodes that fail over
 
     @Test(
-        "in a pause, a missing key raises doubt only if the pause is repeated",
+        "in a pause, a missing key raises doubt only if the pause is doubtful",
         arguments: [
             (false, false, [.ignored, .ignored, .ignored]), (false, true, [.granted(), .granted(), .ignored]),
             (true, false, [.failed, .refused, .refused]), (true, true, [.granted(), .refused, .refused]),
         ] as [(Bool, Bool, [Vote])])
-    func extensionsInPause(isRepeated: Bool, extensionsCount: Bool, expected: [Vote]) {
+    func extensionsInPause(isDoubtful: Bool, extensionsCount: Bool, expected: [Vote]) {
         var driver = Driver(verifiesExtensions: true)
-        driver.verifier.isPauseRepeated = isRepeated
+        driver.verifier.isPauseDoubtful = isDoubtful
         driver.verifier.batchWasWritten(
             at: Self.start, unanswered: 3, restartQuarantineEnd: Self.after(60),
             extensionsFrom: extensionsCount ? Self.start : .distantFuture)
@@ -81,7 +81,7 @@ struct VoteVerifierTests {
         var driver = Driver(verifiesExtensions: true)
         driver.receive(.restored, to: .extend)
         driver.receive(.granted(), to: .extend)
-        driver.verifier.isPauseRepeated = true
+        driver.verifier.isPauseDoubtful = true
         driver.verifier.discardOutstandingVotes(unanswered: 0)
         #expect(driver.deliver() == [.refused, .unknown])
     }
@@ -325,13 +325,13 @@ struct VoteVerifierTests {
         #expect(driver.deliver() == [.granted()])
     }
 
-    @Test("an error in place of the role proves nothing: the grant fails, and the role is checked again")
+    @Test("an error in place of the role proves nothing: the grant is ignored, and the role is checked again")
     func roleError() throws {
         var driver = Driver()
         let now = Self.after(100)
         driver.receive(.granted())
         #expect(try driver.receiveRole(.error("BUSY Redis is busy running a script."), sentAt: now, at: now) == false)
-        #expect(driver.deliver() == [.failed])
+        #expect(driver.deliver() == [.ignored])
         #expect(driver.checks(at: now) == .clockAndRole)
     }
 

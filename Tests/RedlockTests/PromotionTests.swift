@@ -75,6 +75,23 @@ import Testing
         }
     }
 
+    /// A client that connects after the step finds the pause over and the key expired, and can take the lock.
+    @Test(arguments: [false, true])
+    func `a holder is told to stop if a clock step ends the pause and its key`(extendsAtOnce: Bool) async throws {
+        try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, redlock in
+            let lease = try await redlock.acquire("r", ttl: .seconds(20), options: .extending)
+            try await fleet.failOver(node: 1)
+            await fleet.advance(by: .seconds(10))
+            try await lease.extend()
+            await fleet.stepClock(node: 1, by: .seconds(120))
+            let steppedAt = fleet.elapsed
+            // This extension is answered before the client has seen the step.
+            if extendsAtOnce { await #expect(throws: RedlockError.self) { try await lease.extend() } }
+            #expect(await lease.waitForLoss() == .refused)
+            #expect(fleet.elapsed - steppedAt <= .seconds(2))
+        }
+    }
+
     @Test func `a holder learns of its lost key even if the role check behind its extension gets an error`() async throws {
         try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(20))

@@ -20,6 +20,25 @@ import Testing
         }
     }
 
+    @Test func `a grant whose role check gets an error is rolled back when the errors end`() async throws {
+        try await withVirtualClient(nodes: 1) { fleet, redlock in
+            try await redlock.withLock("warm") {}
+            // After eight refusals, the checks follow the grant's reply, and no longer its request.
+            await fleet.take("taken")
+            for _ in 0..<8 { #expect(try await redlock.tryAcquire("taken") == nil) }
+            await fleet.delay(node: 1, by: .milliseconds(100))
+            let acquiring = Task { try await redlock.tryAcquire("a", ttl: .seconds(60)) }
+            await fleet.advance(by: .milliseconds(50))
+            await fleet.complain("BUSY Redis is busy running a script.")
+            await #expect(throws: RedlockError.self) { try await acquiring.value }
+            await fleet.advance(by: .seconds(1))
+            #expect(await fleet.nodes(holding: "a") == 1)
+            await fleet.complain(nil)
+            await fleet.advance(by: .seconds(2))
+            #expect(await fleet.nodes(holding: "a") == 0)
+        }
+    }
+
     @Test func `a shutdown sends a rejected release once more, although its timer is far away`() async throws {
         try await withVirtualClient({ $0.attemptTimeout = .milliseconds(100) }) { fleet, redlock in
             let lease = try await redlock.acquire("a", ttl: .seconds(60))

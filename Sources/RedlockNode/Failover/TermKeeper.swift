@@ -74,7 +74,13 @@ final class TermKeeper {
             voterSlot: link.endpoint.voter?.slot)
     }
 
-    func recordClockStep(at now: Instant) { tracker?.recordClockStep(at: now) }
+    /// Distrusts the server's clock. In a pause, the outstanding votes are discarded, because they rely on that pause.
+    func recordClockStep(at now: Instant) {
+        tracker?.recordClockStep(at: now)
+        guard let tracker, let session = voter?.session else { return }
+        session.follow(tracker, isNewPause: false)
+        if now < tracker.window.votesFrom { session.discardOutstandingVotes() }
+    }
 
     // MARK: A new connection
 
@@ -91,6 +97,8 @@ final class TermKeeper {
         let term = Term(server, at: location)
         _ = rivals.recordLookup(of: term, marked: term)
         let begin = { (reading: TermReading) in
+            // The same server's clock may have been stepped while there was no connection.
+            if self.tracker?.marker.term.runID == term.runID { self.checkClock(in: reading) }
             session.termWasEstablished(TermTracker(self.timing, reading: reading, lookupStartedAt: start.instant, after: self.tracker))
             activate()
         }
@@ -244,12 +252,16 @@ final class TermKeeper {
 
     /// Updates the `VotingWindow` from a newly read marker. A new epoch or start time discards outstanding votes.
     private func record(_ reading: TermReading, in session: VotingSession) {
-        // The clock comes first, so that a step cannot shorten the pause.
-        voter?.recordClock(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt)
+        checkClock(in: reading)
         let previous = tracker?.marker
         let isNewPause = tracker?.record(reading) == true
         if let tracker { session.follow(tracker, isNewPause: isNewPause) }
         publishWindow(after: previous, in: session)
+    }
+
+    /// Checks a reading for a clock step. This comes before the tracker gets it, so that a step cannot shorten the pause.
+    private func checkClock(in reading: TermReading) {
+        voter?.recordClock(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt)
     }
 
     /// Gives the `VotingWindow` to the voter, and notifies its delegate if the node has failed over.

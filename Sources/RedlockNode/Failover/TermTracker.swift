@@ -55,16 +55,14 @@ struct TermTracker {
         serverTime = reading.serverTime
         window = Self.pause(in: reading, timing)
         isPauseRepeated = previous?.repeatsPause(marker) ?? false
-        if let previous, previous.marker.term.runID == marker.term.runID { resume(previous) }
+        if let previous, previous.marker.term.runID == marker.term.runID { resume(previous, at: reading.answeredAt) }
         recordLookup(of: marker.term, startedAt: lookupStartedAt)
     }
 
-    /// Keeps what an earlier connection to the same server has shown of its clock and its pause (Protocol.md#clock-steps).
-    ///
-    /// A new connection's first reading has not been checked for a step, so only later ones may shorten the pause.
-    private mutating func resume(_ previous: TermTracker) {
+    /// Keeps an earlier connection's distrust of the same server's clock, and with it the pause (Protocol.md#clock-steps).
+    private mutating func resume(_ previous: TermTracker, at now: Instant) {
         distrustsClockUntil = previous.distrustsClockUntil
-        guard previous.marker.since == marker.since else { return }
+        guard now < distrustsClockUntil, previous.marker.since == marker.since else { return }
         window.votesFrom = previous.window.votesFrom
         window.extensionsFrom = previous.window.extensionsFrom
     }
@@ -150,6 +148,10 @@ struct TermTracker {
     mutating func recordClockStep(at now: Instant) {
         distrustsClockUntil = now + timing.clientTime(forServerTime: timing.pause)
     }
+
+    /// Whether other clients may have counted the server's votes during what this client takes for its pause: before it was
+    /// repeated (F5b), or because they connected after a clock step, and found it over.
+    func isPauseDoubtful(at now: Instant) -> Bool { isPauseRepeated || now < distrustsClockUntil }
 
     /// Whether this client should look up the node's primary again, because no client has confirmed it recently.
     func needsLookup(at now: Instant) -> Bool { now >= window.countsUntil - timing.lookupValidity + timing.refreshAge }

@@ -80,8 +80,8 @@ struct VoteVerifier {
     /// parsing.
     private var lastRoleReply: [UInt8]?
 
-    /// `TermTracker.isPauseRepeated` of a node that fails over.
-    var isPauseRepeated = false
+    /// `TermTracker.isPauseDoubtful(at:)` of a node that fails over.
+    var isPauseDoubtful = false
 
     init(verifiesExtensions: Bool = false) {
         self.verifiesExtensions = verifiesExtensions
@@ -138,7 +138,7 @@ struct VoteVerifier {
             guard let lackedKey = extensionsInPause.removeValue(forKey: ticket) else { continue }
             answers[index] = NodeAnswer(ticket, lackedKey ? .refused : .unknown)
         }
-        releaseHeldGrants(as: .unknown)
+        releaseHeldGrants(as: .unknown, extensionsAs: .unknown)
     }
 
     // MARK: What the connection reads
@@ -197,15 +197,16 @@ struct VoteVerifier {
     ///   - votesFrom: when the server's quarantine ends, in the light of the time that came before this reply.
     ///   - countsUntil: when the latest lookup of a node that fails over expires (F1).
     ///   - replicationID: the server's replication id in the handshake.
-    /// - Returns: false if the reply is an error such as `-BUSY`. That proves nothing, so the held grants fail.
+    /// - Returns: false if the reply is an error such as `-BUSY`. That proves nothing, so no held grant counts.
     /// - Throws: if the server is or was a replica. The held grants stay held, and the connection must be closed.
     mutating func finishRoleCheck(
         _ reply: ReplyTape, sentAt: Instant, at now: Instant, votesFrom: Instant, countsUntil: Instant = .distantFuture,
         replicationID: @autoclosure () -> String?
     ) throws(NodeFault) -> Bool {
         guard let head = reply.head, head.kind == .bulk else {
-            // Not `ignored`, because other clients may have counted this server's votes.
-            releaseHeldGrants(as: .failed)
+            // An `ignored` extension would say that no other client counts this server's votes. A `failed` lock request
+            // would say that its rollback need not be repeated.
+            releaseHeldGrants(as: .ignored, extensionsAs: .failed)
             extensionsInPause = [:]
             return false
         }
@@ -225,7 +226,7 @@ struct VoteVerifier {
         for index in answers.indices where extensionsInPause[answers[index].ticket] != nil {
             answers[index] = NodeAnswer(answers[index].ticket, .unknown)
         }
-        releaseHeldGrants(as: .unknown)
+        releaseHeldGrants(as: .unknown, extensionsAs: .unknown)
     }
 
     // MARK: Delivery
@@ -255,14 +256,14 @@ struct VoteVerifier {
     /// The vote that takes the place of an answer whose request was written during the server's quarantine.
     private func voteInQuarantine(for answer: NodeAnswer, sentIn phase: Phase) -> Vote {
         if answer.ticket.kind.isAcquisitionStep { return .ignored }
-        guard isPauseRepeated || phase == .discarded else {
+        guard isPauseDoubtful || phase == .discarded else {
             guard phase == .extensionsOnly else { return .ignored }
             // Nobody else can have held the lock since the server lost its keys. So a restored key raises no doubt (C20), and
             // after a failover, another client's key may be one whose release was not replicated.
             guard answer.vote == .refused else { return .granted() }
             return verifiesExtensions ? .ignored : .refused
         }
-        // Other clients have counted this server's votes, until they saw the pause (F5b) or since they proved an heir (F6b). So
+        // Other clients may have counted this server's votes: the pause is doubtful, or they have proved an heir (F6b). So
         // a missing key raises doubt, and no vote is `ignored`, which would remove that doubt.
         guard case .granted? = answer.vote else { return .refused }
         return phase == .extensionsOnly ? .granted() : .failed
@@ -270,7 +271,7 @@ struct VoteVerifier {
 
     /// Whether `voteInQuarantine` takes for granted that no other client counts the votes of a node that fails over.
     private func reliesOnPause(_ answer: NodeAnswer, sentIn phase: Phase) -> Bool {
-        verifiesExtensions && !answer.ticket.kind.isAcquisitionStep && !isPauseRepeated && phase != .discarded
+        verifiesExtensions && !answer.ticket.kind.isAcquisitionStep && !isPauseDoubtful && phase != .discarded
     }
 
     /// Whether an answer grants a new lock or part of one, or extends a lease on a node that fails over. On a plain node,
@@ -301,10 +302,10 @@ struct VoteVerifier {
     private mutating func releaseVerifiedGrants(at now: Instant, votesFrom: Instant, countsUntil: Instant) {
         if now >= countsUntil {
             // Not `ignored`, because a client with a newer lookup may count this server's votes.
-            releaseHeldGrants(as: .unknown)
+            releaseHeldGrants(as: .unknown, extensionsAs: .unknown)
         } else if now < votesFrom {
             // Whether an extension counts in a quarantine was decided by the time of its request.
-            releaseHeldGrants(as: .ignored, exceptExtensions: true)
+            releaseHeldGrants(as: .ignored, extensionsAs: nil)
         } else {
             firstHeld = nil
         }
@@ -314,14 +315,16 @@ struct VoteVerifier {
     /// Replaces every held grant by `vote`, and releases it together with the answers behind it.
     ///
     /// A restored key becomes a refusal instead, which raises doubt (C20), because the next extension would find the key in place.
-    private mutating func releaseHeldGrants(as vote: Vote, exceptExtensions: Bool = false) {
+    ///
+    /// - Parameter extensionVote: the vote for extensions; nil if they keep theirs.
+    private mutating func releaseHeldGrants(as vote: Vote, extensionsAs extensionVote: Vote?) {
         guard let first = firstHeld else { return }
         firstHeld = nil
         for index in first..<answers.count where needsVerification(answers[index]) {
             let ticket = answers[index].ticket
-            guard ticket.kind.isAcquisitionStep || !exceptExtensions else { continue }
+            guard let replacement = ticket.kind.isAcquisitionStep ? vote : extensionVote else { continue }
             let lackedKey = answers[index].vote == .restored
-            answers[index] = NodeAnswer(ticket, lackedKey ? .refused : vote)
+            answers[index] = NodeAnswer(ticket, lackedKey ? .refused : replacement)
         }
     }
 }

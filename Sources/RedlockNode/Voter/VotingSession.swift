@@ -51,7 +51,7 @@ final class VotingSession: ConnectionReader {
     ///
     /// - Parameter isNewPause: whether a pause has begun or ended early, so that the votes requested so far must not count.
     func follow(_ tracker: TermTracker, isNewPause: Bool) {
-        verifier.isPauseRepeated = tracker.isPauseRepeated
+        verifier.isPauseDoubtful = tracker.isPauseDoubtful(at: voter.environment.now())
         if isNewPause { discardOutstandingVotes() }
     }
 
