@@ -167,6 +167,19 @@ struct VoteVerifierTests {
         #expect(driver.deliver() == [.refused, .unknown, .refused])
     }
 
+    @Test("when a pause becomes doubtful, a held extension without its key is refused, and one with its key still counts")
+    func pauseBecomesDoubtful() {
+        var driver = Driver(verifiesExtensions: true)
+        driver.verifier.batchWasWritten(at: Self.start, unanswered: 2, restartQuarantineEnd: Self.after(60), extensionsFrom: Self.start)
+        for (lease, vote) in [Vote.restored, .granted()].enumerated() {
+            let phase = driver.verifier.countReply()
+            driver.verifier.add(NodeAnswer(NodeTicket(.extend, lease: UInt32(lease), round: 1), vote), sentIn: phase)
+        }
+        driver.verifier.refuseHeldExtensionsWithoutKey()
+        #expect(driver.receiveClock() == true)
+        #expect(driver.deliver() == [.refused, .granted()])
+    }
+
     // MARK: Holding grants
 
     @Test(

@@ -74,12 +74,9 @@ final class TermKeeper {
             voterSlot: link.endpoint.voter?.slot)
     }
 
-    /// Distrusts the server's clock. In a pause, the outstanding votes are discarded, because they rely on that pause.
     func recordClockStep(at now: Instant) {
         tracker?.recordClockStep(at: now)
-        guard let tracker, let session = voter?.session else { return }
-        session.follow(tracker, isNewPause: false)
-        if now < tracker.window.votesFrom { session.discardOutstandingVotes() }
+        if let tracker { voter?.session?.follow(tracker, isNewPause: false) }
     }
 
     // MARK: A new connection
@@ -97,9 +94,9 @@ final class TermKeeper {
         let term = Term(server, at: location)
         _ = rivals.recordLookup(of: term, marked: term)
         let begin = { (reading: TermReading) in
-            // The same server's clock may have been stepped while there was no connection.
-            if self.tracker?.marker.term.runID == term.runID { self.checkClock(in: reading) }
-            session.termWasEstablished(TermTracker(self.timing, reading: reading, lookupStartedAt: start.instant, after: self.tracker))
+            var previous = self.tracker
+            if self.showsClockStep(reading) { previous?.recordClockStep(at: reading.answeredAt) }
+            session.termWasEstablished(TermTracker(self.timing, reading: reading, lookupStartedAt: start.instant, after: previous))
             activate()
         }
         var evidence = evidence(for: term, of: server)
@@ -111,6 +108,15 @@ final class TermKeeper {
             evidence.earliestSince = reading.serverTime
             self.recordTerm(term, evidence, onNew: connection, then: begin)
         }
+    }
+
+    /// Whether a new connection's reading shows a step since the voter last read the clock.
+    ///
+    /// This asks a copy of the detector, so that the voter reports the step only once the connection is in use. Holders
+    /// react by extending their leases, and the replies would be lost with a connection that is about to be replaced.
+    private func showsClockStep(_ reading: TermReading) -> Bool {
+        var clock = voter?.quarantine.clock
+        return clock?.observe(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt) != nil
     }
 
     /// Writes the marker over a connection that is not in use yet, and ends the connection if that fails.
@@ -252,16 +258,12 @@ final class TermKeeper {
 
     /// Updates the `VotingWindow` from a newly read marker. A new epoch or start time discards outstanding votes.
     private func record(_ reading: TermReading, in session: VotingSession) {
-        checkClock(in: reading)
+        // The clock comes first, so that a step cannot shorten the pause.
+        voter?.recordClock(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt)
         let previous = tracker?.marker
         let isNewPause = tracker?.record(reading) == true
         if let tracker { session.follow(tracker, isNewPause: isNewPause) }
         publishWindow(after: previous, in: session)
-    }
-
-    /// Checks a reading for a clock step. This comes before the tracker gets it, so that a step cannot shorten the pause.
-    private func checkClock(in reading: TermReading) {
-        voter?.recordClock(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt)
     }
 
     /// Gives the `VotingWindow` to the voter, and notifies its delegate if the node has failed over.

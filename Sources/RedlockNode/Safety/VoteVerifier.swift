@@ -133,12 +133,17 @@ struct VoteVerifier {
         repliesFromQuarantine = unanswered
         repliesBeforeExtensionsCount = unanswered
         discardedReplies = unanswered
-        for index in (firstHeld ?? answers.count)..<answers.count {
+        refuseHeldExtensionsWithoutKey()
+        dropUnverifiedVotes()
+    }
+
+    /// Lets the held extensions whose key was missing raise doubt (C20), because the pause that excused that may be over.
+    mutating func refuseHeldExtensionsWithoutKey() {
+        for index in answers.indices where extensionsInPause[answers[index].ticket] == true {
             let ticket = answers[index].ticket
-            guard let lackedKey = extensionsInPause.removeValue(forKey: ticket) else { continue }
-            answers[index] = NodeAnswer(ticket, lackedKey ? .refused : .unknown)
+            extensionsInPause[ticket] = nil
+            answers[index] = NodeAnswer(ticket, .refused)
         }
-        releaseHeldGrants(as: .unknown, extensionsAs: .unknown)
     }
 
     // MARK: What the connection reads
@@ -222,12 +227,7 @@ struct VoteVerifier {
     }
 
     /// Turns the held grants into `unknown` votes, because their `Checks` will never be answered (C8).
-    mutating func connectionClosed() {
-        for index in answers.indices where extensionsInPause[answers[index].ticket] != nil {
-            answers[index] = NodeAnswer(answers[index].ticket, .unknown)
-        }
-        releaseHeldGrants(as: .unknown, extensionsAs: .unknown)
-    }
+    mutating func connectionClosed() { dropUnverifiedVotes() }
 
     // MARK: Delivery
 
@@ -310,6 +310,15 @@ struct VoteVerifier {
             firstHeld = nil
         }
         if !extensionsInPause.isEmpty { extensionsInPause = [:] }
+    }
+
+    /// Releases the held grants, and the extensions that rely on a pause, as `unknown`.
+    private mutating func dropUnverifiedVotes() {
+        for index in answers.indices where extensionsInPause[answers[index].ticket] != nil {
+            answers[index] = NodeAnswer(answers[index].ticket, .unknown)
+        }
+        extensionsInPause = [:]
+        releaseHeldGrants(as: .unknown, extensionsAs: .unknown)
     }
 
     /// Replaces every held grant by `vote`, and releases it together with the answers behind it.

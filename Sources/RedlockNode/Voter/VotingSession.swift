@@ -52,6 +52,7 @@ final class VotingSession: ConnectionReader {
     /// - Parameter isNewPause: whether a pause has begun or ended early, so that the votes requested so far must not count.
     func follow(_ tracker: TermTracker, isNewPause: Bool) {
         verifier.isPauseDoubtful = tracker.isPauseDoubtful(at: voter.environment.now())
+        if verifier.isPauseDoubtful { verifier.refuseHeldExtensionsWithoutKey() }
         if isNewPause { discardOutstandingVotes() }
     }
 
