@@ -19,7 +19,10 @@ import Testing
     ) -> HeirObstacle? {
         let term = Term(runID: "a", replicationID: "old", epoch: 0)
         let marker = TermMarker(term: term, since: .seconds(1_000), lookedUp: .seconds(lookedUp), origin: .first)
-        let rule = HeirRule(former: marker, heir: heir, gap: .seconds(gap), timing: timing)
+        let lookup = Instant(nanoseconds: 0)
+        let reading = TermReading(marker: marker, serverTime: .seconds(2_000), askedAt: lookup, answeredAt: lookup)
+        let former = TermTracker(timing, reading: reading, lookupStartedAt: lookup)
+        let rule = HeirRule(former: former, heir: heir, at: lookup + .seconds(gap), timing: timing)
         let fields = Self.follower.merging(changes) { $1 }.filter { !$0.value.isEmpty }
         do {
             try rule.checkTerms()

@@ -79,6 +79,28 @@ import Testing
         #expect(tracker.window == before)
     }
 
+    @Test func `after a clock step, a voter's new epoch does not end the pause`() {
+        var tracker = tracker()
+        let before = tracker.window
+        tracker.recordClockStep(at: at(1))
+        var stepped = reading(Term(runID: "a", replicationID: "x", epoch: 2), lookedUp: 2_000, now: 5)
+        stepped.serverTime = .seconds(2_000)
+        #expect(tracker.record(stepped) == true)
+        #expect(tracker.window.votesFrom == before.votesFrom && tracker.window.extensionsFrom == before.extensionsFrom)
+    }
+
+    @Test func `after a clock step, only a lookup after the pause that the client knows outlasts it`() {
+        var tracker = tracker()
+        tracker.recordClockStep(at: at(1))
+        var stepped = reading(lookedUp: 2_000, now: 5)
+        stepped.serverTime = .seconds(2_000)
+        _ = tracker.record(stepped)
+        tracker.recordLookup(of: term, startedAt: at(5))
+        #expect(!tracker.hasOutlastedPause)
+        tracker.recordLookup(of: term, startedAt: tracker.window.votesFrom)
+        #expect(tracker.hasOutlastedPause)
+    }
+
     @Test func `a new connection to the same server keeps the pause, and the distrust of a stepped clock`() {
         var previous = tracker()
         previous.recordClockStep(at: at(1))

@@ -75,6 +75,24 @@ import Testing
         }
     }
 
+    @Test func `a clock step does not let a planned failover end the pause`() async throws {
+        try await withVirtualClient(nodes: 1) { configuration in
+            configuration.maxTTL = .seconds(20)
+            configuration.failover = .seconds(15)
+        } _: { fleet, redlock in
+            try await redlock.withLock("r", ttl: .seconds(5)) {}
+            try await fleet.failOver(node: 1)
+            let promotedAt = fleet.elapsed
+            await fleet.advance(by: .seconds(2))
+            await fleet.stepClock(node: 1, by: .seconds(120))
+            // Lookups store the stepped time in the marker, which then says that they came after the pause.
+            await fleet.advance(by: .seconds(8))
+            try await fleet.failOverAsPlanned(node: 1)
+            try await redlock.withLock("r", ttl: .seconds(5), waiting: .seconds(90)) {}
+            #expect(fleet.elapsed - promotedAt >= .seconds(41))
+        }
+    }
+
     /// A client that connects after the step finds the pause over and the key expired, and can take the lock.
     @Test(arguments: [false, true])
     func `a holder is told to stop if a clock step ends the pause and its key`(extendsAtOnce: Bool) async throws {

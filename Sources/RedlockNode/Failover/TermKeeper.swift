@@ -158,7 +158,7 @@ final class TermKeeper {
     private func prepareSuccession(to next: TermTracker, over connection: NodeConnection) {
         succession.take()?.cancel()
         guard let tracker, let location, let server = connection.server, let newLocation = connection.location else { return }
-        let rule = HeirRule(former: tracker.marker, heir: server.history, gap: now - tracker.lastLookupAt, timing: timing)
+        let rule = HeirRule(former: tracker, heir: server.history, at: now, timing: timing)
         let former = FormerPrimary(at: location, over: standingConnection.take(), succeededBy: newLocation, rule: rule, follower: follower)
         succession = Succession(to: next.marker.term, from: former, rule: rule, keeper: self)
     }

@@ -77,6 +77,10 @@ struct TermTracker {
     /// When the latest lookup that found this term began.
     var lastLookupAt: Instant { window.countsUntil == .distantPast ? .distantPast : window.countsUntil - timing.lookupValidity }
 
+    /// Whether a lookup has found this term after its pause, by the marker and by this client's clock. After a forward step
+    /// of the server's clock, the marker says so too early.
+    var hasOutlastedPause: Bool { marker.hasOutlasted(pause: timing.pause) && lastLookupAt >= window.votesFrom }
+
     /// Whether a marker, which another client may have written, has the run id and the replication id of the connected
     /// server.
     func describesServer(_ other: TermMarker) -> Bool {
@@ -93,21 +97,21 @@ struct TermTracker {
         marker = reading.marker
         serverTime = reading.serverTime
         let pause = Self.pause(in: reading, timing)
-        let isSameEpoch = marker.term.epoch == previous.term.epoch
-        // The script keeps `since` across a new replication id only if the term goes on (F4b).
-        let isNewPause = !isSameEpoch || marker.since != previous.since
+        // The script keeps `since` across a new replication id or epoch only if the term goes on (F4b, F4c).
+        let isNewPause = marker.since != previous.since
         let trustsClock = reading.answeredAt >= distrustsClockUntil
         if isNewPause {
             window.votesFrom = pause.votesFrom
             window.extensionsFrom = pause.extensionsFrom
-            if marker.term != previous.term { window.countsUntil = .distantPast }
         } else if trustsClock {
             // Every reading gives a safe bound, and a later one has less to allow for a slow clock.
             window.votesFrom = min(window.votesFrom, pause.votesFrom)
             window.extensionsFrom = min(window.extensionsFrom, pause.extensionsFrom)
         }
+        let outdatesVotes = isNewPause || marker.term.epoch != previous.term.epoch
+        if outdatesVotes, marker.term != previous.term { window.countsUntil = .distantPast }
         if trustsClock { recordSharedLookup(in: reading) }
-        return isNewPause
+        return outdatesVotes
     }
 
     /// Whether `next`, a later value of the marker, names the term that this tracker follows.

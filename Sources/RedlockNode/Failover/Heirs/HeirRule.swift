@@ -37,34 +37,39 @@ package struct ReplicationHistory: Hashable, Sendable {
 
 /// The conditions of rule F6 for one failover. A pure value.
 package struct HeirRule {
-    private let former: TermMarker
+    private let former: Term
+    /// See `TermTracker.hasOutlastedPause`.
+    private let hasFormerOutlastedPause: Bool
     private let heir: ReplicationHistory
     /// The time from the start of the former term's last lookup until the new term was in its marker.
     private let gap: Nanoseconds
     private let timing: FailoverTiming
 
-    /// - Parameter former: the former term's marker, as this client last read it.
-    package init(former: TermMarker, heir: ReplicationHistory, gap: Nanoseconds, timing: FailoverTiming) {
-        self.former = former
+    /// - Parameters:
+    ///   - former: what this client last knew of the former term.
+    ///   - now: a time at which the new term is in its marker.
+    init(former: TermTracker, heir: ReplicationHistory, at now: Instant, timing: FailoverTiming) {
+        self.former = former.marker.term
+        hasFormerOutlastedPause = former.hasOutlastedPause
         self.heir = heir
-        self.gap = gap
+        gap = now - former.lastLookupAt
         self.timing = timing
     }
 
     /// Checks what the client knows without asking the former primary.
     package func checkTerms() throws(HeirObstacle) {
         // A paused server may lack locks of its own predecessor.
-        guard former.hasOutlasted(pause: timing.pause) else { throw .formerPaused }
+        guard hasFormerOutlastedPause else { throw .formerPaused }
         // In a longer gap, the name may have led to a third server for the whole of its pause.
         guard gap < timing.longestGapBeforeHeir else { throw .tooLate }
         guard heir.isComplete else { throw .hiddenReplication }
-        guard heir.previousID == former.term.replicationID, heir.id != heir.previousID else { throw .otherHistory }
+        guard heir.previousID == former.replicationID, heir.id != heir.previousID else { throw .otherHistory }
     }
 
     /// Checks the former primary's `INFO`.
     package func checkFormerPrimary(_ info: ServerInfo) throws(HeirObstacle) {
         // A restart may have loaded an old snapshot, which does fit the heir.
-        guard info["run_id"] == former.term.runID else { throw .formerRestarted }
+        guard info["run_id"] == former.runID else { throw .formerRestarted }
         let history = ReplicationHistory(info)
         guard history.isComplete else { throw .hiddenReplication }
         guard info["role"] == "slave", history.id == heir.id else { throw .notFollowing }
