@@ -89,6 +89,20 @@ import Testing
         #expect(tracker.window.votesFrom == before.votesFrom && tracker.window.extensionsFrom == before.extensionsFrom)
     }
 
+    @Test func `a pause that the client first reads after a clock step is waited out in full`() {
+        var stepped = reading(Term(runID: "a", replicationID: "x", epoch: 2), since: 1_010, now: 11)
+        stepped.serverTime = .seconds(2_000)
+        var tracker = tracker()
+        let whole = tracker.window
+        tracker.recordClockStep(at: at(11))
+        let reconnected = TermTracker(timing, reading: stepped, lookupStartedAt: at(11), after: tracker)
+        _ = tracker.record(stepped)
+        for window in [tracker.window, reconnected.window] {
+            #expect(window.votesFrom == whole.votesFrom + .seconds(11))
+            #expect(window.extensionsFrom == whole.extensionsFrom + .seconds(11))
+        }
+    }
+
     @Test func `after a clock step, only a lookup after the pause that the client knows outlasts it`() {
         var tracker = tracker()
         tracker.recordClockStep(at: at(1))

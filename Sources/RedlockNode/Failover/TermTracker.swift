@@ -53,16 +53,20 @@ struct TermTracker {
         self.timing = timing
         marker = reading.marker
         serverTime = reading.serverTime
-        window = Self.pause(in: reading, timing)
+        window = Self.pause(in: reading, timing, trustingClock: true)
         isPauseRepeated = previous?.repeatsPause(marker) ?? false
-        if let previous, previous.marker.term.runID == marker.term.runID { resume(previous, at: reading.answeredAt) }
+        if let previous, previous.marker.term.runID == marker.term.runID { resume(previous, with: reading) }
         recordLookup(of: marker.term, startedAt: lookupStartedAt)
     }
 
     /// Keeps an earlier connection's distrust of the same server's clock, and with it the pause (Protocol.md#clock-steps).
-    private mutating func resume(_ previous: TermTracker, at now: Instant) {
+    private mutating func resume(_ previous: TermTracker, with reading: TermReading) {
         distrustsClockUntil = previous.distrustsClockUntil
-        guard now < distrustsClockUntil, previous.marker.since == marker.since else { return }
+        guard reading.answeredAt < distrustsClockUntil else { return }
+        guard previous.marker.since == marker.since else {
+            window = Self.pause(in: reading, timing, trustingClock: false)
+            return
+        }
         window.votesFrom = previous.window.votesFrom
         window.extensionsFrom = previous.window.extensionsFrom
     }
@@ -96,10 +100,10 @@ struct TermTracker {
         isPauseRepeated = repeatsPause(reading.marker)
         marker = reading.marker
         serverTime = reading.serverTime
-        let pause = Self.pause(in: reading, timing)
+        let trustsClock = reading.answeredAt >= distrustsClockUntil
+        let pause = Self.pause(in: reading, timing, trustingClock: trustsClock)
         // The script keeps `since` across a new replication id or epoch only if the term goes on (F4b, F4c).
         let isNewPause = marker.since != previous.since
-        let trustsClock = reading.answeredAt >= distrustsClockUntil
         if isNewPause {
             window.votesFrom = pause.votesFrom
             window.extensionsFrom = pause.extensionsFrom
@@ -170,9 +174,14 @@ struct TermTracker {
 
     /// Computes when the pause ends, from its recorded start and the server's time. No vote counts in the returned window
     /// until a lookup is added to it.
-    private static func pause(in reading: TermReading, _ timing: FailoverTiming) -> VotingWindow {
+    ///
+    /// - Parameter trustingClock: false after a clock step, which may lie between the two times. No part of the pause then
+    ///   counts as elapsed.
+    private static func pause(in reading: TermReading, _ timing: FailoverTiming, trustingClock: Bool) -> VotingWindow {
+        let age = reading.serverTime - reading.marker.since
+        let elapsed = trustingClock ? age : min(age, .zero)
         func end(of span: Nanoseconds) -> Instant {
-            let remaining = reading.marker.since + span - reading.serverTime
+            let remaining = span - elapsed
             guard reading.marker.since > .zero, remaining > .zero else { return .distantPast }
             return reading.answeredAt + timing.clientTime(forServerTime: remaining)
         }
