@@ -35,6 +35,8 @@ struct CompareTests {
             (.fewestHolds, [79, 80, 81], "worse      1.25"),
             (.clientCPU, [101, 102, 103], "within     1.02"),
             (.clientCPU, [90, 120, 160], "undecided  1.20"),
+            (.fewestHolds, [0, 0, 0], "worse      W0"),
+            (.fewestHolds, [100, 0, 100], "no ratio   W0"),
         ])
     func verdict(metric: Metric, newValues: [Double], line: String) async throws {
         for (turn, value) in newValues.enumerated() {
@@ -46,13 +48,14 @@ struct CompareTests {
         #expect(result.status == (line.hasPrefix("worse") ? 1 : 0))
     }
 
-    @Test func `the builds alternate, and a second run adds only the missing turns`() async throws {
+    @Test func `the builds alternate, and a second run adds only the missing turns of the same builds`() async throws {
         for build in ["old", "new"] {
             try folder.save("#!/bin/sh\nprintf '\(build) ' >>'\(folder.file("order"))'\necho '\(report(.rate, 1))'\n", as: build)
             try FileManager.default.setAttributes([.posixPermissions: 0o700], ofItemAtPath: folder.file(build))
         }
         #expect(try await compare(old: "old", new: "new", turns: 2).status == 0)
         #expect(try await compare(old: "old", new: "new", turns: 3).output.contains("3 turns"))
+        #expect(try await compare(old: "new", new: "old", turns: 4).errors.contains("has the turns of other builds"))
         #expect(folder.text(of: "order") == "old new new old old new ")
     }
 
