@@ -89,7 +89,7 @@ import Testing
         #expect(tracker.window.votesFrom == before.votesFrom && tracker.window.extensionsFrom == before.extensionsFrom)
     }
 
-    @Test func `a pause that the client first reads after a clock step is waited out in full`() {
+    @Test func `a pause that the client first reads after a clock step counts from that reading`() {
         var stepped = reading(Term(runID: "a", replicationID: "x", epoch: 2), since: 1_010, now: 11)
         stepped.serverTime = .seconds(2_000)
         var tracker = tracker()
@@ -140,7 +140,9 @@ import Testing
         #expect(!tracker.isPauseDoubtful(at: at(1)))
         tracker.recordClockStep(at: at(1))
         #expect(tracker.isPauseDoubtful(at: tracker.window.votesFrom))
-        #expect(!tracker.isPauseDoubtful(at: at(95)))
+        _ = tracker.record(reading(Term(runID: "a", replicationID: "x", epoch: 2), since: 1_010, now: 90))
+        #expect(tracker.window.votesFrom > at(180) && tracker.isPauseDoubtful(at: tracker.window.votesFrom))
+        #expect(!tracker.isPauseDoubtful(at: at(189)))
     }
 
     @Test func `a second pause in one term is noticed, also over a new connection, until the term ends`() {

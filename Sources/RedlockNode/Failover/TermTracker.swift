@@ -159,7 +159,10 @@ struct TermTracker {
 
     /// Whether other clients may have counted the server's votes during what this client takes for its pause: before it was
     /// repeated (F5b), or because they connected after a clock step, and found it over.
-    func isPauseDoubtful(at now: Instant) -> Bool { isPauseRepeated || now < distrustsClockUntil }
+    func isPauseDoubtful(at now: Instant) -> Bool { isPauseRepeated || now < doubtsPauseUntil }
+
+    /// Doubt outlasts the distrust of the clock by a whole pause, because a pause that was first read meanwhile does too.
+    private var doubtsPauseUntil: Instant { distrustsClockUntil + timing.clientTime(forServerTime: timing.pause) }
 
     /// Whether this client should look up the node's primary again, because no client has confirmed it recently.
     func needsLookup(at now: Instant) -> Bool { now >= window.countsUntil - timing.lookupValidity + timing.refreshAge }
