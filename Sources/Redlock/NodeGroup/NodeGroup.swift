@@ -8,6 +8,7 @@ import Synchronization
 /// `NodeHealth` judges the nodes, `NodeErrors` explains their faults to callers, and `NodeLog` to operators.
 struct NodeGroup {
     private static let shortestReplacementTimeout = Nanoseconds.milliseconds(20)
+    private static let batchLimits = 32...256
 
     /// The coordinator owns this state, hence `unowned`.
     unowned let coordinator: QuorumCoordinator
@@ -123,8 +124,12 @@ struct NodeGroup {
     /// The most requests and releases after which a batch is written and `availability` is computed again.
     ///
     /// A single server gets small batches, so that it works on one while the client prepares the next. With one large batch,
-    /// the two would take turns. For several servers, each batch costs several writes, and `redlock-bench` shows no gain.
-    private var largestBatch: Int { nodes.count == 1 ? 32 : 256 }
+    /// the two would take turns. A server with a long backlog has work anyway, so its batches grow with that, which saves
+    /// writes. For several servers, each batch costs several writes, and `redlock-bench` shows no gain from small ones.
+    private var largestBatch: Int {
+        guard nodes.count == 1 else { return Self.batchLimits.upperBound }
+        return min(max(nodes[0].backlog / 4, Self.batchLimits.lowerBound), Self.batchLimits.upperBound)
+    }
 
     /// Recomputes which nodes accept requests, and how many more requests may be sent. Does nothing until the
     /// number that was computed last time, `capacity`, is used up.

@@ -2,6 +2,9 @@ package import RedlockCore
 
 /// How much more work the node can take. `FlowControl` has the rules.
 extension NodeClient {
+    /// How many requests the node has not answered yet, without the checks behind them.
+    package var backlog: Int { connection?.pipeline.load ?? 0 }
+
     /// How many new attempts to acquire a lock the node can take. If that is 0, `fault` says why.
     package var capacity: Int {
         guard let connection, acceptsLeaseRequests else { return 0 }
