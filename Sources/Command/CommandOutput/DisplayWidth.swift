@@ -36,6 +36,8 @@ extension StringProtocol {
 
 extension Unicode.Scalar {
     fileprivate var columns: Int {
+        // A cell with one ellipsis is mostly ASCII, and the lookups below would show in the time of a long table.
+        if (0x20...0x7E).contains(value) { return 1 }
         switch properties.generalCategory {
         case .nonspacingMark, .enclosingMark, .format: return 0
         default: break

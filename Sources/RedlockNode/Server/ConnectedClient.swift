@@ -14,7 +14,7 @@ package struct ConnectedClient: Hashable, Sendable {
     /// and connections that differ only in their port are parsed once.
     package static func all(in list: String) -> Set<ConnectedClient> {
         var connections = Set<[ArraySlice<UInt8>]>()
-        for line in Array(list.utf8).split(separator: UInt8(ascii: "\n")) {
+        for line in Array(list.utf8).split(whereSeparator: { $0 == UInt8(ascii: "\n") }) {
             guard let name = field("name=", in: line), let address = field("addr=", in: line) else { continue }
             let hostEnd = address.lastIndex(of: UInt8(ascii: ":")) ?? address.endIndex
             connections.insert([name, address[..<hostEnd]])

@@ -96,6 +96,7 @@ extension LockSnapshot {
     static func read(_ keys: [[UInt8]], _ detail: Detail, from node: ConnectedNode) async throws(NodeFault)
         -> [LockSnapshot]
     {
+        let spelling = node.spelling
         var snapshots: [LockSnapshot] = []
         while snapshots.count < keys.count {
             let batch = keys[snapshots.count..<min(snapshots.count + batchSize, keys.count)]
@@ -104,7 +105,7 @@ extension LockSnapshot {
             let now = replies[0].serverTime?.wholeMilliseconds ?? 0
             for (index, own) in commandsByLock.enumerated() {
                 let start = 1 + index * own.count
-                snapshots.append(try LockSnapshot(Array(replies[start..<start + own.count]), detail, now: now, spelling: node.spelling))
+                snapshots.append(try LockSnapshot(Array(replies[start..<start + own.count]), detail, now: now, spelling: spelling))
             }
         }
         return snapshots
