@@ -92,7 +92,9 @@ struct ListTests {
         let text = writer.text(of: [try #require(LockList.Lock(Array("x".utf8), "", snapshots))]) + writer.end(of: list)
         #expect(try Golden.text("list-refused.txt", is: [String(text.dropLast())]) == nil)
         #expect(list.verdict == "known")
-        #expect(Self.list([seen, silent, silent]).verdict == "unknown")
+        let incomplete = Self.list([seen, silent, silent], locks: 0)
+        #expect(incomplete.verdict == "unknown")
+        #expect(incomplete.remarks(width: 80).last == "0 locks; there may be more, because too few nodes were read")
     }
 }
 

@@ -136,7 +136,8 @@ struct LockList: Encodable {
     func remarks(width: Int) -> [String] {
         let foreign = counts.otherKeys == 0 ? "" : "; \(counts.otherKeys) keys of other types are not shown"
         let cooldowns = counts.cooldowns == 0 ? "" : ", \(counts.cooldowns) in cooldown"
-        let summary = "\(counts.locks) \(counts.locks == 1 ? "lock" : "locks")\(cooldowns)\(foreign)"
+        let unseen = verdict == "known" ? "" : "; there may be more, because too few nodes were read"
+        let summary = "\(counts.locks) \(counts.locks == 1 ? "lock" : "locks")\(cooldowns)\(foreign)\(unseen)"
         return (nodes.remarks + [summary]).flatMap { wrapped($0, width: width) }
     }
 }
