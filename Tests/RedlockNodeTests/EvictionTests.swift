@@ -32,10 +32,4 @@ import Testing
         counter.record(1, of: first, at: at(6))
         #expect(counter.lastRiseAt == at(6))
     }
-
-    @Test func `many extensions share one request for the count`() {
-        var counter = EvictionCounter()
-        let requests = [0, 1, 249, 250, 251].map { counter.takeRequestIfDue(at: at($0)) }
-        #expect(requests == [true, false, false, true, false])
-    }
 }

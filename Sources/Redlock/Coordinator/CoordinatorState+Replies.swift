@@ -60,7 +60,7 @@ extension CoordinatorState {
             if ticket.kind.isEnqueue { receiveReleaseReply(.failed, ticket, from: node) }
             return
         }
-        addToBatch(request, of: record, as: .source, to: NodeSet([node]), ticket)
+        addToBatch(request, of: record, as: .source, to: NodeSet([node]), ticket, at: environment.now())
     }
 
     /// Handles a node's reply to a request that releases a token: a release, or the renewal of a queue entry.

@@ -17,7 +17,7 @@ extension CoordinatorState {
         if case .enqueue(_, let ttl, let previousToken, _) = request {
             // One node is asked for the holder's name, which the error needs if the wait is in vain.
             let probe = NodeTicket(.probeHolder, lease: id, round: record.runtime.machine.allocateRoundID().number)
-            addToBatch(.probeHolder, of: record, to: NodeSet(nodes.prefix(1)), probe)
+            addToBatch(.probeHolder, of: record, to: NodeSet(nodes.prefix(1)), probe, at: now)
             if let previousToken {
                 // The enqueue request itself releases the previous token. It is tracked in case that request is lost.
                 let until = record.runtime.machine.releaseDeadline(ttl: ttl, at: now)
@@ -27,15 +27,16 @@ extension CoordinatorState {
             }
         }
         let ticket = NodeTicket(request.ticketKind(isShared: record.isShared), lease: id, round: round.number)
-        addToBatch(request, of: record, to: nodes, ticket)
+        addToBatch(request, of: record, to: nodes, ticket, at: now)
     }
 
     mutating func addToBatch(
-        _ request: NodeRequest, of record: LeaseRecord, as form: CommandBatch.ScriptForm = .digest, to nodes: NodeSet, _ ticket: NodeTicket
+        _ request: NodeRequest, of record: LeaseRecord, as form: CommandBatch.ScriptForm = .digest, to nodes: NodeSet, _ ticket: NodeTicket,
+        at now: Instant
     ) {
         // All nodes get the same hint, so that they usually propose the same fencing token and no second round is needed.
         let hint = ticket.kind == .fencedAcquire || ticket.kind == .fencedEnqueue ? environment.wallClock() : 0
-        let refreshesCounter = record.fence > 0 && record.isHeld(for: Self.counterRefreshAge, at: environment.now())
+        let refreshesCounter = record.fence > 0 && record.isHeld(for: Self.counterRefreshAge, at: now)
         let fence = refreshesCounter ? record.fence : 0
         func add(to nodes: NodeSet, at position: QueuePosition? = nil) {
             guard !nodes.isEmpty else { return }

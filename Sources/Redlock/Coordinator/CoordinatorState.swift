@@ -100,7 +100,7 @@ struct CoordinatorState {
 
     /// When to read the nodes' clocks next. Only holders need that: a step forward may have freed their locks.
     private var nextClockReading: Instant {
-        leases.heldCount > 0 && !shutdown.isOver ? nodeGroup.nextClockReading : .distantFuture
+        leases.heldCount > 0 && !shutdown.isOver ? nodeGroup.clockReadings.opensAt : .distantFuture
     }
 
     /// Handles everything that is due when the timer fires: node health first, then leases, then connection checks.

@@ -8,6 +8,9 @@ struct LeaseRuntime {
     var machine: LeaseMachine
     /// The machine's status after its latest event, which is cheaper to read than the machine itself.
     private(set) var status: LeaseMachine.Status
+    /// The nodes that may have stored a key of this lease, because they have answered a request with something other than
+    /// an error. A node is taken out when it rejects a release, which is then responsible for that key.
+    var nodesWithKey = NodeSet.empty
     /// The lease's ID in the coordinator's `LeaseSchedule`; nil before the coordinator has accepted the request,
     /// and once the lease has ended and has no release pending.
     var id: UInt32?
@@ -27,9 +30,6 @@ struct LeaseRuntime {
     var waitsSince: Int64?
     /// The nodes that refused the latest request because the key belongs to another program: it never expires, or is no string.
     var nodesWithForeignKey = NodeSet.empty
-    /// The nodes that may have stored a key of this lease, because they have answered a request with something other than
-    /// an error. A node is taken out when it rejects a release, which is then responsible for that key.
-    var nodesWithKey = NodeSet.empty
     /// The value of the lock's key when a node last reported it, from which the `contended` error names the holder.
     var blockingValue: [UInt8]?
     /// The grants of the open round that do not count yet.

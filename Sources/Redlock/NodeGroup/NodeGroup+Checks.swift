@@ -37,8 +37,9 @@ extension NodeGroup {
 
     /// Requests the counts of evicted keys, from which `NodeErrors` explains a loss. Call this before an extension is
     /// added to the batch.
-    func readEvictionCounts(at now: Instant) {
-        for node in nodes { node.readEvictionCount(at: now) }
+    mutating func readEvictionCounts(at now: Instant) {
+        guard evictionReadings.admit(at: now) else { return }
+        for node in nodes { node.readEvictionCount() }
     }
 
     // MARK: Servers

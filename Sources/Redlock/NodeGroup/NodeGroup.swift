@@ -31,8 +31,10 @@ struct NodeGroup {
     /// Whether changes are published to `Redlock.outage`. False once the client is shutting down, which `outage` then reports.
     private var publishesOutage = true
     var connectionGate = ConnectionGate()
-    /// When to read the nodes' clocks next, if a lease is held then.
-    private(set) var nextClockReading = Instant.distantPast
+    /// How often the nodes' clocks are read while a lease is held.
+    private(set) var clockReadings = Throttle(interval: .seconds(1))
+    /// How often the nodes' counts of evicted keys are read, however many leases are extended.
+    var evictionReadings = Throttle(interval: .milliseconds(250))
     /// Whether the settings of the nodes' other clients still have to be compared with ours. Only the first coordinator does that, once.
     var comparesClients: Bool
 
@@ -191,14 +193,15 @@ struct NodeGroup {
 
     /// Lowers the time after which an unresponsive connection is replaced, so that this happens before a short lease ends.
     ///
-    /// The next heartbeat resets the timeout, because most leases may be longer.
-    func shortenReplacementTimeout(to timeout: Nanoseconds) {
-        guard let node = nodes.first, timeout < node.link.replacementTimeout else { return }
-        for node in nodes { node.link.replaceSilentConnection(after: max(timeout, Self.shortestReplacementTimeout)) }
+    /// The next heartbeat resets the timeout, because most leases may be longer. Mutating, because the compiler would
+    /// otherwise copy the whole group for each request.
+    mutating func shortenReplacementTimeout(to timeout: Nanoseconds) {
+        guard let first = health.links.first, timeout < first.replacementTimeout else { return }
+        for link in health.links { link.replaceSilentConnection(after: max(timeout, Self.shortestReplacementTimeout)) }
     }
 
     mutating func readClocks(at now: Instant) {
-        nextClockReading = now + .seconds(1)
+        guard clockReadings.admit(at: now) else { return }
         for node in nodes { node.readClock(at: now) }
     }
 

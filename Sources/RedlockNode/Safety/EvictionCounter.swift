@@ -2,21 +2,10 @@ package import RedlockCore
 
 /// Follows a server's `evicted_keys`, as evidence of why a lock's key is gone. A pure value.
 package struct EvictionCounter: Sendable {
-    /// The shortest time between two requests for the count, however many leases are extended.
-    private static let requestInterval = Nanoseconds.milliseconds(250)
-
     /// The latest count, and the server process that reported it.
     private var latest: (count: Int64, runID: String)?
-    private var nextRequestAt = Instant.distantPast
     /// When a count was last read that was larger than the one before it.
     package private(set) var lastRiseAt: Instant?
-
-    /// Returns whether to request the count now, and if so postpones the next request.
-    mutating func takeRequestIfDue(at now: Instant) -> Bool {
-        guard now >= nextRequestAt else { return false }
-        nextRequestAt = now + Self.requestInterval
-        return true
-    }
 
     /// Records a count. The first one of a server process is compared with that of the handshake, `server`.
     mutating func record(_ count: Int64, of server: ServerIdentity, at now: Instant) {

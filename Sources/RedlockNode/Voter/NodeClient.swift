@@ -30,7 +30,7 @@ package final class NodeClient: @unchecked Sendable {
     /// The round-trip time of the latest `TIME` command, until `takeRoundTrip` returns it.
     @exclusivity(unchecked) private var roundTrip: Nanoseconds?
     /// Whether the server has lately evicted keys, which explains a lost lock.
-    @exclusivity(unchecked) package internal(set) var evictions = EvictionCounter()
+    package internal(set) var evictions = EvictionCounter()
     /// When this client last wrote the `AdmissionMark`.
     var markPublishedAt = Instant.distantPast
 
