@@ -92,7 +92,7 @@ struct MetricsTests {
             .jobLevels(name: "report", JobLevels(lastSuccessMs: 1)),
             .failoverEnded(NodeID(0), .heir), .failoverEnded(NodeID(0), .pause(.lostWrites)),
         ]
-        withMetricsFactory(metrics) { MetricsRecorder(nodes: [node]) }?.record(
+        withMetricsFactory(metrics) { MetricsRecorder.make(nodes: [node]) }?.record(
             MetricsReport(events: events, levels: nothing, before: nothing))
         let arrived = Set(
             metrics.timers.filter { !$0.values.isEmpty }.map(\.label) + metrics.counters.filter { $0.totalValue > 0 }.map(\.label)

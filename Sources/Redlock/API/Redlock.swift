@@ -79,7 +79,7 @@ public final class Redlock: Sendable {
         let validated = try ValidatedConfiguration(configuration)
         let logQueue = LogQueue(logger, logsInPlace: environment.logsInPlace)
         #if Services || Metrics
-        let recordMetrics = isObserved ? MetricsRecorder(nodes: validated.endpoints)?.record : nil
+        let recordMetrics = isObserved ? MetricsRecorder.make(nodes: validated.endpoints)?.record : nil
         #else
         let recordMetrics: (@Sendable (MetricsReport) -> Void)? = nil
         #endif

@@ -61,11 +61,14 @@ struct MetricsRecorder: Sendable {
         }
     }
 
-    /// Creates all metrics in the backend of the process. Fails if none was bootstrapped.
-    init?(nodes endpoints: [NodeEndpoint]) {
-        guard !(MetricsSystem.factory is NOOPMetricsHandler) else { return nil }
-        nodes = endpoints.map(NodeMetrics.init)
+    /// Creates all metrics in the backend of the process. Returns nil if none was bootstrapped.
+    ///
+    /// A failable initializer would create the metrics before it could fail, which slows the start of every client.
+    static func make(nodes endpoints: [NodeEndpoint]) -> MetricsRecorder? {
+        MetricsSystem.factory is NOOPMetricsHandler ? nil : MetricsRecorder(nodes: endpoints)
     }
+
+    private init(nodes endpoints: [NodeEndpoint]) { nodes = endpoints.map(NodeMetrics.init) }
 
     /// Applies a report to the metrics. This calls the backend, which may block, so it must not run on an event loop.
     func record(_ report: MetricsReport) {

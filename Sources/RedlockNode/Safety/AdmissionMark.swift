@@ -59,7 +59,7 @@ package enum AdmissionMark: Hashable, Sendable {
 
     /// Parses a stored marker. Fails if it names another process or data set, as one restored from disk does.
     init?(_ text: String, of server: ServerIdentity) {
-        let words = text.split(separator: " ", omittingEmptySubsequences: false)
+        let words = text.utf8.split(separator: UInt8(ascii: " "), omittingEmptySubsequences: false).map(Substring.init)
         guard words[0] == server.runID[...] else { return nil }
         switch words.count {
         // The form `RUNID`, which operators' scripts write, names only the process. That proves nothing if its data

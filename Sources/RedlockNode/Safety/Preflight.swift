@@ -44,9 +44,11 @@ package enum Preflight {
     }
 
     /// The fault if `server` is the same process as the node `other`, and would vote twice; nil if they are different.
-    package static func refusal(of server: ServerIdentity, beside other: ServerIdentity, named name: String) -> NodeFault? {
+    package static func refusal(of server: ServerIdentity, beside other: ServerIdentity, named name: @autoclosure () -> String)
+        -> NodeFault?
+    {
         guard server.runID == other.runID else { return nil }
-        return NodeFault(.unfit, "is the same server as \(name) under another name, and would vote twice; list each server once")
+        return NodeFault(.unfit, "is the same server as \(name()) under another name, and would vote twice; list each server once")
     }
 
     // MARK: Warnings

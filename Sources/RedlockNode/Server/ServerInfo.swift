@@ -26,7 +26,8 @@ package struct ServerInfo: Sendable {
 
     /// The value of the last field with this name.
     package subscript(name: String) -> String? {
-        let field = fields.last { $0.name.count == name.utf8.count && bytes[$0.name].elementsEqual(name.utf8) }
+        let name = Array(name.utf8)
+        let field = fields.last { $0.name.count == name.count && bytes[$0.name] == name[...] }
         return field.map { String(decoding: bytes[$0.name.upperBound + 1..<$0.end], as: UTF8.self) }
     }
 
