@@ -16,7 +16,7 @@ struct ListCommand: AsyncParsableCommand {
             during the scan may be missing. Holders are shown by name if they have one. A lock in its \
             cooldown shows when it ran, and how long it stays blocked.
 
-            Quote the PATTERN: * is any text, ? one character, [ab] one of these.
+            Quote the PATTERN: * is any text, ? one byte, [ab] one of these bytes.
 
             EXAMPLES
               redlock list 'orders/*'

@@ -16,7 +16,7 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
             Keys: q quit, s sort (state, name, ttl, held, grants), r reverse, / filter by a part of \
             the name, esc clear the filter, arrows or j k scroll, space pause.
 
-            Quote the PATTERN: * is any text, ? one character, [ab] one of these. As for list, every \
+            Quote the PATTERN: * is any text, ? one byte, [ab] one of these bytes. As for list, every \
             string is a lock. So if the nodes store other keys, give a PATTERN or --prefix.
 
             Each time, it searches 20,000 keys of a node at most, and reads --limit locks at most. \
