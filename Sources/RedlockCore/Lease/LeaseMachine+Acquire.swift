@@ -108,6 +108,10 @@ extension LeaseMachine {
         if !attempt.isCutShort {
             let timeForRaise = min(step.now + parameters.attemptTimeout / 2, attempt.validUntil)
             attempt.deadline = max(attempt.deadline, timeForRaise)
+        } else if isBreakingTie {
+            // Other clients may have seen this attempt's keys on a quorum and given up, so it must be able to finish.
+            let timeForRaise = min(deadlineForStragglers(at: step.now), attempt.validUntil)
+            attempt.deadline = max(attempt.deadline, timeForRaise)
         }
         let tally = attempt.round
         let mayHaveKey = tally.mayHold.subtracting(tally.failed)
