@@ -79,7 +79,7 @@ struct TieTests {
         #expect(bench.votes([0, 1, 2], at: .ms(5_003)) == [.granted])
     }
 
-    @Test("An attempt that wins a tie at the call's deadline still has time for its fencing round")
+    @Test("A tie-break gets extra time for its fencing round only if a delayed grant has kept it open past the call's deadline")
     func lateFencingRound() {
         var parameters = Self.parameters
         parameters.fencing = true
@@ -89,9 +89,12 @@ struct TieTests {
         bench.votes([0, 1, 2], .found(0), at: .ms(2))
         #expect(bench.wakeOnTime().requests == [.acquire(token: .b, ttl: .seconds(10), fencing: true)])
         bench.votes([0, 1], .granted(fence: 5), at: .ms(999))
-        #expect(bench.vote(2, .granted(fence: 9), at: .ms(999)).requests == [.raise(token: .b, fence: 9)])
-        #expect(bench.machine.wakeAt == .ms(999 + 125))
-        #expect(bench.votes([0, 1], at: .ms(1_001)) == [.granted])
+        var prompt = bench
+        #expect(prompt.vote(2, .granted(fence: 9), at: .ms(999)).requests == [.raise(token: .b, fence: 9)])
+        #expect(prompt.machine.wakeAt == .ms(1_000))
+        #expect(bench.vote(2, .granted(fence: 9), at: .ms(1_400)).requests == [.raise(token: .b, fence: 9)])
+        #expect(bench.machine.wakeAt == .ms(1_400 + 125))
+        #expect(bench.votes([0, 1], at: .ms(1_401)) == [.granted])
     }
 
     @Test("A tie that lasts for the time of an attempt ends the call")
