@@ -124,10 +124,13 @@ import Testing
     }
 
     /// Each batch ends with one clock check, and at most one role check.
-    @Test(arguments: [(nodes: 1, batches: 4), (nodes: 3, batches: 1)])
-    func `a burst is written in small batches only to a single node`(nodes: Int, batches: Int) async throws {
+    @Test(arguments: [
+        (nodes: 1, fencing: true, batches: 4), (nodes: 1, fencing: false, batches: 1), (nodes: 3, fencing: true, batches: 1),
+        (nodes: 3, fencing: false, batches: 1),
+    ])
+    func `a burst is written in small batches only to a single node with fencing`(nodes: Int, fencing: Bool, batches: Int) async throws {
         try await TestFleet.inVirtualTime(nodes: nodes) { fleet in
-            let redlock = try await fleet.connectedClient { $0.fencing = false }
+            let redlock = try await fleet.connectedClient { $0.fencing = fencing }
             let before = await fleet.commands()
             await fleet.pause(redlock)
             let calls = (0..<56).map { index in TimedCall(in: fleet) { try await redlock.acquire("r\(index)") } }

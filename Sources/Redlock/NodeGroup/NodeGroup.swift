@@ -127,9 +127,10 @@ struct NodeGroup {
     ///
     /// A single server gets small batches, so that it works on one while the client prepares the next. With one large batch,
     /// the two would take turns. A server with a long backlog has work anyway, so its batches grow with that, which saves
-    /// writes. For several servers, each batch costs several writes, and `redlock-bench` shows no gain from small ones.
+    /// writes. `redlock-bench` shows no gain from small batches for several servers, where each costs several writes, or
+    /// without fencing, where the server has little to do.
     private var largestBatch: Int {
-        guard nodes.count == 1 else { return Self.batchLimits.upperBound }
+        guard nodes.count == 1, configuration.settings.fencing else { return Self.batchLimits.upperBound }
         return min(max(nodes[0].backlog / 4, Self.batchLimits.lowerBound), Self.batchLimits.upperBound)
     }
 
