@@ -1,11 +1,13 @@
 import RedlockCore
 
 /// A caller's message to a coordinator, with the suspended call that waits for its answer.
+///
+/// The large cases are indirect, because every acquire and release would otherwise be copied at their size.
 enum CoordinatorRequest {
     case acquire(LeaseRecord, SuspendedCall<Result<Void, RedlockError>>)
     case cancel(LeaseRecord)
     /// Extends a held lease, or raises its fencing token, as the event says.
-    case change(LeaseRecord, LeaseEvent, SuspendedCall<Result<Void, RedlockError>>)
+    indirect case change(LeaseRecord, LeaseEvent, SuspendedCall<Result<Void, RedlockError>>)
     /// Releases a lease. `isUnused` means that no work ran under it, so the lock is freed at once, despite the
     /// minimum hold time `atLeast`.
     case release(LeaseRecord, isUnused: Bool, SuspendedCall<Void>?)
@@ -14,7 +16,7 @@ enum CoordinatorRequest {
     /// Resumes the caller once all earlier requests have been written to the nodes.
     case whenWritten(SuspendedCall<Void>)
     /// Records a metrics event that belongs to no single lease, such as the end of a call for several locks.
-    case note(MetricsReport.Event)
+    indirect case note(MetricsReport.Event)
     /// Shuts the coordinator down, and gives holders this much time to finish.
     case shutDown(Nanoseconds, SuspendedCall<Void>?)
 }

@@ -207,7 +207,9 @@ struct NodeGroup {
     }
 
     /// When the next check of a connection or of the nodes' health is due, if no reply comes first.
-    var checkAt: Instant {
+    ///
+    /// Inlined, because a call would copy the whole group in each tick.
+    @inline(__always) var checkAt: Instant {
         var next = min(handovers.checkAt, health.silenceDueAt, health.nextQuarantineEnd, log.dueAt)
         if !connectionGate.isOpen, let deadline = connectionGate.deadline { next = min(next, deadline) }
         for link in health.links { next = min(next, link.checkAt ?? .distantFuture) }
