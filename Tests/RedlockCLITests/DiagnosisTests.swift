@@ -79,6 +79,13 @@ struct DiagnosisTests {
         #expect(Set(findings.map(\.check)) == Set(Self.plainChecks))
     }
 
+    @Test("nodes that share a server are not said to survive a loss")
+    func sharedServer() {
+        let findings = diagnosis(nodes: 3) { $0[1].server?.runID = "run1" }.findings
+        #expect(findings.first { $0.check == .nodes }?.detail == "3 nodes, but fewer servers: see distinct")
+        #expect(findings.first { $0.check == .distinct }?.level == .error)
+    }
+
     /// One mistake in a healthy deployment, and the only finding it leads to.
     struct Mistake: Sendable, CustomTestStringConvertible {
         let check: Finding.Check

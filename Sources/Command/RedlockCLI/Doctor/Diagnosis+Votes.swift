@@ -13,6 +13,9 @@ extension Diagnosis {
             let remedy = "use 3 or 5 independent servers, in the file for --config or in REDLOCK_NODES"
             return [Finding(.nodes, .warning, detail, remedy)]
         }
+        if !deployment.hasVoters, Set(known.compactMap(\.server?.runID)).count < known.count {
+            return ok(.nodes, "\(count) nodes, but fewer servers: see distinct")
+        }
         let survives = "\(count) \(deployment.hasVoters ? "voters" : "nodes") survive the loss of \(count - needed)"
         if count % 2 == 1 { return ok(.nodes, survives) }
         let remedy = "add or remove one node, in the settings of every client"
