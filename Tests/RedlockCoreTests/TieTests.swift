@@ -97,6 +97,30 @@ struct TieTests {
         #expect(bench.votes([0, 1], at: .ms(1_401)) == [.granted])
     }
 
+    @Test("The slowest tie follows a fencing round that timed out, and ends within two and an eighth attempt timeouts")
+    func slowestTie() {
+        var parameters = LeaseParameters.usual(giveUpAt: .ms(1_000), fencing: true)
+        parameters.waits = false
+        var bench = Bench(parameters)
+        bench.start()
+        bench.vote(0, .granted(fence: 9), at: .ms(999))
+        bench.vote(2, .refused, at: .ms(999))
+        #expect(bench.vote(1, .granted(fence: 5), at: .ms(999)).requests == [.raise(token: .a, fence: 9)])
+        #expect(bench.machine.wakeAt == .ms(1_499))
+        #expect(bench.wakeOnTime().requests == [.probeHolder])
+        bench.votes([0, 2], .found(0), at: .ms(1_900))
+        // The timer of the backoff fires in the last millisecond in which an attempt may begin.
+        #expect(bench.wake(.c, at: .ms(1_998)).requests == [.acquire(token: .c, ttl: .seconds(10), fencing: true)])
+        bench.vote(0, .granted(fence: 10), at: .ms(2_100))
+        bench.vote(2, .refused, at: .ms(2_100))
+        let end = Instant.ms(1_998 + 125)
+        #expect(bench.machine.wakeAt == end)
+        #expect(bench.wake(at: end).requests == [.probeHolder])
+        // No time is left for that probe.
+        bench.wake(at: end)
+        #expect(bench.machine.isEnded)
+    }
+
     @Test("A tie that lasts for the time of an attempt ends the call")
     func endless() {
         var bench = Bench(Self.parameters)

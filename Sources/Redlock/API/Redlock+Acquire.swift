@@ -22,8 +22,8 @@ extension Redlock {
     ///     milliseconds. By default 30 s, or `maxTTL` if that is less.
     ///   - waiting: How long to wait while another client holds the lock, or while nodes are down. The default is
     ///     ``RedlockConfiguration/waiting``. With `.zero`, the call tries once, as `tryAcquire` does. The call takes at
-    ///     most this time plus two attempt timeouts, unless ``RedlockConfiguration/waitingForNodes`` gives outages a
-    ///     limit of their own.
+    ///     most this time plus about two attempt timeouts (<doc:Guarantees>), unless
+    ///     ``RedlockConfiguration/waitingForNodes`` gives outages a limit of their own.
     ///   - options: How the lease is kept. The default is `.extending` without a `ttl`, and `.manual` with one.
     /// - Returns: The lease on the lock.
     /// - Throws: ``RedlockError`` with one of these codes:
