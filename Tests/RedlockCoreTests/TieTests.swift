@@ -79,7 +79,7 @@ struct TieTests {
         #expect(bench.votes([0, 1, 2], at: .ms(5_003)) == [.granted])
     }
 
-    @Test("A tie-break gets extra time for its fencing round only if a delayed grant has kept it open past the call's deadline")
+    @Test("A tie-break gets extra time for its fencing round only if it is still open after the call's deadline")
     func lateFencingRound() {
         var parameters = Self.parameters
         parameters.fencing = true
@@ -97,7 +97,7 @@ struct TieTests {
         #expect(bench.votes([0, 1], at: .ms(1_401)) == [.granted])
     }
 
-    @Test("The slowest tie follows a fencing round that timed out, and ends within two and an eighth attempt timeouts")
+    @Test("The slowest tie follows a fencing round that timed out, and ends within two and a quarter attempt timeouts")
     func slowestTie() {
         var parameters = LeaseParameters.usual(giveUpAt: .ms(1_000), fencing: true)
         parameters.waits = false
@@ -113,7 +113,10 @@ struct TieTests {
         #expect(bench.wake(.c, at: .ms(1_998)).requests == [.acquire(token: .c, ttl: .seconds(10), fencing: true)])
         bench.vote(0, .granted(fence: 10), at: .ms(2_100))
         bench.vote(2, .refused, at: .ms(2_100))
-        let end = Instant.ms(1_998 + 125)
+        #expect(bench.machine.wakeAt == .ms(2_123))
+        // The deciding grant overtakes the timer.
+        #expect(bench.vote(1, .granted(fence: 6), at: .ms(2_123)).requests == [.raise(token: .c, fence: 10)])
+        let end = Instant.ms(2_248)
         #expect(bench.machine.wakeAt == end)
         #expect(bench.wake(at: end).requests == [.probeHolder])
         // No time is left for that probe.

@@ -109,8 +109,8 @@ extension LeaseMachine {
             let timeForRaise = min(step.now + parameters.attemptTimeout / 2, attempt.validUntil)
             attempt.deadline = max(attempt.deadline, timeForRaise)
         } else if isBreakingTie, step.now >= attempt.deadline {
-            // A delayed grant has kept the attempt open past its deadline. Other clients may have seen its keys on a quorum
-            // and given up, so it must be able to finish.
+            // A delayed grant or a late timer has kept the attempt open past its deadline. Other clients may have seen its
+            // keys on a quorum and given up, so it must be able to finish.
             let timeForRaise = min(deadlineForStragglers(at: step.now), attempt.validUntil)
             attempt.deadline = max(attempt.deadline, timeForRaise)
         }

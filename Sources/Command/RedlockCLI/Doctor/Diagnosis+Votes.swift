@@ -14,7 +14,7 @@ extension Diagnosis {
             return [Finding(.nodes, .warning, detail, remedy)]
         }
         if !deployment.hasVoters, Set(known.compactMap(\.server?.runID)).count < known.count {
-            return ok(.nodes, "\(count) nodes, but fewer servers: see distinct")
+            return ok(.nodes, "\(count) nodes, but some share a server: see distinct")
         }
         let survives = "\(count) \(deployment.hasVoters ? "voters" : "nodes") survive the loss of \(count - needed)"
         if count % 2 == 1 { return ok(.nodes, survives) }
