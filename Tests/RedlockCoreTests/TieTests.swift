@@ -124,6 +124,22 @@ struct TieTests {
         #expect(bench.machine.isEnded)
     }
 
+    @Test("A short wait that was prolonged to replace broken connections gets only the least time to break a tie")
+    func prolongedWait() {
+        var bench = Bench(.usual(giveUpAt: .ms(50)))
+        bench.start()
+        bench.votes([0, 1], .unknown, at: .ms(1))
+        #expect(bench.machine.parameters.giveUpAt == .ms(1_000))
+        var now = Instant.ms(1)
+        while !bench.machine.isEnded, now < .ms(3_000) {
+            now = now + .milliseconds(1)
+            if bench.wake(at: now).requests != [.probeHolder] { bench.votes([0, 1], .refused, at: now) }
+            bench.votes([0, 1, 2], .found(0), at: now)
+        }
+        #expect((Instant.ms(1_490)...Instant.ms(1_501)).contains(now))
+        #expect(bench.machine.state == .ended(.notObtained(.contended)))
+    }
+
     @Test("A tie that lasts for the time of an attempt ends the call")
     func endless() {
         var bench = Bench(Self.parameters)

@@ -54,7 +54,10 @@ extension LeaseMachine {
     /// - Parameter lostAnswers: whether a node was asked and did not answer. Its connection may only have broken,
     ///   so even a call that does not wait retries, within the time that its first attempt had.
     private mutating func continueWithoutQuorum(after attempt: Attempt, lostAnswers: Bool, _ step: inout Step) {
-        if lostAnswers, attempts == 1 { giveUp(notBefore: attempt.deadline) }
+        if lostAnswers, attempts == 1, let giveUpAt = parameters.giveUpAt, giveUpAt < attempt.deadline {
+            giveUp(notBefore: attempt.deadline)
+            isWaitProlonged = true
+        }
         // An attempt that the call's deadline cut short may time out with healthy nodes. Taking that for an outage would
         // renew the call's time again and again.
         if !attempt.isCutShort || outage != nil || isInOutage(step) {

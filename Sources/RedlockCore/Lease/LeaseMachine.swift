@@ -22,6 +22,8 @@ package struct LeaseMachine: Hashable, Sendable {
 
     /// Whether the lease is the head of its client's local queue. Only the head enqueues at the nodes.
     var isHeadOfLocalQueue = false
+    /// Whether the call's deadline was postponed to retry after lost answers, which uses one of its two extra attempt timeouts.
+    var isWaitProlonged = false
     /// The ID of the lease's next round. A later lease with the same lease ID continues from here, so that it never
     /// takes a late reply for its own.
     package private(set) var nextRoundID: RoundID
@@ -176,11 +178,13 @@ package struct LeaseMachine: Hashable, Sendable {
     /// Postpones the call's deadline to `instant`, unless the deadline is later already.
     mutating func giveUp(notBefore instant: Instant) { parameters.budget?.giveUp(notBefore: instant) }
 
-    /// Ends the wait for the holder, and gives the call one more attempt timeout to break a tie.
+    /// Ends the wait for the holder, and gives the call one more attempt timeout to break a tie, unless it has had that
+    /// time already.
     mutating func stopWaiting() {
         parameters.waits = false
         parameters.queues = false
         isHeadOfLocalQueue = false
-        if let giveUpAt = parameters.giveUpAt { giveUp(notBefore: giveUpAt + parameters.attemptTimeout) }
+        guard !isWaitProlonged, let giveUpAt = parameters.giveUpAt else { return }
+        giveUp(notBefore: giveUpAt + parameters.attemptTimeout)
     }
 }
