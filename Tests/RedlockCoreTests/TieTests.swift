@@ -97,8 +97,8 @@ struct TieTests {
         #expect(bench.votes([0, 1], at: .ms(1_401)) == [.granted])
     }
 
-    @Test("The slowest tie follows a fencing round that timed out, and ends within two and a quarter attempt timeouts")
-    func slowestTie() {
+    @Test("A tie that follows a fencing round that timed out ends within two and a quarter attempt timeouts")
+    func tieAfterFencingRound() {
         var parameters = LeaseParameters.usual(giveUpAt: .ms(1_000), fencing: true)
         parameters.waits = false
         var bench = Bench(parameters)
@@ -138,6 +138,20 @@ struct TieTests {
         }
         #expect((Instant.ms(1_490)...Instant.ms(1_501)).contains(now))
         #expect(bench.machine.state == .ended(.notObtained(.contended)))
+    }
+
+    @Test("A call that does not wait has its time to break a tie even if it has first lost answers, and has that time only once")
+    func tieAfterLostAnswers() {
+        var bench = Bench(Self.parameters)
+        bench.start()
+        bench.votes([0, 1, 2], .unknown, at: .ms(900))
+        #expect(bench.wake(at: .ms(950)).requests == [.acquire(token: .b, ttl: .seconds(10), fencing: false)])
+        #expect(bench.votes([0, 1, 2], .refused, at: .ms(950)).requests == [.probeHolder])
+        #expect(bench.machine.parameters.giveUpAt == .ms(1_450))
+        bench.votes([0, 1, 2], .found(0), at: .ms(951))
+        bench.wake(.c, at: .ms(1_400))
+        #expect(bench.votes([0, 1, 2], .refused, at: .ms(1_400)).requests == [.probeHolder])
+        #expect(bench.machine.parameters.giveUpAt == .ms(1_450))
     }
 
     @Test("A tie that lasts for the time of an attempt ends the call")

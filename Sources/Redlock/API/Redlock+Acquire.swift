@@ -21,9 +21,9 @@ extension Redlock {
     ///   - ttl: How long the nodes keep the lock if nobody extends or releases it: 10 ms to `maxTTL`, in whole
     ///     milliseconds. By default 30 s, or `maxTTL` if that is less.
     ///   - waiting: How long to wait while another client holds the lock, or while nodes are down. The default is
-    ///     ``RedlockConfiguration/waiting``. With `.zero`, the call tries once, as `tryAcquire` does. The call takes at
-    ///     most this time plus about two attempt timeouts (<doc:Guarantees>), unless
-    ///     ``RedlockConfiguration/waitingForNodes`` gives outages a limit of their own.
+    ///     ``RedlockConfiguration/waiting``. With `.zero`, the call tries once, as `tryAcquire` does. Slow nodes can add a
+    ///     few attempt timeouts to this time (<doc:Guarantees>), and ``RedlockConfiguration/waitingForNodes`` gives
+    ///     outages a limit of their own.
     ///   - options: How the lease is kept. The default is `.extending` without a `ttl`, and `.manual` with one.
     /// - Returns: The lease on the lock.
     /// - Throws: ``RedlockError`` with one of these codes:
@@ -44,7 +44,7 @@ extension Redlock {
     /// Tries once to acquire a lock without waiting for its holder, and returns a lease that you must release.
     ///
     /// The call takes about one round trip. If several clients split the votes so that none has a quorum, they retry
-    /// until one has the lock; with slow nodes, that can take about two attempt timeouts. The attempt is postponed while
+    /// until one has the lock; with slow nodes, that can take a few attempt timeouts. The attempt is postponed while
     /// the client is still connecting, or sends more requests than its nodes can handle. After
     /// ``RedlockConfiguration/waiting``, a postponed call throws `unreachable`. If
     /// ``RedlockConfiguration/waitingForNodes`` is set, the call also waits that long for an outage to end.

@@ -41,10 +41,8 @@ extension LeaseMachine {
             backOff(orEndWith: .contended, &step)
         } else {
             // The refusal may come from a tie that nobody has won, so even a call that does not wait needs time to break it.
-            if attempts == 1 {
-                giveUp(notBefore: attempt.deadline)
-                leaveTimeToBreakTie(at: step.now)
-            }
+            if attempts == 1 { giveUp(notBefore: attempt.deadline) }
+            leaveTimeToBreakTie(at: step.now)
             probeHolders(&step)
         }
     }

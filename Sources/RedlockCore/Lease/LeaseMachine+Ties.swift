@@ -60,7 +60,11 @@ extension LeaseMachine {
 
     /// Leaves the call at least half an attempt timeout to break a tie, even if a silent node has used up the time of
     /// its attempt.
-    mutating func leaveTimeToBreakTie(at now: Instant) { giveUp(notBefore: now + parameters.attemptTimeout / 2) }
+    mutating func leaveTimeToBreakTie(at now: Instant) {
+        guard !hasTimeToBreakTie else { return }
+        hasTimeToBreakTie = true
+        giveUp(notBefore: now + parameters.attemptTimeout / 2)
+    }
 
     /// When to stop waiting for the remaining nodes, if a quorum has answered without deciding the round.
     ///

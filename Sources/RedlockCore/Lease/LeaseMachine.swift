@@ -24,6 +24,8 @@ package struct LeaseMachine: Hashable, Sendable {
     var isHeadOfLocalQueue = false
     /// Whether the call's deadline was postponed to retry after lost answers, which uses one of its two extra attempt timeouts.
     var isWaitProlonged = false
+    /// Whether the call has been given its time to break a tie, which it gets only once.
+    var hasTimeToBreakTie = false
     /// The ID of the lease's next round. A later lease with the same lease ID continues from here, so that it never
     /// takes a late reply for its own.
     package private(set) var nextRoundID: RoundID

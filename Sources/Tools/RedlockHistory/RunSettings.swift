@@ -32,8 +32,8 @@ package struct RunSettings: Hashable, Sendable {
     /// The smallest number of nodes without which there is no quorum.
     var blockingNodes: Int { nodes - nodes / 2 }
 
-    /// How long a call may go on after its waiting time. Stricter than Guarantees.md, whose further quarter of an attempt
-    /// timeout only one rare kind of tie needs.
+    /// How long a call may go on after its waiting time. Stricter than Guarantees.md, whose longer limit is needed only if
+    /// several rounds of one call each use up their time.
     var overtime: Nanoseconds { attemptTimeout * 2 + slack }
 
     /// How long a client may need to notice an outage. An idle client probes the nodes every two seconds, and a broken connection has a
