@@ -81,4 +81,20 @@ struct CallBudgetTests {
         budget.endOutage(at: .ms(2))
         #expect(budget.lend(waiting: budget.waiting(at: .ms(3)), at: .ms(3)).giveUpAt == .distantFuture)
     }
+
+    @Test("An outage that turns out to go on prolongs the wait only by its new part, and keeps its limit")
+    func outageGoesOn() {
+        var budget = CallBudget(giveUpAt: .ms(4_000), waitingForNodes: .seconds(8))
+        budget.beginOutage(since: .ms(0))
+        budget.endOutage(at: .ms(3_000))
+        budget.beginOutage(since: .ms(0))
+        #expect(budget.giveUpAt == .ms(8_000))
+        #expect(budget.waiting(at: .ms(3_500)) == .seconds(4))
+        var loan = budget.lend(waiting: .seconds(1), at: .ms(3_500))
+        loan.endOutage(at: .ms(5_000))
+        #expect(loan.giveUpAt == .ms(6_000))
+        budget.takeBack(loan)
+        #expect(budget.timeInOutages == .seconds(5))
+        #expect(budget.giveUpAt == .ms(9_000))
+    }
 }

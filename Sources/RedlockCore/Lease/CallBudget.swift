@@ -27,6 +27,8 @@ package struct CallBudget: Hashable, Sendable {
     private var abandonedAt = Instant.distantFuture
     /// The total length of the outages that are over.
     package private(set) var timeInOutages = Nanoseconds.zero
+    /// When the latest outage ended.
+    private var lastOutageEnd = Instant.distantPast
     /// How long each outage may last; nil if outages use up the wait for the holder.
     package private(set) var waitingForNodes: Nanoseconds?
     /// The current outage. Always nil without `waitingForNodes`.
@@ -44,7 +46,13 @@ package struct CallBudget: Hashable, Sendable {
     package var isAbandoned: Bool { abandonedAt < .distantFuture }
 
     /// How much longer the call may wait for the holder.
-    package func waiting(at now: Instant) -> Nanoseconds { max(waitEndsAt - (outage?.since ?? now), .zero) }
+    package func waiting(at now: Instant) -> Nanoseconds { max(waitEndsAt - (waitSuspendedAt ?? now), .zero) }
+
+    /// Since when the wait for the holder is suspended; nil outside an outage.
+    ///
+    /// A call that gets answers takes an outage to be over, and may then learn from its client that the same outage goes on.
+    /// The part that the call has seen already must not prolong its wait again.
+    private var waitSuspendedAt: Instant? { outage.map { max($0.since, lastOutageEnd) } }
 
     /// Postpones the call's deadline to `instant`, unless it is later already.
     package mutating func giveUp(notBefore instant: Instant) {
@@ -79,7 +87,9 @@ package struct CallBudget: Hashable, Sendable {
     /// - Parameter minimum: the least time that is left for that wait.
     package mutating func endOutage(at now: Instant, leaving minimum: Nanoseconds = .zero) {
         abandonedAt = .distantFuture
-        guard let since = outage.take()?.since else { return }
+        guard let since = waitSuspendedAt else { return }
+        outage = nil
+        lastOutageEnd = now
         timeInOutages = timeInOutages + (now - since)
         waitEndsAt = max(waitEndsAt + (now - since), now + minimum)
     }
@@ -97,7 +107,7 @@ package struct CallBudget: Hashable, Sendable {
     package func lend(waiting: Nanoseconds, at now: Instant) -> CallBudget {
         var loan = self
         loan.lenderGivesUpAt = giveUpAt
-        loan.waitEndsAt = (outage?.since ?? now) + waiting
+        loan.waitEndsAt = (waitSuspendedAt ?? now) + waiting
         // The outage may be over, so the request gets its attempt even if the limit is used up.
         loan.giveUp(notBefore: now)
         return loan
@@ -109,6 +119,7 @@ package struct CallBudget: Hashable, Sendable {
         guard loan.timeInOutages >= timeInOutages else { return }
         waitEndsAt = waitEndsAt + (loan.timeInOutages - timeInOutages)
         timeInOutages = loan.timeInOutages
+        lastOutageEnd = loan.lastOutageEnd
         outage = loan.outage
     }
 }
