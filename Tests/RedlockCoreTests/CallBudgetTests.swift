@@ -96,5 +96,19 @@ struct CallBudgetTests {
         budget.takeBack(loan)
         #expect(budget.timeInOutages == .seconds(5))
         #expect(budget.giveUpAt == .ms(9_000))
+        budget.beginOutage(since: .ms(0))
+        budget.endOutage(at: .ms(6_000))
+        #expect(budget.timeInOutages == .seconds(6))
+    }
+
+    @Test("An outage that is first reported to have ended at its start still counts once")
+    func outageEndsInThePast() {
+        var budget = CallBudget(giveUpAt: .ms(4_000), waitingForNodes: .seconds(8))
+        for end in [3_000, 0, 5_000] as [Int64] {
+            budget.beginOutage(since: .ms(0))
+            budget.endOutage(at: .ms(end))
+        }
+        #expect(budget.timeInOutages == .seconds(5))
+        #expect(budget.giveUpAt == .ms(9_000))
     }
 }

@@ -27,7 +27,8 @@ package struct CallBudget: Hashable, Sendable {
     private var abandonedAt = Instant.distantFuture
     /// The total length of the outages that are over.
     package private(set) var timeInOutages = Nanoseconds.zero
-    /// When the latest outage ended.
+    /// The instant up to which `timeInOutages` counts. An outage can be reported to end before it, and then both move
+    /// back by the same amount, so that their next update is still right.
     private var lastOutageEnd = Instant.distantPast
     /// How long each outage may last; nil if outages use up the wait for the holder.
     package private(set) var waitingForNodes: Nanoseconds?

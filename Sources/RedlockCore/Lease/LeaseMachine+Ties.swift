@@ -2,7 +2,7 @@
 ///
 /// If several clients ask at the same moment, each may get some nodes and none a quorum. If all of them then reported
 /// `contended`, a job that must run once would run nowhere. So before a call gives up, it reads the key on every node.
-/// It reports `contended` only if one value is on a quorum, and otherwise retries after a random backoff.
+/// It reports `contended` if one value is on a quorum, and otherwise retries after a random backoff, until its deadline.
 ///
 /// For example, A, B and C each get one of three nodes, and roll back. Each finds no value on two nodes and backs off.
 /// A's backoff is the shortest, so A gets the lock. B and C are refused again, find A's value on a quorum, and give up.
@@ -59,7 +59,7 @@ extension LeaseMachine {
     var isBreakingTie: Bool { !parameters.waits && lastFailure == .contended }
 
     /// Leaves the call at least half an attempt timeout to break a tie, even if a silent node has used up the time of
-    /// its attempt.
+    /// its attempt. Only the first tie gets that time, so that a series of them cannot prolong the call without end.
     mutating func leaveTimeToBreakTie(at now: Instant) {
         guard !hasTimeToBreakTie else { return }
         hasTimeToBreakTie = true
