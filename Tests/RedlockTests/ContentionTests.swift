@@ -125,12 +125,22 @@ import Testing
 
     /// Each batch ends with one clock check, and at most one role check.
     @Test(arguments: [
-        (nodes: 1, fencing: true, batches: 4), (nodes: 1, fencing: false, batches: 1), (nodes: 3, fencing: true, batches: 1),
-        (nodes: 3, fencing: false, batches: 1),
+        (nodes: 1, fencing: true, failsOver: false, batches: 4),
+        (nodes: 1, fencing: false, failsOver: false, batches: 1),
+        (nodes: 1, fencing: true, failsOver: true, batches: 1),
+        (nodes: 3, fencing: true, failsOver: false, batches: 1),
+        (nodes: 3, fencing: false, failsOver: false, batches: 1),
     ])
-    func `a burst is written in small batches only to a single node with fencing`(nodes: Int, fencing: Bool, batches: Int) async throws {
+    func `a burst is written in small batches only to a single plain node with fencing`(
+        nodes: Int, fencing: Bool, failsOver: Bool, batches: Int
+    ) async throws {
         try await TestFleet.inVirtualTime(nodes: nodes) { fleet in
-            let redlock = try await fleet.connectedClient { $0.fencing = fencing }
+            let redlock = try await fleet.connectedClient { configuration in
+                configuration.fencing = fencing
+                configuration.failover = failsOver ? .seconds(2) : nil
+            }
+            // Outlasts the pause of the node's first term.
+            if failsOver { await fleet.advance(by: .seconds(90)) }
             let before = await fleet.commands()
             await fleet.pause(redlock)
             let calls = (0..<56).map { index in TimedCall(in: fleet) { try await redlock.acquire("r\(index)") } }

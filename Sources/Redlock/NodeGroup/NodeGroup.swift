@@ -17,6 +17,12 @@ struct NodeGroup {
     let configuration: ValidatedConfiguration
     /// The voter that each node is; empty unless a Cluster is the whole quorum.
     private let voters: [ClusterVoter]
+    /// Whether batches are kept small, so that the server works on one while the client prepares the next. With one large
+    /// batch, the two would take turns.
+    ///
+    /// `redlock-bench` shows a gain only for a single plain server with fencing. Without fencing, the server has little to
+    /// do. With several servers, or one that fails over, the additional writes cost CPU time and bring no throughput.
+    private let prefersSmallBatches: Bool
 
     /// The commands since the last write. They go out together, with one write to each node.
     var batch: CommandBatch
@@ -51,6 +57,7 @@ struct NodeGroup {
         let settings = configuration.settings
         voters = configuration.endpoints.compactMap(\.voter)
         let failsOver = configuration.endpoints.contains { $0.failover != nil }
+        prefersSmallBatches = nodes.count == 1 && settings.fencing && !failsOver
         batch = CommandBatch(
             allocator: ByteBufferAllocator(), holder: settings.holderName?.text, usesScripts: settings.usesScripts,
             ttlMargin: failsOver ? FailoverTiming.greatestLead : .zero, hasVoters: !voters.isEmpty)
@@ -125,12 +132,9 @@ struct NodeGroup {
 
     /// The most requests and releases after which a batch is written and `availability` is computed again.
     ///
-    /// A single server gets small batches, so that it works on one while the client prepares the next. With one large batch,
-    /// the two would take turns. A server with a long backlog has work anyway, so its batches grow with that, which saves
-    /// writes. `redlock-bench` shows no gain from small batches for several servers, where each costs several writes, or
-    /// without fencing, where the server has little to do.
+    /// A server with a long backlog has work anyway, so small batches grow with that, which saves writes.
     private var largestBatch: Int {
-        guard nodes.count == 1, configuration.settings.fencing else { return Self.batchLimits.upperBound }
+        guard prefersSmallBatches else { return Self.batchLimits.upperBound }
         return min(max(nodes[0].backlog / 4, Self.batchLimits.lowerBound), Self.batchLimits.upperBound)
     }
 
