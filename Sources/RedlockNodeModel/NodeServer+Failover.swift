@@ -32,11 +32,12 @@ extension NodeServer {
             let isAdmitted = admit(term: words.text(4), onlyIfFirst: words.count > 5, in: key)
             return Array(":\(isAdmitted ? 1 : 0)\r\n".utf8)
         }
-        if source == Self.successionSource { endSuccession(words, at: now) } else { recordTerm(words, at: now) }
+        if source == Self.recordSource { return Self.bulk(Array(Self.text(of: recordTerm(words, at: now)).utf8)) }
+        endSuccession(words, at: now)
         return marker(named: key).map { Self.bulk(Array(Self.text(of: $0).utf8)) } ?? RESPValue.null.encoded
     }
 
-    private mutating func recordTerm(_ words: Words, at now: Instant) {
+    private mutating func recordTerm(_ words: Words, at now: Instant) -> TermMarker {
         let key = words.text(3)
         let term = Term(runID: words.text(4), replicationID: words.text(5), epoch: UInt64(clamping: words.number(6)))
         var evidence = TermMarker.Evidence()
@@ -46,9 +47,18 @@ extension NodeServer {
         evidence.knowsEarlierMarker = words.text(10) == TermMarker.Origin.reset.word
         evidence.epochWindow = Self.microsecond * words.number(11)
         evidence.pause = Self.microsecond * words.number(12)
-        let marker = marker(recording: term, evidence, after: marker(named: key), now: Self.microsecond * (now.nanoseconds / 1_000))
+        let time = Self.microsecond * (now.nanoseconds / 1_000)
+        let old = marker(named: key)
+        var marker = marker(recording: term, evidence, after: old, now: time)
+        let deferral = Self.microsecond * words.number(13)
+        if deferral > .zero, let old, old.term != term {
+            guard max(time - old.lookedUp, old.lookedUp - time) >= deferral else { return marker }
+            let origin = old.term.runID == term.runID ? marker.origin : .successor(.tooLate)
+            marker = TermMarker(term: term, since: marker.since, lookedUp: marker.lookedUp, origin: origin)
+        }
         admitsFirstTerm = false
         store(marker, named: key)
+        return marker
     }
 
     /// Models `TermMarker.successionSource`.

@@ -19,12 +19,16 @@ extension NodeServer {
         let primaryID: String?
         /// Where the server's history has branched from an earlier one; nil after a full synchronization.
         let branch: Position?
+        /// The bytes that the process has read from primaries. Only snapshots count, because no stream is modelled.
+        let bytesRead: Int64
     }
 
     static let readOnlyError = error("READONLY You can't write against a read only replica.")
     private static let noID = String(repeating: "0", count: 40)
+    private static let snapshotBytes: Int64 = 200
 
     private var currentRoleChange: RoleChange? { roleChange?.run == node.run ? roleChange : nil }
+    private var bytesRead: Int64 { currentRoleChange?.bytesRead ?? 0 }
 
     /// The ID of the server's data set. It changes with every restart and every promotion, and a replica copies its primary's.
     package var replicationID: String {
@@ -49,19 +53,25 @@ extension NodeServer {
         isReplica = false
         isWritableAsReplica = false
         admitsFirstTerm = false
-        roleChange = RoleChange(run: node.run, primaryID: nil, branch: branch ?? Position(id: Self.noID, offset: 0))
+        roleChange = RoleChange(
+            run: node.run, primaryID: nil, branch: branch ?? Position(id: Self.noID, offset: 0), bytesRead: bytesRead + Self.snapshotBytes)
         changeReplicationID()
     }
 
     /// Makes the server a replica that has synchronized with `primary`. That is partial only if the primary has branched from
     /// exactly this server's position.
     ///
-    /// - Parameter claimsPartialSync: whether INFO is to show a partial synchronization even if it was a full one.
-    package mutating func follow(_ primary: NodeServer, claimsPartialSync: Bool = false) {
+    /// - Parameters:
+    ///   - isRewound: whether the server has loaded the snapshot of a full synchronization before `primary` was promoted. That
+    ///     has taken it back to the branch, so its IDs and offsets are those of a partial synchronization.
+    ///   - hidesSnapshot: whether INFO leaves out the bytes of a snapshot, for a mutant.
+    package mutating func follow(_ primary: NodeServer, isRewound: Bool = false, hidesSnapshot: Bool = false) {
         let branch = primary.currentRoleChange?.branch
+        let isPartial = branch == position
         isReplica = true
         roleChange = RoleChange(
-            run: node.run, primaryID: primary.replicationID, branch: branch == position || claimsPartialSync ? branch : nil)
+            run: node.run, primaryID: primary.replicationID, branch: isPartial || isRewound ? branch : nil,
+            bytesRead: bytesRead + (isPartial || hidesSnapshot ? 0 : Self.snapshotBytes))
     }
 
     /// Gives the data set a new ID, as Redis does when its first replica attaches or its backlog expires.
@@ -73,10 +83,16 @@ extension NodeServer {
         return !isReplica || isWritableAsReplica
     }
 
+    /// The fields about replication in `INFO stats`.
+    var replicationStatistics: String { "total_net_repl_input_bytes:\(bytesRead)\r\ntotal_net_repl_output_bytes:\(offset)\r\n" }
+
     /// The reply to `INFO replication`.
     var replicationInfo: String {
         let branch = currentRoleChange?.branch
-        let role = isReplica ? "role:slave\r\nslave_read_only:\(isWritableAsReplica ? 0 : 1)" : "role:master"
+        let role =
+            isReplica
+            ? "role:slave\r\nslave_read_only:\(isWritableAsReplica ? 0 : 1)\r\nslave_read_repl_offset:\(branch?.offset ?? offset)"
+            : "role:master"
         return "\(role)\r\nmaster_replid:\(replicationID)\r\nmaster_replid2:\(branch?.id ?? Self.noID)\r\n"
             + "second_repl_offset:\(branch.map { $0.offset + 1 } ?? -1)\r\nconnected_slaves:0\r\n"
     }

@@ -103,7 +103,7 @@ package struct NodeServer {
         """
         redis_version:7.0.15\r\nredis_mode:\(cluster == nil ? "standalone" : "cluster")\r\nrun_id:\(runID)\r
         server_time_usec:\(now.nanoseconds / 1_000)\r\nuptime_in_seconds:\(node.uptime(at: now) + overstatedUptime)\r
-        \(replicationInfo)maxmemory_policy:noeviction\r\naof_enabled:0\r\n
+        \(replicationStatistics)\(replicationInfo)maxmemory_policy:noeviction\r\naof_enabled:0\r\n
         """
     }
 

@@ -48,12 +48,25 @@ import Testing
         for replica in group.servers.dropFirst() { try await replica.waitUntilSynced(with: group[0]) }
     }
 
-    @Test func `behind one address, a lossless failover keeps locks, and new ones are granted at once`() async throws {
+    /// Writes several times as much as a backlog holds, and waits until the server's has lost its start.
+    private func overflowBacklog(of server: RedisServer, through primary: RedisServer) async throws {
+        let start = try #require(try await server.replicationInfo()["master_repl_offset"].flatMap { Int($0) })
+        try await eventually("the backlog is trimmed") {
+            _ = try await primary.cli("EVAL", "return redis.call('SET', KEYS[1], string.rep('x', 1000000))", "1", "filler")
+            return try await server.replicationInfo()["repl_backlog_first_byte_offset"].flatMap { Int($0) } ?? 0 > start + 1
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `behind one address, a lossless failover keeps locks, and new ones are granted at once`(isBusy: Bool) async throws {
         try await withHolder { group, link, theirs, lease in
+            if isBusy { try await overflowBacklog(of: group[0], through: group[0]) }
             try await catchUp(group)
             try await group[1].promoteToPrimary()
             try await group[0].replicate(group[1])
             _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            try await group[0].waitUntilSynced(with: group[1])
+            if isBusy { try await overflowBacklog(of: group[0], through: group[1]) }
             await link.forwardNewConnections(to: group[1].port)
             try await waitFor(.heir, on: group[1])
             try await theirs.withLock("free") {}
@@ -77,6 +90,41 @@ import Testing
             try await waitFor(.candidate(obstacle), on: group[1])
             try await outage(of: theirs, says: "failed over")
             #expect(theirs.outage?.retryAfter ?? .zero > Self.maxTTL / 2)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a primary that was demoted first, and so rewound to its lagging replica, has no heir`(resetsStatistics: Bool) async throws {
+        try await withHolder { group, link, theirs, _ in
+            await group[2].kill()
+            let stream = try await FaultProxy(clients: 1, nodePorts: [group[0].port])
+            _ = try await group[1].cli("REPLICAOF", "127.0.0.1", "\(stream.links[0][0].port)")
+            _ = try await group[0].cli("SET", "replicated", "1")
+            try await eventually("the replica has all data") { try await group[1].cli("EXISTS", "replicated") == "1" }
+            await stream.links[0][0].begin(1, .partitioned)
+            let lease = try await theirs.acquire("lost", ttl: Self.maxTTL)
+            try await group[0].replicate(group[1])
+            try await group[0].waitUntilSynced(with: group[1])
+            if resetsStatistics { _ = try await group[0].cli("CONFIG", "RESETSTAT") }
+            try await group[1].promoteToPrimary()
+            await stream.stop()
+            #expect(try await group[1].cli("EXISTS", "lost") == "0" && lease.isValid)
+            await link.forwardNewConnections(to: group[1].port)
+            try await waitFor(.candidate(.possibleSnapshot), on: group[1])
+            try await outage(of: theirs, says: "failed over")
+        }
+    }
+
+    @Test func `a replica that has restarted from its snapshot as a primary is no heir`() async throws {
+        try await withHolder { group, link, _, _ in
+            try await catchUp(group)
+            _ = try await group[1].cli("SAVE")
+            try await group[1].restart()
+            #expect(try await group[1].replicationInfo()["master_replid2"] == group[0].replicationInfo()["master_replid"])
+            try await group[0].replicate(group[1])
+            _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            await link.forwardNewConnections(to: group[1].port)
+            try await waitFor(.candidate(.otherHistory), on: group[1])
         }
     }
 

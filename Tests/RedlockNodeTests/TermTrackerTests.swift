@@ -31,7 +31,23 @@ import Testing
         var tracker = tracker()
         #expect(tracker.record(reading(now: 75)) == false)
         #expect(tracker.window.votesFrom == at(87))
-        #expect(tracker.window.extensionsFrom == .distantPast)
+        #expect(tracker.window.extensionsFrom < at(29))
+    }
+
+    @Test func `extensions wait for a lookup that has begun after the overlap`() {
+        var tracker = tracker()
+        _ = tracker.record(reading(now: 26))
+        tracker.recordLookup(of: term, startedAt: at(25))
+        // A reading after the overlap does not make the earlier lookup a later one.
+        _ = tracker.record(reading(now: 28))
+        #expect(tracker.confirmedWindow.extensionsFrom == .distantFuture)
+        tracker.recordLookup(of: term, startedAt: at(26))
+        #expect(tracker.confirmedWindow.extensionsFrom == at(26))
+    }
+
+    @Test func `a connection long after the overlap needs no second lookup`() {
+        let tracker = TermTracker(timing, reading: reading(now: 39), lookupStartedAt: at(38))
+        #expect(tracker.confirmedWindow.extensionsFrom == at(27))
     }
 
     @Test func `the lookup of another client counts from its start, on a slow clock`() {

@@ -30,6 +30,9 @@ package struct NodeClientOptions: Sendable {
     package var keyPrefix = ""
     /// Whether this is the only node of its configuration, so that its extensions may count during a quarantine (F5).
     package var isOnlyNode = false
+    /// Whether the client is an *observer*, such as `redlock watch`. It takes no locks, so its settings may differ from those
+    /// of the clients that do. It therefore stores no conclusion that would let them count a node's votes sooner.
+    package var isObserver = false
 
     package init() {}
 }

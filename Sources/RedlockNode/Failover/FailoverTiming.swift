@@ -61,6 +61,14 @@ package struct FailoverTiming: Sendable {
     /// clock of a third server (F6). Not positive if no heir can be proved.
     package var longestGapBeforeHeir: Nanoseconds { leastClientTime(forServerTime: longestLock) - longestDelay }
 
+    /// How soon after the last lookup of a term a later one must be found, on the client's clock, so that no term in between
+    /// can have extended a lease: W - D (F5c, F6).
+    var longestGapWithoutExtension: Nanoseconds { lookupValidity - drift.drift(over: lookupValidity) - longestDelay }
+
+    /// For how long after a term's last lookup an observer leaves it to the clients to record the next term. The constant
+    /// covers a planned failover even if the observer's `maxTTL` is far too small.
+    var observerDeferral: Nanoseconds { max(longestLock, Self.longestLookupValidity * 2) }
+
     /// How long an heir's lead counts against later heirs: longer than any lease that it has inherited.
     var leadLifetime: Nanoseconds { longestLock * 2 + Self.greatestLead }
 

@@ -10,17 +10,16 @@ import RedlockCore
 final class TermKeeper {
     /// After this long, a pause is expected to run its course. Most heirs are proved in a tenth of that.
     private static let timeToProveHeir = Nanoseconds.seconds(2)
+    /// How early a timer may fire by the clock of leases, which is not the event loop's.
+    private static let timerTolerance = Nanoseconds.milliseconds(1)
 
     let follower: PrimaryFollower
     private weak var voter: NodeClient?
     private let link: NodeLink
     /// The term of the connected primary. While there is no connection, that of the last one.
     private var tracker: TermTracker?
-    /// Where the server of `tracker` was found.
-    private var location: PrimaryLocation?
-    /// A second connection to that server; nil on a node with witnesses, which tell the address of each server.
-    private var standingConnection: StandingConnection?
-    private var succession: Succession?
+    /// Proves the heirs of this node; nil for an observer.
+    private let heirs: HeirWatch?
     private var rivals = RivalWatch()
     /// Whether the current connection owes the reply to a poll of the marker.
     private var isReadingMarker = false
@@ -38,6 +37,7 @@ final class TermKeeper {
         self.follower = follower
         self.voter = voter
         link = voter.link
+        heirs = voter.options.isObserver ? nil : HeirWatch(follower)
     }
 
     private var timing: FailoverTiming { follower.timing }
@@ -47,8 +47,7 @@ final class TermKeeper {
     /// Ends all lookups and connections of the keeper, because the voter is closed.
     func close() {
         follower.cancel()
-        succession.take()?.cancel()
-        standingConnection.take()?.close()
+        heirs?.close()
     }
 
     // MARK: Status
@@ -138,37 +137,20 @@ final class TermKeeper {
         let previous = tracker
         follower.stopLookingAgain()
         isReadingMarker = false
-        let isOtherServer = previous.map { $0.marker.term.runID != next.marker.term.runID } ?? false
-        if isOtherServer { prepareSuccession(to: next, over: session.connection) }
+        let connection = session.connection
+        if let previous, previous.marker.term.runID != next.marker.term.runID {
+            heirs?.beginSuccession(from: previous, to: next.marker.term, over: connection, keeper: self)
+        }
         tracker = next
-        location = session.connection.location
+        if let server = connection.server, let location = connection.location { heirs?.recordPrimary(server, at: location) }
         session.follow(next, isNewPause: false)
         publishWindow(after: previous?.marker, in: session)
         schedulePoll(in: session)
-        keepStandingConnection()
-        guard isOtherServer else { return }
-        // The voter must be up before the marker is amended over its connection.
-        let bound = NIOLoopBound(succession, eventLoop: link.eventLoop)
-        link.eventLoop.execute { bound.value?.begin() }
+        scheduleLookupAfterOverlap(in: session)
+        heirs?.keepStandingConnection()
     }
 
     // MARK: Heirs
-
-    /// Hands what is known of the former primary to a `Succession`, before `next` replaces it.
-    private func prepareSuccession(to next: TermTracker, over connection: NodeConnection) {
-        succession.take()?.cancel()
-        guard let tracker, let location, let server = connection.server, let newLocation = connection.location else { return }
-        let rule = HeirRule(former: tracker, heir: server.history, at: now, timing: timing)
-        let former = FormerPrimary(at: location, over: standingConnection.take(), succeededBy: newLocation, rule: rule, follower: follower)
-        succession = Succession(to: next.marker.term, from: former, rule: rule, keeper: self)
-    }
-
-    /// Opens or pings the `StandingConnection`.
-    private func keepStandingConnection() {
-        guard !link.endpoint.hasWitnesses, timing.longestGapBeforeHeir > .zero, let runID = tracker?.marker.term.runID else { return }
-        if standingConnection?.isClosed != false { standingConnection = StandingConnection(to: runID, link.access) }
-        standingConnection?.keepAlive(every: timing.lookupValidity, at: now)
-    }
 
     /// Sends a command that returns the marker, and applies that marker.
     ///
@@ -213,7 +195,7 @@ final class TermKeeper {
             guard keeper.link.isCurrent(session.connection) else { return }
             keeper.pollMarker(in: session)
             keeper.voter?.keepSubscriberOnPrimary()
-            keeper.keepStandingConnection()
+            keeper.heirs?.keepStandingConnection()
             keeper.schedulePoll(in: session)
         }
     }
@@ -231,6 +213,7 @@ final class TermKeeper {
             self.isReadingMarker = false
             if case .success(let reading) = result, self.tracker?.describesServer(reading.marker) == true {
                 self.record(reading, in: session)
+                self.scheduleLookupAfterOverlap(in: session)
                 guard self.tracker?.needsLookup(at: self.now) == true else { return }
             }
             self.repeatLookup(for: session)
@@ -270,7 +253,7 @@ final class TermKeeper {
     private func publishWindow(after previous: TermMarker?, in session: VotingSession) {
         guard let voter, let tracker, let status = status(in: session) else { return }
         if now >= tracker.window.votesFrom { rivals.pauseIsOver() }
-        voter.recordWindow(tracker.window, isFirstTerm: status.isFirstTerm)
+        voter.recordWindow(tracker.confirmedWindow, isFirstTerm: status.isFirstTerm)
         guard let previous else { return }
         let marker = tracker.marker
         let isOtherServer = previous.term.runID != marker.term.runID
@@ -285,6 +268,18 @@ final class TermKeeper {
     }
 
     // MARK: Repeating the lookup
+
+    /// Makes the lookup for which extensions wait (F5c) as early as it counts, if that is before the next poll.
+    private func scheduleLookupAfterOverlap(in session: VotingSession) {
+        guard link.access.options.isOnlyNode, let tracker, !tracker.hasOutlastedOverlap else { return }
+        let delay = max(tracker.window.extensionsFrom - now, .zero) + Self.timerTolerance
+        guard delay < timing.pollInterval else { return }
+        let bound = NIOLoopBound((keeper: self, session: session), eventLoop: link.eventLoop)
+        link.eventLoop.scheduleTask(in: .nanoseconds(delay.count)) {
+            let (keeper, session) = bound.value
+            if keeper.link.isCurrent(session.connection) { keeper.repeatLookup(for: session) }
+        }
+    }
 
     /// Checks again which server is the primary, unless such a lookup is already under way.
     private func repeatLookup(for session: VotingSession) {
@@ -323,19 +318,19 @@ final class TermKeeper {
             return
         }
         connection.serverWasFound(at: location)
-        self.location = location
         // This needs no marker, which is unreadable while its hash slot migrates.
         extendWindow(byLookupOf: term, startedAt: start.instant, in: session)
         if let warning = rivals.recordLookup(of: term, marked: known), let voter {
             voter.delegate?.node(voter.id, isMisconfigured: warning)
         }
         var evidence = evidence(for: term, of: server)
-        evidence.lookedUp = start.sharedTime(after: serverTime)
+        if !link.access.options.isObserver { evidence.lookedUp = start.sharedTime(after: serverTime) }
         readMarker(with: TermMarker.command(recording: term, evidence, prefix: prefix), on: connection) { result in
             guard self.link.isCurrent(connection) else { return }
             switch result {
             case .success(let reading):
                 guard reading.marker.term == term else { return }
+                self.heirs?.recordPrimary(server, at: location)
                 self.record(reading, in: session)
                 self.extendWindow(byLookupOf: term, startedAt: start.instant, in: session)
             case .failure(let fault):
@@ -365,6 +360,7 @@ final class TermKeeper {
         evidence.epochWindow = link.endpoint.voter == nil ? .zero : timing.epochWindow
         evidence.pause = timing.pause
         evidence.knowsEarlierMarker = tracker?.provesEarlierUse(before: term) == true
+        if link.access.options.isObserver { evidence.deferral = timing.observerDeferral }
         return evidence
     }
 }

@@ -137,6 +137,9 @@ package struct TermMarker: Hashable, Sendable {
         package var epochWindow = Nanoseconds.zero
         /// The length of the pause that a term must have outlasted for that, and for having an heir (F6).
         package var pause = Nanoseconds.zero
+        /// For an observer, how old the last lookup of another term must be before it replaces that term's marker, and so starts
+        /// a whole pause. Until then the script only returns what it would store, because a client may yet avoid the pause.
+        package var deferral: Nanoseconds?
 
         package init() {}
     }
@@ -147,7 +150,8 @@ package struct TermMarker: Hashable, Sendable {
         let origin = evidence.knowsEarlierMarker ? Origin.reset : .first
         let epochTimes = [evidence.epochWindow, evidence.pause].map(microseconds)
         let command = ["EVAL", recordSource, "1", key(prefix: prefix), term.runID, term.replicationID, "\(term.epoch)"]
-        return command + times + [origin.word] + epochTimes
+        let deferral = evidence.deferral.map { [microseconds($0)] } ?? []
+        return command + times + [origin.word] + epochTimes + deferral
     }
 
     static func microseconds(_ time: Nanoseconds) -> String { "\(time.count / microsecond.count)" }
@@ -169,6 +173,7 @@ package struct TermMarker: Hashable, Sendable {
         local earliestSince = tonumber(ARGV[6] or '0')
         local knownOrigin = ARGV[7] or 'first'
         local epochWindow, pause = tonumber(ARGV[8] or '0'), tonumber(ARGV[9] or '0')
+        local deferral = tonumber(ARGV[10] or '') -- only for an observer
         local time = redis.call('TIME')
         local now = time[1] * 1000000 + time[2]
         local old = redis.call('GET', KEYS[1])
@@ -193,7 +198,13 @@ package struct TermMarker: Hashable, Sendable {
             isWriteOptional = oldReplicationID == replicationID
           end
         end
+        local isDeferred = false
+        if deferral and oldRunID and (oldRunID ~= runID or oldReplicationID ~= replicationID or oldEpoch ~= epoch) then
+          isDeferred = math.abs(now - oldLookedUp) < deferral
+          if not isDeferred and oldRunID ~= runID then origin = 'successorTooLate' end
+        end
         local marker = string.format('%s %s %s %.0f %.0f %s', runID, replicationID, epoch, since, lookedUp, origin)
+        if isDeferred then return marker end
         local reply = redis.pcall('SET', KEYS[1], marker)
         if not reply.err or isWriteOptional then return marker end
         -- A server whose memory is full accepts the SET after a DEL. Holders need the marker to extend their leases.

@@ -85,6 +85,17 @@ struct TermTracker {
     /// of the server's clock, the marker says so too early.
     var hasOutlastedPause: Bool { marker.hasOutlasted(pause: timing.pause) && lastLookupAt >= window.votesFrom }
 
+    /// Whether a lookup has found this term X after its pause began. Only then do extensions count, so that a term which was
+    /// replaced sooner has given no vote, and an heir may skip it (F5c).
+    var hasOutlastedOverlap: Bool { lastLookupAt >= window.extensionsFrom }
+
+    /// The `window`, without the extensions that still lack their lookup.
+    var confirmedWindow: VotingWindow {
+        var confirmed = window
+        if !hasOutlastedOverlap { confirmed.extensionsFrom = .distantFuture }
+        return confirmed
+    }
+
     /// Whether a marker, which another client may have written, has the run id and the replication id of the connected
     /// server.
     func describesServer(_ other: TermMarker) -> Bool {
@@ -184,10 +195,11 @@ struct TermTracker {
         let age = reading.serverTime - reading.marker.since
         let elapsed = trustingClock ? age : min(age, .zero)
         func end(of span: Nanoseconds) -> Instant {
-            let remaining = span - elapsed
-            guard reading.marker.since > .zero, remaining > .zero else { return .distantPast }
-            return reading.answeredAt + timing.clientTime(forServerTime: remaining)
+            guard reading.marker.since > .zero else { return .distantPast }
+            guard elapsed < span else { return reading.answeredAt - max(timing.leastClientTime(forServerTime: elapsed - span), .zero) }
+            return reading.answeredAt + timing.clientTime(forServerTime: span - elapsed)
         }
-        return VotingWindow(votesFrom: end(of: timing.pause), extensionsFrom: end(of: timing.overlap), countsUntil: .distantPast)
+        let votesFrom = elapsed < timing.pause ? end(of: timing.pause) : .distantPast
+        return VotingWindow(votesFrom: votesFrom, extensionsFrom: end(of: timing.overlap), countsUntil: .distantPast)
     }
 }

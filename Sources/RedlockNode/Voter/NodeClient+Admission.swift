@@ -78,7 +78,9 @@ extension NodeClient {
     package func publishAdmissionMark() {
         let now = environment.now()
         guard isUp, termKeeper == nil, let identity else { return }
-        guard let (mark, lifetime) = quarantine.markToPublish(at: now) else {
+        // An observer's quarantine may be shorter than that of the client whose `young` marker it would replace.
+        if options.isObserver, identity.mark == .young { return }
+        guard !options.isObserver, let (mark, lifetime) = quarantine.markToPublish(at: now) else {
             if let sighting = quarantine.takeSightingToPublish(at: now) { link.send(sighting.command(for: identity)) }
             return
         }

@@ -16,9 +16,9 @@ extension Mutant {
     /// The command that this mutant executes in place of one that declares an heir.
     func alter(endingSuccession arguments: [[UInt8]]) -> [[UInt8]] {
         let greatestLeadIndex = 8
-        guard arguments.count > greatestLeadIndex, self == .heirNeverProved || self == .heirsLeadIgnored else { return arguments }
+        guard arguments.count > greatestLeadIndex, self == .heirNeverProved else { return arguments }
         var arguments = arguments
-        arguments[greatestLeadIndex] = Array((self == .heirNeverProved ? "-1" : "1000000000000").utf8)
+        arguments[greatestLeadIndex] = Array("-1".utf8)
         return arguments
     }
 
@@ -35,9 +35,13 @@ extension Mutant {
         return TermMarker(term: marker.term, since: since, lookedUp: marker.lookedUp, origin: .reset)
     }
 
-    /// The reply with which this mutant answers a reading or an amendment of the term marker; nil for the right reply, and for other commands.
+    /// The reply with which this mutant answers a command about terms or heirs; nil for the right reply, and for other commands.
     func replyAboutTerm(to arguments: [[UInt8]], on server: inout NodeServer, at now: Instant) -> [UInt8]? {
         if NodeServer.endsSuccession(arguments) { return server.reply(to: alter(endingSuccession: arguments), at: now) }
+        // Both bounds of an heir's lead are measured against the former primary's time.
+        if self == .heirsLeadIgnored, server.isReplica, arguments == [Array("TIME".utf8)] {
+            return server.reply(to: arguments, at: now + .seconds(60))
+        }
         guard self == .lookupNeverExpires, arguments.first == Array("GET".utf8), let marker = server.termMarker() else { return nil }
         // Every client believes that another one has just made a lookup.
         let lookedUp = now - Instant(nanoseconds: 0)

@@ -110,6 +110,21 @@ extension Mutant {
             failsOverWhileHeld(&options, &random)
             options.deployment.trouble = .lookalikes
             options.usesFamily = random.chance(1, in: 2)
+        case .snapshotHidden:
+            failsOverWhileHeld(&options, &random)
+            options.deployment.trouble = .lookalikes
+            options.deployment.twist = .demotedFirst
+            options.hasNoWaitQueue = true
+        case .skippedEpochHidden:
+            // The holder extends its lease in the term in between, and relies on that when its older key expires on the heir.
+            failsOverWhileHeld(&options, &random)
+            options.useWitnesses(random.pick([.sentinel, .cluster]), drawing: &random)
+            options.deployment.trouble = .lookalikes
+            options.deployment.twist = .shortDetour
+            options.failoverDelay = 0
+            options.hasNoWaitQueue = true
+            options.cancels = 0
+            options.extendsItself = 14
         case .importHidden:
             failsOverWhileHeld(&options, &random)
             options.useWitnesses(.cluster, drawing: &random)
@@ -118,9 +133,8 @@ extension Mutant {
             // The key of a holder that does not extend expires early, and a client that saw no clock step takes the lock.
             failsOverWhileHeld(&options, &random)
             options.deployment.trouble = .lookalikes
-            options.nodeSpread = 3_000_000_000
-            options.faults = [.kill]
-            options.faultCount = 40
+            options.deployment.twist = .clockAhead
+            options.hasNoWaitQueue = true
             options.extendsItself = 0
             options.extendsByHand = 0
         case .jobRecordDeleted, .jobWarningsDropped, .cooldownDeleted:

@@ -19,7 +19,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case keptLockDeleted, removalForgotten
     case lookupNeverExpires, pauseOfFormerTerm, pauseWithoutQuarantine, failbackUnnoticed, extensionsCountTooEarly, nameOutlastsDelay
     case ageOfDNSQueryIgnored, oldMarkerBelieved, leaderTakenAtItsWord, ownAddressBelieved, preferredEndpointIgnored
-    case fullSyncHidden, heirsLeadIgnored, importHidden, heirNeverProved, everyEpochPauses
+    case fullSyncHidden, snapshotHidden, skippedEpochHidden, heirsLeadIgnored, importHidden, heirNeverProved, everyEpochPauses
     case jobRecordDeleted, jobWarningsDropped, cooldownDeleted
 
     /// The rule that the mutant breaks, and how.
@@ -83,7 +83,9 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .ownAddressBelieved: ("lookups: a Cluster node that has moved is sought at the address in its own line", 100)
         case .preferredEndpointIgnored: ("lookups: a Cluster that prefers host names is sought at its IP addresses", 40)
         case .fullSyncHidden: ("F6: a former primary that had more writes than the new one passes for its replica", 100)
-        case .heirsLeadIgnored: ("F6: an heir's clock may be ahead by any amount", 400)
+        case .heirsLeadIgnored: ("F6: an heir's clock may be ahead by any amount", 20)
+        case .snapshotHidden: ("F6: a former primary that a snapshot has rewound proves an heir", 20)
+        case .skippedEpochHidden: ("F6: an heir is proved although a term in between has extended a lease", 20)
         case .importHidden: ("F6: an heir is proved while keys of its slot are on another primary", 200)
         case .heirNeverProved: ("F6: every new primary pauses, also after a failover that lost nothing", 10)
         case .everyEpochPauses: ("F4c: a voter pauses when only its epoch changes", 20)

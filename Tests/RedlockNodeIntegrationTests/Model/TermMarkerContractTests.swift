@@ -78,6 +78,32 @@ struct TermMarkerContractTests {
         }
     }
 
+    @Test("An observer leaves a new term to the clients, and later only starts its pause", .timeLimit(.minutes(2)))
+    func observer() async throws {
+        try await withRedisServer { server in
+            var model = NodeServer(SimulatedNode(startedAt: Instant(nanoseconds: 0)), number: 0)
+            func markers(after command: [String]) async throws -> [TermMarker?] {
+                _ = try await server.command(command)
+                _ = model.reply(to: command.map { Array($0.utf8) }, at: Instant(nanoseconds: (Self.recentLookup + 9) * 1_000))
+                return [TermMarker(try await server.cli("GET", Self.key)), model.termMarker()]
+            }
+            let changes: [(Term, TermMarker.Origin)] = [
+                (Term(runID: "b", replicationID: "y", epoch: 0), .successor(.tooLate)),
+                (Term(runID: "a", replicationID: "y", epoch: 0), .reset), (Term(runID: "a", replicationID: "x", epoch: 1), .reset),
+            ]
+            for (term, origin) in changes {
+                let before = try await markers(after: ["SET", Self.key, "a x 0 0 \(Self.recentLookup) first"])
+                var evidence = TermMarker.Evidence()
+                evidence.deferral = Nanoseconds(Self.recentLookup * 1_000)
+                #expect(try await markers(after: TermMarker.command(recording: term, evidence, prefix: "")) == before)
+                evidence.deferral = Nanoseconds(1_000)
+                for marker in try await markers(after: TermMarker.command(recording: term, evidence, prefix: "")) {
+                    #expect(marker?.term == term && marker?.origin == origin && marker?.since != .zero)
+                }
+            }
+        }
+    }
+
     /// A time in 2023, in microseconds.
     private static let recentLookup: Int64 = 1_700_000_000_000_000
 

@@ -4,12 +4,14 @@
 package enum HeirObstacle: String, CaseIterable, Error, Sendable {
     case formerPaused = "FormerPaused"
     case tooLate = "TooLate"
+    case skippedEpoch = "SkippedEpoch"
     case hiddenReplication = "HiddenReplication"
     case otherHistory = "OtherHistory"
     case formerSilent = "FormerSilent"
     case formerRestarted = "FormerRestarted"
     case notFollowing = "NotFollowing"
     case lostWrites = "LostWrites"
+    case possibleSnapshot = "PossibleSnapshot"
     case formerWritable = "FormerWritable"
     case shardSilent = "ShardSilent"
     case migration = "Migration"
@@ -17,8 +19,12 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
     case clockAhead = "ClockAhead"
     case otherVersion = "OtherVersion"
 
-    /// Whether another try may succeed.
-    var isTemporary: Bool { [.formerSilent, .notFollowing, .shardSilent, .clockUnproved].contains(self) }
+    /// Whether another try may succeed. A server's I/O threads may count bytes before its offset shows them, which looks like
+    /// a snapshot for a moment.
+    var isTemporary: Bool { [.formerSilent, .notFollowing, .possibleSnapshot, .shardSilent, .clockUnproved].contains(self) }
+
+    /// Whether the obstacle may be one client's alone, because that client came too late or cannot ask the former primary.
+    var mayBeOwnLimit: Bool { [.tooLate, .skippedEpoch, .formerSilent].contains(self) }
 
     /// Whether no client may try again. A clock that was ahead has expired keys, also if it is corrected before the next try.
     var rulesOutHeir: Bool { self == .clockAhead }
@@ -32,12 +38,16 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
         case .formerPaused: "the former primary was still paused itself; let a pause end before the next failover"
         case .tooLate:
             "no client had confirmed the former primary recently enough; keep a client connected, and maxTTL well above failover"
-        case .hiddenReplication: "the servers hide fields of INFO replication, so no failover of theirs can be proved lossless"
+        case .skippedEpoch: "the failover took too long to rule out a third primary in between; keep a planned failover short"
+        case .hiddenReplication:
+            "the servers hide fields of INFO, or are older than Redis 7, so no failover of theirs can be proved lossless"
         case .otherHistory: "the new primary did not replicate the former one up to its promotion; promote a replica that is in sync"
         case .formerSilent: "the former primary did not answer; in a planned failover, keep it running and its connections open"
         case .formerRestarted: "the former primary has restarted; in a planned failover, restart it only after it follows the new one"
         case .notFollowing: "the former primary does not replicate the new one; make it a replica of that server"
         case .lostWrites: "the former primary had writes that the new one lacks; stop its writes before the promotion, as FAILOVER does"
+        case .possibleSnapshot:
+            "the former primary may have loaded a snapshot that lacks its last writes; promote the new primary before you demote it"
         case .formerWritable: "the former primary accepts writes as a replica; set replica-read-only yes"
         case .shardSilent: "a primary of the Cluster did not say whether it imports the locks' slot; repair it, or CLUSTER FORGET it"
         case .migration: "the locks' slot was migrating; complete a migration before a failover"

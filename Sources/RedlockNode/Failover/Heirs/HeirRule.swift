@@ -1,59 +1,36 @@
 package import RedlockCore
 
-// The problem: a new primary pauses because it may lack locks. After a planned failover it lacks none, but nobody can see
-// that on the new primary alone.
+// The problem: `Inheritance` shows that a new primary has all locks of one former primary. But the name may have led to a
+// third server in between, unseen by this client, and that server's votes would be lost.
 //
-// The idea: ask the former primary. If it has become a replica of the new one without a full synchronization, both show
-// its old replication id as `master_replid2`, and the same offset at which that history ended. The new primary then has
-// every write of the former one, which can make no more. Such a server is an *heir*, and votes at once (F6).
+// The idea: a term in between began with a pause, so it has granted nothing if the gap is shorter than that. Its extensions
+// count much sooner (F5). So the witnesses' epochs must leave no room for such a term, or else the gap no time.
 //
-// An example: A has the id `a`, and `FAILOVER` stops its writes at offset 900. B is promoted with the id `b`, and A follows
-// it. Both report `master_replid:b`, `master_replid2:a` and `second_repl_offset:901`. Had A written up to 950, it would
-// have needed a full synchronization, which erases its `master_replid2`.
-//
-// A server can follow only one successor in this way, so no term has two heirs.
-
-/// Where a server's data come from, by its `INFO`. A field is nil if the server hides it.
-package struct ReplicationHistory: Hashable, Sendable {
-    /// The id of the history that the server writes or, as a replica, copies.
-    package var id: String?
-    /// The id of the history from which that one has branched, and the offset of the branch; -1 if there is none.
-    package var previousID: String?
-    package var branchOffset: Int64?
-
-    package init(id: String? = nil, previousID: String? = nil, branchOffset: Int64? = nil) {
-        self.id = id
-        self.previousID = previousID
-        self.branchOffset = branchOffset
-    }
-
-    package init(_ info: ServerInfo) {
-        self.init(
-            id: info["master_replid"], previousID: info["master_replid2"], branchOffset: info["second_repl_offset"].flatMap(Int64.init))
-    }
-
-    var isComplete: Bool { id != nil && previousID != nil && branchOffset != nil }
-}
+// An example with Sentinel: A is cut off together with its replica B. C is promoted in epoch 1, and a holder extends its lease
+// there. The partition moves, B is promoted in epoch 2, and A follows it. B has all of A's data, but lacks that extension.
 
 /// The conditions of rule F6 for one failover. A pure value.
 package struct HeirRule {
-    private let former: Term
+    let inheritance: Inheritance
     /// See `TermTracker.hasOutlastedPause`.
     private let hasFormerOutlastedPause: Bool
-    private let heir: ReplicationHistory
     /// The time from the start of the former term's last lookup until the new term was in its marker.
     private let gap: Nanoseconds
+    /// Whether only a short `gap` can rule out that a term in between has extended a lease.
+    private let needsShortGap: Bool
     private let timing: FailoverTiming
 
     /// - Parameters:
     ///   - former: what this client last knew of the former term.
-    ///   - now: a time at which the new term is in its marker.
-    init(former: TermTracker, heir: ReplicationHistory, at now: Instant, timing: FailoverTiming) {
-        self.former = former.marker.term
-        hasFormerOutlastedPause = former.hasOutlastedPause
-        self.heir = heir
-        gap = now - former.lastLookupAt
+    ///   - now: a time at which `heir` is in its marker.
+    init(former: TermTracker, heir: Term, inheritance: Inheritance, of node: NodeEndpoint, at now: Instant, timing: FailoverTiming) {
+        self.inheritance = inheritance
         self.timing = timing
+        hasFormerOutlastedPause = former.hasOutlastedPause
+        gap = now - former.lastLookupAt
+        let isNextEpoch = heir.epoch > 0 && heir.epoch - 1 == former.marker.term.epoch
+        // A single address has no epochs, and relies on assumption B6. A voter is never the only node, so F5 does not apply.
+        needsShortGap = node.hasWitnesses && node.voter == nil && !isNextEpoch
     }
 
     /// Checks what the client knows without asking the former primary.
@@ -62,20 +39,8 @@ package struct HeirRule {
         guard hasFormerOutlastedPause else { throw .formerPaused }
         // In a longer gap, the name may have led to a third server for the whole of its pause.
         guard gap < timing.longestGapBeforeHeir else { throw .tooLate }
-        guard heir.isComplete else { throw .hiddenReplication }
-        guard heir.previousID == former.replicationID, heir.id != heir.previousID else { throw .otherHistory }
-    }
-
-    /// Checks the former primary's `INFO`.
-    package func checkFormerPrimary(_ info: ServerInfo) throws(HeirObstacle) {
-        // A restart may have loaded an old snapshot, which does fit the heir.
-        guard info["run_id"] == former.runID else { throw .formerRestarted }
-        let history = ReplicationHistory(info)
-        guard history.isComplete else { throw .hiddenReplication }
-        guard info["role"] == "slave", history.id == heir.id else { throw .notFollowing }
-        guard history.previousID == heir.previousID, history.branchOffset == heir.branchOffset else { throw .lostWrites }
-        guard let isReadOnly = info["slave_read_only"] else { throw .hiddenReplication }
-        guard isReadOnly == "1" else { throw .formerWritable }
+        try inheritance.checkHeir()
+        guard !needsShortGap || gap < timing.longestGapWithoutExtension else { throw .skippedEpoch }
     }
 
     /// Checks a lower bound of the heir's lead. `TermMarker.successionSource` checks the upper bound.

@@ -122,9 +122,7 @@ final class Succession {
 
     private func report(_ obstacle: HeirObstacle) {
         let stored = keeper?.marker?.obstacle
-        // This client may be the only one that came too late, or that cannot ask the former primary.
-        let isOwnLimit = obstacle == .tooLate || obstacle == .formerSilent
-        if stored == nil || (stored != obstacle && !isOwnLimit) {
+        if stored == nil || (stored != obstacle && !obstacle.mayBeOwnLimit) {
             keeper?.amendMarker(with: TermMarker.command(noting: obstacle, of: term, prefix: access.options.keyPrefix)) { _ in }
         }
         guard !hasReportedPause else { return }

@@ -32,13 +32,19 @@ extension Fault {
             /// A replica that lacks writes has the name for longer than its pause. Then one that lacks none takes over, and only
             /// now does the former primary follow.
             case detour = "follows after a detour"
+            /// A `detour` under witnesses that ends within its pause, perhaps after extensions have begun to count there (F5).
+            case shortDetour = "follows after a short detour"
+            /// The former primary copies its lagging replica in full before that is promoted.
+            case demotedFirst = "is demoted first"
+            /// The new primary's clock is most of a TTL ahead. These leads add up and break A5, so only a focus has this twist.
+            case clockAhead = "its successor's clock is ahead"
             case migration = "the locks are migrating"
             /// No server changes its role. A voter gets a new epoch, as in a resharding.
             case newEpoch = "only the epoch changes"
         }
 
         var twist: Twist?
-        /// When the twin of a `twin` or a `detour` takes over.
+        /// When the twin of a `twin` or of either detour takes over.
         var twinAfter: Int64 = 0
         /// How long the former primary needs to synchronize, once it is a replica.
         var followsAfter: Int64 = 0
@@ -52,6 +58,8 @@ extension Fault {
         var leader = 0
         /// How soon a majority of the witnesses knows of the failover; 0 for a node without witnesses.
         var spreadsWithin: Int64 = 0
+        /// Whether an epoch was spent elsewhere: on a failed election, another shard, or another primary of the same Sentinels.
+        var skipsEpoch = false
         var minority = Minority.uninformed
         var dissentsFor: Int64 = 0
         /// For how long the leading Sentinel waits for replicas to synchronize, and reports the old address with the new epoch.
@@ -86,28 +94,52 @@ extension Fault {
             followsAfter = random.between(0, random.pick([1_000_000, 200_000_000]))
             spreadsWithin = min(spreadsWithin, 20_000_000)
             minority = .uninformed
+            // With a delay, the gap that an heir then needs is too short to be certain.
+            skipsEpoch = options.failoverDelay == 0 && options.deployment.twist == nil && random.chance(1, in: 2)
             if options.deployment.hasVoters, random.chance(1, in: 3) { twist = .newEpoch }
         }
 
         /// Breaks one condition for an heir in a planned failover, or none.
         fileprivate mutating func spoil(_ options: SimulationOptions, drawing random: inout PRNG) {
             guard twist == nil else { return }
-            let pause = options.failoverTiming.pause.count
-            let discovery = options.deployment.discovery
-            switch random.below(8) {
+            let deployment = options.deployment
+            switch deployment.twist == nil ? random.below(10) : nil {
+            case nil: twist = deployment.twist
             case 0: data = .lagging
             case 1: formerPrimary = .goesOn
             case 2: twist = .writableReplica
-            case 3 where discovery == .address:
-                twist = .twin
-                twinAfter = random.between(pause / 20, pause / 2)
-            case 4 where discovery == .address:
-                twist = .detour
-                data = .lagging
-                twinAfter = random.between(pause * 3 / 2, pause * 2)
-            case 3, 4:
-                if discovery == .cluster, !options.deployment.hasVoters { twist = .migration }
+            case 3: twist = .demotedFirst
+            case 4 where deployment.discovery == .address: twist = .twin
+            case 5 where deployment.discovery == .address: twist = .detour
+            case 4 where !deployment.hasVoters: twist = .shortDetour
+            case 5, 6:
+                if deployment.discovery == .cluster, !deployment.hasVoters { twist = .migration }
             default: break
+            }
+            let pause = options.failoverTiming.pause.count
+            if twist == .detour || twist == .demotedFirst { data = .lagging }
+            if twist == .twin || twist == .shortDetour { twinAfter = random.between(pause / 20, pause / 2) }
+            if twist == .detour { twinAfter = random.between(pause * 3 / 2, pause * 2) }
+        }
+
+        /// The faults of clients without which this failover's twist could do no harm.
+        ///
+        /// - Parameter process: the one that is to become the second holder.
+        fileprivate func clientFaults(at start: Int64, around process: Int, _ options: SimulationOptions) -> [Fault] {
+            let others = (0..<options.processes).filter { $0 != process }
+            // A holder that reached the heir would extend its lease there in time.
+            let isolations = others.map { Fault(kind: .isolateProcess, at: start + twinAfter, lasts: options.maxTTL, process: $0, node: 0) }
+            let absence = twinAfter + options.failoverDelay + 1
+            // A process that misses the term in between takes the twin for the successor of the former primary.
+            let sleep = Fault(kind: .pause, at: start, lasts: absence, process: process, node: 0)
+            // A new process has seen no other clock, so it does not take a lead for a step. Another one must prove the heir.
+            let replacement = Fault(kind: .kill, at: start, lasts: absence, process: process, node: 0)
+            return switch twist {
+            case .twin, .detour: [sleep]
+            case .shortDetour: [sleep] + isolations
+            case .clockAhead: [replacement] + isolations.dropFirst()
+            case .demotedFirst: Array(isolations.dropFirst())
+            case .writableReplica, .migration, .newEpoch, nil: []
             }
         }
 
@@ -141,10 +173,7 @@ extension Fault {
             if trouble == .lookalikes { failover.spoil(options, drawing: &random) }
             // Voters share their witnesses, so a former primary that stays away would add to the faults of the other voters.
             if options.deployment.hasVoters { lasts = min(lasts, Failover.longestSpread) }
-            if failover.twinAfter > 0 {
-                // This process misses the term in between, and so takes the twin for the successor of the former primary.
-                faults.append(Fault(kind: .pause, at: at, lasts: failover.twinAfter + options.failoverDelay + 1, process: process, node: 0))
-            }
+            faults += failover.clientFaults(at: at, around: process, options)
             // A late reply does harm only if it leads to a server that still acts as the primary.
             if options.deployment.trouble == .lateDNS { lasts += pause }
             let query = dnsQuery(around: failover, at: at, options, drawing: &random)

@@ -35,6 +35,8 @@ extension SimulationOptions {
         /// Whether the three nodes are the voters of one Cluster.
         var hasVoters = false
         var trouble = Trouble.ordinary
+        /// The twist of all `lookalikes`; nil if each draws its own.
+        var twist: Fault.Failover.Twist?
 
         var description: String {
             let lookups = discovery == .address ? "" : ", \(witnesses) \(discovery) witnesses prefer \(preferredEndpoint.rawValue)"

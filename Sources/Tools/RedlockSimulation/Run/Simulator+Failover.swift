@@ -112,14 +112,16 @@ extension Simulator {
     /// Makes a former primary a replica, and lets it synchronize with its successor.
     private func stepDown(_ former: SimulatedServer, by fault: Fault) {
         demote(former)
-        guard fault.failover.twist != .detour else { return }
+        guard fault.failover.twist != .detour, fault.failover.twist != .shortDetour else { return }
         let successor = servers[fault.node]
-        queue.push(at: now + fault.failover.followsAfter) { self.synchronize(former, with: successor) }
+        let isRewound = fault.failover.twist == .demotedFirst
+        queue.push(at: now + fault.failover.followsAfter) { self.synchronize(former, with: successor, isRewound: isRewound) }
     }
 
-    func synchronize(_ replica: SimulatedServer, with primary: SimulatedServer) {
+    func synchronize(_ replica: SimulatedServer, with primary: SimulatedServer, isRewound: Bool = false) {
         guard replica.isUp, replica.server.isReplica, primary.isUp, !primary.server.isReplica else { return }
-        replica.server.follow(primary.server, claimsPartialSync: mutant == .fullSyncHidden)
+        let hidesSnapshot = mutant == .fullSyncHidden || mutant == .snapshotHidden
+        replica.server.follow(primary.server, isRewound: isRewound || mutant == .fullSyncHidden, hidesSnapshot: hidesSnapshot)
     }
 
     /// Makes a server a replica. Its connections stay open, as after `REPLICAOF`.

@@ -12,7 +12,9 @@ extension Simulator {
         case .writableReplica: former.server.isWritableAsReplica = true
         case .twin, .detour: planTwin(of: former, fault)
         case .migration: strandLocks(fault)
-        case .newEpoch, nil: break
+        case .shortDetour: planSecondPromotion(after: former, fault)
+        case .clockAhead: servers[fault.node].clock.offset = former.clock.offset + options.maxTTL * 3 / 4
+        case .demotedFirst, .newEpoch, nil: break
         }
     }
 
@@ -33,6 +35,28 @@ extension Simulator {
             self.demote(successor)
             self.impair([fault.node], .restarting, until: self.now + self.options.failoverTiming.overlap.count)
             if fault.failover.twist == .detour { self.synchronize(former, with: twin) }
+        }
+    }
+
+    /// Later replaces the new primary, under the next epoch, by a process that has all data of `former` and nothing newer.
+    private func planSecondPromotion(after former: SimulatedServer, _ fault: Fault) {
+        let data = former.node
+        let position = former.server.position
+        let primary = servers[fault.node]
+        let epoch = groups[fault.node].epoch
+        unlessCalm(after: fault.failover.twinAfter) {
+            guard self.groups[fault.node].epoch == epoch, primary.isUp else { return }
+            self.serverDied(primary)
+            primary.node.restart(at: primary.clock.reading(at: self.now), with: nil)
+            primary.server.promote(with: data, at: position)
+            primary.snapshot = primary.node
+            if self.mutant != .skippedEpochHidden { self.groups[fault.node].epoch += 1 }
+            for witness in self.groups[fault.node].members {
+                witness.server.sentinel?.finishFailover()
+                self.inform(witness)
+            }
+            self.impair([fault.node], .restarting, until: self.now + self.options.failoverTiming.overlap.count)
+            self.synchronize(former, with: primary)
         }
     }
 

@@ -116,7 +116,7 @@ extension Simulator {
             witness.server.sentinel?.finishFailover()
         }
         bystanders[0].server.sentinel?.learn(primary: announcedAddress(of: former), epoch: groups[fault.node].epoch)
-        groups[fault.node].epoch += 1
+        groups[fault.node].epoch += fault.failover.skipsEpoch ? 2 : 1
         inform(servers[fault.node])
         lead(fault, by: bystanders[0])
 
