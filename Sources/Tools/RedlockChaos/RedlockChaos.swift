@@ -12,7 +12,7 @@ struct RedlockChaos: AsyncParsableCommand {
             """,
         subcommands: [
             Run.self, FailoverCommand.self, Suite.self, Once.self, CrowdCommand.self, Baseline.self, Simulate.self, Replay.self,
-            Explore.self, Nightly.self, ClientCommand.self, OnceClient.self,
+            Explore.self, HeirsCommand.self, Nightly.self, ClientCommand.self, OnceClient.self,
         ])
 }
 

@@ -54,26 +54,20 @@ struct FailoverCommand: AsyncParsableCommand {
             """)
     var strict = false
 
-    @Option(help: ArgumentHelp("The program of the servers and Sentinels, such as valkey-server, or its path.", valueName: "program"))
-    var server = RedisServer.Options.defaultProgram
+    @OptionGroup var server: ServerOption
 
     @Option("Decides what the clients do. Drawn if not given", 0...UInt64.max)
     var seed: UInt64?
 
     @OptionGroup var output: ReportOptions
 
-    func validate() throws {
-        _ = try chosenFaults()
-        if server != RedisServer.Options.defaultProgram, (try? Program(server)) == nil {
-            throw ValidationError("--server \(server) was not found; write the name of a program in PATH, or its path")
-        }
-    }
+    func validate() throws { _ = try chosenFaults() }
 
     func run() async throws {
         var failover = FailoverPlan(kind, faults: try chosenFaults(), delay: delay)
         failover.usesTLS = tls
         failover.isStrict = strict
-        failover.server = server
+        failover.server = server.program
         var plan = RunPlan(failover, workers: clients, folder: output.folder)
         plan.duration = duration
         plan.maxTTL = maxTTL

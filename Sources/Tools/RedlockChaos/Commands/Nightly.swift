@@ -6,7 +6,7 @@ struct Nightly: AsyncParsableCommand {
         abstract: "Explores every scope, leaves out every rule, simulates random seeds, and kills real servers if you like.",
         discussion: """
             Runs `explore`, `simulate --mutants` and `simulate --minutes` one after the other, and then \
-            `suite` if you name one. The table at the end has a line for each. \
+            `suite` and `heirs` if you name a suite. The table at the end has a line for each. \
             Exit codes are the same as for these commands; the worst one counts.
             """)
 
@@ -25,7 +25,11 @@ struct Nightly: AsyncParsableCommand {
             ("rules left out, one at a time", ["simulate", "--mutants"]),
             ("random seeds for \(minutes) min", ["simulate", "--minutes", "\(minutes)", "--from", "\(from)"]),
         ]
-        if let suite { parts.append(("real servers under chaos, suite \(suite.rawValue)", ["suite", suite.rawValue])) }
+        if let suite {
+            let heirSeeds = suite == .full ? 400 : 4
+            parts.append(("real servers under chaos, suite \(suite.rawValue)", ["suite", suite.rawValue]))
+            parts.append(("heirs on real servers, \(heirSeeds) seeds", ["heirs", "--seeds", "\(heirSeeds)", "--from", "\(from)"]))
+        }
         var rows: [(name: String, code: ExitCode?, elapsed: Duration, isOfSuite: Bool)] = []
         for (name, arguments) in parts {
             print("\n\(name)")
@@ -37,7 +41,7 @@ struct Nightly: AsyncParsableCommand {
             } catch let failure as ExitCode {
                 code = failure
             }
-            rows.append((name, code, start.duration(to: .now), arguments[0] == "suite"))
+            rows.append((name, code, start.duration(to: .now), ["suite", "heirs"].contains(arguments[0])))
         }
         print("")
         var table = Table("PROOF", "RESULT", .right("TIME"))

@@ -1,0 +1,16 @@
+import ArgumentParser
+import RedisServers
+
+/// The choice of the program that a command's servers run.
+struct ServerOption: ParsableArguments {
+    @Option(
+        name: .customLong("server"),
+        help: ArgumentHelp("The program of the servers, such as valkey-server, or its path.", valueName: "program"))
+    var program = RedisServer.Options.defaultProgram
+
+    func validate() throws {
+        if program != RedisServer.Options.defaultProgram, (try? Program(program)) == nil {
+            throw ValidationError("--server \(program) was not found; write the name of a program in PATH, or its path")
+        }
+    }
+}
