@@ -94,6 +94,17 @@ def the_gap_before_an_heir_ends_before_q_on_a_third_server(q: Time) -> Formula:
     return Implies(q > 0, gap / CLIENT_RATE <= q / SERVER_RATE)
 
 
+def that_gap_is_within_the_max_ttl_that_b6_names(max_ttl: Time) -> Formula:
+    q = max_ttl + drift(max_ttl)
+    return Implies(max_ttl > 0, q - q / 13 - drift(q) <= max_ttl)
+
+
+def a_short_gap_has_no_room_for_x_on_a_third_server(w: Time, d: Time) -> Formula:
+    """F5c, F6: that server's X can begin D before the gap, and end D after it."""
+    gap = w - drift(w) - (d + drift(d))
+    return Implies(And(w > 0, d >= 0), (gap + 2 * d) / CLIENT_RATE <= longest_on_server(w + d) / SERVER_RATE)
+
+
 LEMMAS: list[Claim] = [
     x_on_the_server_outlasts_the_last_lookup,
     q_on_the_server_outlasts_every_lease,
@@ -104,4 +115,6 @@ LEMMAS: list[Claim] = [
     a_key_outlasts_its_lease_on_an_heir,
     the_measured_lead_is_an_upper_bound,
     the_gap_before_an_heir_ends_before_q_on_a_third_server,
+    that_gap_is_within_the_max_ttl_that_b6_names,
+    a_short_gap_has_no_room_for_x_on_a_third_server,
 ]

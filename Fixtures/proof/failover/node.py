@@ -15,6 +15,10 @@ there. That predecessor was an heir itself or has outlasted its pause, which dea
 in between were superseded too soon for their pauses to end in time. A voter that only gets a new epoch is its own heir
 (F4c). The model leaves out a former primary's answers as a replica: those that count report a key that the heir has.
 
+A term in between could still extend a lease during its pause (F5), and the heir would lack that extension. But that
+takes a lookup X into the pause (F5c), for which a gap below W - D has no room. After a longer gap, no client may have
+found such a term: consecutive epochs show that, and behind a single address it is assumed (B6).
+
 Clients may start a term's pause again (F2b, F5b). That needs no step: they then count fewer of the answers that this
 model lets them count.
 
@@ -38,6 +42,8 @@ D = Real('D')  # The name may still lead to a former term for this long (B1).
 X = W + D
 APART = Real('apart')  # How far a fencing token can be from true time when it is stored (A5).
 IS_PLAIN = Bool('is_plain')
+HAS_WITNESSES = Bool('has_witnesses')
+IS_VOTER = Bool('is_voter')
 FIRST_TERM = 0
 
 FIELDS = {
@@ -61,6 +67,16 @@ FIELDS = {
     'is_copy': ['Term', 'Flag'],
     'source': ['Term', 'Term'],
     'ancestor': ['Term', 'Term', 'Flag'],
+    # Whether the server of `source` has followed the term by a partial synchronization, so that it looks like a copy.
+    'followed': ['Term', 'Flag'],
+    # These never change: a term's epoch, and whether it began with the promotion of a replica, not with a restart.
+    'epoch': ['Term', 'Term'],
+    'promoted': ['Term', 'Flag'],
+    # The process of a term that has ended: whether it has exited, whether it has loaded a snapshot, and whether its
+    # statistics show that, as replication input beyond the stream of the server that it follows.
+    'exited': ['Term', 'Flag'],
+    'rewound': ['Term', 'Flag'],
+    'shows_snapshot': ['Term', 'Flag'],
     # The server. The data of a term that has ended stays as it was.
     'ended': ['Term', 'Flag'],
     'key': ['Term', 'Lease', 'Flag'],
@@ -83,6 +99,7 @@ def axioms() -> list[Formula]:
 def initial(s: State, term: Term, other: Term, first: Lease, second: Lease, request: Request) -> Formula:
     return And(
         Not(Or(s.heir(term), s.skipped(term), s.used_f5(term), s.is_copy(term), s.ancestor(term, other))),
+        Not(Or(s.followed(term), s.exited(term), s.rewound(term))),
         Not(Or(s.found(term), s.superseded(term), s.sent(request), s.answered(request), s.counted(request))),
         keys_of_a_server_never_conflict(s, term, first, second))
 
@@ -148,8 +165,13 @@ def admits(s: State, term: Term, lease: Lease) -> Formula:
 
 @model.step
 def server_stops(s: State, term: Term) -> Step:
-    """The server dies or becomes a replica."""
+    """The server becomes a replica, or loses the locks' slot."""
     return Step(ended=[term, True])
+
+
+@model.step
+def process_exits(s: State, term: Term) -> Step:
+    return Step(ended=[term, True], exited=[term, True])
 
 
 @model.step
@@ -175,9 +197,27 @@ def hand_over_role(s: State, former: Term, term: Term) -> Step:
         rule('F6 follows this server', Not(s.ended(former))),
         ended=[former, rule('F6 read-only replica', True, False)],
         key=copied(s.key), expiry=copied(s.expiry), counter=copied(s.counter),
-        is_copy=[term, True], source=[term, former],
+        followed=[term, True], is_copy=[term, True], source=[term, former],
         ancestor=lambda first, second: If(
             second == term, Or(first == former, s.ancestor(first, former)), s.ancestor(first, second)))
+
+
+@model.step
+def load_snapshot(s: State, former: Term) -> Step:
+    """A former primary copies a replica of its own in full, and so is rewound under its old replication id."""
+    return Step(ended=[former, True], rewound=[former, True], shows_snapshot=[former, True])
+
+
+@model.step
+def follow_after_snapshot(s: State, former: Term, term: Term) -> Step:
+    """A rewound server follows a term with any data. Ids and offsets then look as after `hand_over_role`."""
+    return Step(s.rewound(former), Not(s.followed(term)), followed=[term, True], source=[term, former])
+
+
+@model.step
+def reset_statistics(s: State, term: Term) -> Step:
+    """CONFIG RESETSTAT. Clients notice most resets during a failover, but the proof does not rely on that."""
+    return Step(rule('B6 no RESETSTAT', Not(s.ended(term))), shows_snapshot=[term, False])
 
 
 @model.step
@@ -263,27 +303,55 @@ def raise_token(s: State, term: Term, request: Request, token: Time) -> Step:
 
 # --- Clients ----------------------------------------------------------------------------------------------------------
 
-def has_outlasted_its_pause(s: State, term: Term) -> Formula:
+def has_outlasted_its_pause(s: State, term: Term, longest_lease: Time = Q) -> Formula:
     last_seen = rule('F6 pause over at a lookup', s.looked(term), s.now)
-    return And(s.found(term), last_seen >= s.since(term) + X + Q)
+    return And(s.found(term), last_seen >= s.since(term) + X + longest_lease)
+
+
+def detours_are_as_assumed(s: State, former: Term, term: Term) -> Formula:
+    """B6: what holds if the name has recently led to another term between `former` and one that has its data."""
+    def is_as_assumed(detour: Term) -> Formula:
+        is_recent_detour = And(former < detour, detour < term, s.found(detour), s.since(term) < s.since(detour) + Q)
+        epoch = s.epoch(detour)
+        # Within one epoch, only a restart begins a new term.
+        with_witnesses = And(
+            rule('B6 epochs rise', And(s.epoch(former) <= epoch, epoch <= s.epoch(term))),
+            rule('B6 one promotion in an epoch', Implies(epoch == s.epoch(term), Not(s.promoted(term)))),
+            rule('B6 addresses stay', Implies(epoch == s.epoch(former), s.exited(former))))
+        with_one_address = rule('B6 for a single address', Not(s.promoted(term)))
+        return Implies(is_recent_detour, If(HAS_WITNESSES, with_witnesses, with_one_address))
+
+    return for_all(is_as_assumed)
+
+
+def rules_out_extensions_in_between(s: State, former: Term, term: Term) -> Formula:
+    is_next_epoch = rule('F6 next epoch', s.epoch(term) == s.epoch(former) + 1, s.epoch(term) > s.epoch(former))
+    longest_gap = rule('F6 gap within W', W, Q) - rule('F6 gap within W less D', D, 0)
+    return And(
+        rule('F6 promoted replica', s.promoted(term)),
+        Implies(HAS_WITNESSES, Or(is_next_epoch, s.since(term) < s.looked(former) + longest_gap)))
 
 
 @model.step
-def declare_heir(s: State, term: Term) -> Step:
+def declare_heir(s: State, term: Term, own_q: Time) -> Step:
+    """A client reads the former primary's INFO. It writes the marker later, which only makes fewer answers count.
+
+    It judges by its own settings. Those of a command that only looks may be anything, so that proves no heir.
+    """
     former = s.source(term)
-    longest_gap = Q - rule('F6 gap less D', D, 0)
+    longest_gap = own_q - rule('F6 gap less D', D, 0)
 
     def is_between(other: Term) -> Formula:
         return And(former < other, other < term)
 
-    def gave_no_extension(other: Term) -> Formula:
-        return Implies(is_between(other), Not(s.used_f5(other)))
-
     return Step(
-        s.found(term), s.is_copy(term), Not(s.heir(term)),
-        rule('F6 former pause over', Or(s.heir(former), has_outlasted_its_pause(s, former))),
+        s.found(term), s.followed(term), Not(s.heir(term)),
+        rule('F6 not by a command that only looks', own_q == Q, own_q > 0),
+        rule('F6 same run id', Not(s.exited(former))),
+        rule('F6 no snapshot', Not(s.shows_snapshot(former))),
+        rule('F6 former pause over', Or(s.heir(former), has_outlasted_its_pause(s, former, own_q))),
         rule('F6 short gap', s.since(term) < s.looked(former) + longest_gap),
-        rule('B6', for_all(gave_no_extension)),
+        Or(IS_VOTER, And(detours_are_as_assumed(s, former, term), rules_out_extensions_in_between(s, former, term))),
         heir=[term, True], root=[term, If(s.heir(former), s.root(former), former)],
         skipped=lambda other: Or(s.skipped(other), is_between(other)),
         skipper=lambda other: If(is_between(other), term, s.skipper(other)))
@@ -292,10 +360,11 @@ def declare_heir(s: State, term: Term) -> Step:
 @model.step
 def send(s: State, term: Term, request: Request, lease: Lease, valid_until: Time) -> Step:
     pause = rule('F3 with W', W, 0) + rule('F3 with D', D, 0) + rule('F3 with Q', Q, 0)
+    last_seen = If(IS_PLAIN, s.now, rule('F5c', s.looked(term), s.now))
     return Step(
         s.found(term), Not(s.sent(request)), valid_until <= s.now + Q,
         sent=[request, True], term=[request, term], lease=[request, lease], valid_until=[request, valid_until],
-        sent_after_x=[request, s.now >= s.since(term) + X],
+        sent_after_x=[request, last_seen >= s.since(term) + X],
         sent_after_pause=[request, Or(s.heir(term), s.now >= s.since(term) + pause)])
 
 
@@ -328,7 +397,7 @@ def count_during_pause(s: State, request: Request, previous: Request) -> Step:
         s.answered(request), s.is_vote(request), Not(s.is_grant(request)), has_valid_lookup(s, request),
         rule('F5 after X', s.sent_after_x(request)),
         rule('F5 for a valid lease on one node', And(binds(s, previous), s.lease(previous) == s.lease(request))),
-        rule('B6', Not(s.skipped(s.term(request)))),
+        rule('F5 not for voters', Not(IS_VOTER)),
         counted=[request, True], used_f5=[s.term(request), True])
 
 
@@ -398,6 +467,24 @@ def requests_wait_for_the_pause(s: State, request: Request) -> Formula:
 
 
 @model.invariant
+def an_extension_in_a_pause_had_a_lookup_after_x(s: State, request: Request, term: Term) -> Formula:
+    def was_found_after_x(paused: Term) -> Formula:
+        return And(s.found(paused), Or(IS_PLAIN, s.looked(paused) >= s.since(paused) + X))
+
+    return And(
+        Implies(And(s.sent(request), s.sent_after_x(request)), was_found_after_x(s.term(request))),
+        Implies(s.used_f5(term), And(Not(IS_VOTER), was_found_after_x(term))))
+
+
+@model.invariant
+def the_source_of_a_false_copy_shows_a_snapshot(s: State, term: Term) -> Formula:
+    return And(
+        Implies(s.is_copy(term), s.followed(term)),
+        Implies(s.followed(term), Or(s.is_copy(term), s.rewound(s.source(term)))),
+        Implies(s.rewound(term), And(s.ended(term), s.shows_snapshot(term))))
+
+
+@model.invariant
 def data_pass_from_ended_terms_to_later_ones(s: State, first: Term, second: Term) -> Formula:
     return And(
         Implies(s.ancestor(first, second), And(s.found(first), s.ended(first), first < second, s.is_copy(second))),
@@ -445,7 +532,8 @@ def a_skipped_term_is_between_an_heir_and_its_source(s: State, term: Term) -> Fo
 def no_vote_of_a_skipped_term_counts(s: State, term: Term) -> Formula:
     return Implies(s.skipped(term), And(
         term > FIRST_TERM, Not(s.heir(term)), Not(s.used_f5(term)), s.superseded(term),
-        Implies(s.found(term), s.superseded_at(term) <= s.since(term) + Q)))
+        Implies(s.found(term), s.superseded_at(term) <= s.since(term) + Q),
+        Implies(And(s.found(term), Not(IS_VOTER)), s.superseded_at(term) < s.since(term) + W)))
 
 
 @model.invariant

@@ -4,11 +4,11 @@ Terms are numbered from 0, and leases are a and b. A request is named after its 
 """
 from __future__ import annotations
 
-from z3 import And, Const
+from z3 import And, Const, Not
 
 from contract import binds
 from model import SORTS, Event, Formula, Scenario, State
-from node import IS_PLAIN, Q, X
+from node import HAS_WITNESSES, IS_PLAIN, IS_VOTER, Q, W, X
 
 
 def asks(term: int, request: str, operation: str, executed_in: int | None = None) -> list[Event]:
@@ -27,7 +27,7 @@ def takes(term: int, lease: str) -> list[Event]:
 
 
 def extends_during_pause(term: int) -> list[Event]:
-    return [('lookup', term), *asks(term, 'a2', 'extend'), ('lookup', term), ('count_during_pause', 'a2', 'a1')]
+    return [('lookup', term), ('lookup', term), *asks(term, 'a2', 'extend'), ('count_during_pause', 'a2', 'a1')]
 
 
 def takes_on_plain_node(term: int, lease: str) -> list[Event]:
@@ -35,7 +35,7 @@ def takes_on_plain_node(term: int, lease: str) -> list[Event]:
 
 
 def restarts(term: int) -> list[Event]:
-    return [('server_stops', term - 1), ('plain_node_starts', term)]
+    return [('process_exits', term - 1), ('plain_node_starts', term)]
 
 
 def inherits(former: int, term: int) -> list[Event]:
@@ -43,6 +43,19 @@ def inherits(former: int, term: int) -> list[Event]:
     return [('hand_over_role', former, term), ('lookup', term), ('declare_heir', term)]
 
 
+def follows_after_snapshot(*meanwhile: Event) -> list[Event]:
+    """The primary grants a lock and is rewound. The replica that it has copied passes for its heir."""
+    return [
+        *takes(0, 'a'), ('load_snapshot', 0), *meanwhile, ('follow_after_snapshot', 0, 1), ('lookup', 1),
+        ('declare_heir', 1), *takes(1, 'b')]
+
+
+def extends_on_detour() -> list[Event]:
+    """A holder extends its lease in term 1. Term 2 has only the old expiry, and passes for the heir of term 0."""
+    return [*takes(0, 'a'), *extends_during_pause(1), ('hand_over_role', 0, 2), *HEIR_GIVES_THE_LOCK_AWAY]
+
+
+HEIR_GIVES_THE_LOCK_AWAY: list[Event] = [('lookup', 2), ('declare_heir', 2), ('key_expires', 2, 'a'), *takes(2, 'b')]
 STARTS: list[Event] = [('plain_node_starts', 0)]
 BOTH_TERMS_FOUND: list[Event] = [('lookup', 0), ('lookup', 1)]
 A_EXPIRES: list[Event] = [('key_expires', 0, 'a')]
@@ -122,10 +135,40 @@ COUNTEREXAMPLES = {
         'the name has led to a third server for the whole of its pause', LOCK_OF_A_THIRD_SERVER),
     'F6 gap less D': Scenario(
         'the last lookup of the former primary came after the third server was found', LATE_LOCK_OF_A_THIRD_SERVER),
-    'B6': Scenario(
-        'a holder extends on a third server during its pause, and the heir has only the old expiry',
-        [*takes(0, 'a'), ('hand_over_role', 0, 2), *extends_during_pause(1), ('lookup', 2), ('declare_heir', 2),
-         ('key_expires', 2, 'a'), *takes(2, 'b')]),
+    'F6 not by a command that only looks': Scenario(
+        "a command with a smaller maxTTL takes the former primary's pause for over",
+        [*takes(0, 'a'), ('lookup', 1), ('lookup', 1), *inherits(1, 2), *takes(2, 'b')]),
+    'F6 no snapshot': Scenario(
+        'the primary is demoted first, and copies a replica that lacks the lock', follows_after_snapshot()),
+    'B6 no RESETSTAT': Scenario(
+        'a reset of the statistics hides that the former primary was rewound',
+        follows_after_snapshot(('reset_statistics', 0))),
+    'F5c': Scenario(
+        'a holder extends on a third server after the name has moved on to the heir',
+        [*takes(0, 'a'), ('lookup', 1), ('lookup', 1), *inherits(0, 2), *asks(1, 'a2', 'extend'),
+         ('count_during_pause', 'a2', 'a1'), ('key_expires', 2, 'a'), *takes(2, 'b')]),
+    'F5 not for voters': Scenario("a holder extends in a term that a voter's heir skips", extends_on_detour()),
+    'F6 next epoch': Scenario('a holder extends on the primary of the epoch in between', extends_on_detour()),
+    'F6 gap within W': Scenario('the gap has room for an extension on a third server', extends_on_detour()),
+    'F6 gap within W less D': Scenario(
+        'late lookups of the former primary and of a third server leave time to extend on the latter',
+        [*takes(0, 'a'), ('lookup', 1), ('lookup', 0), ('hand_over_role', 0, 2), ('lookup', 2),
+         *extends_during_pause(1), *HEIR_GIVES_THE_LOCK_AWAY]),
+    'F6 promoted replica': Scenario(
+        'the new primary extends a lease, and restarts from a snapshot that it saved as a replica',
+        extends_on_detour(), lambda s: HAS_WITNESSES),
+    'F6 same run id': Scenario(
+        'the former primary restarts, and extends a lease in its old epoch',
+        [*takes(0, 'a'), ('hand_over_role', 0, 2), ('process_exits', 0), *extends_during_pause(1),
+         *HEIR_GIVES_THE_LOCK_AWAY]),
+    'B6 epochs rise': Scenario('Sentinels forget the epoch in which a holder has extended', extends_on_detour()),
+    'B6 one promotion in an epoch': Scenario(
+        'the new primary extends a lease, copies the former one again, and is promoted by hand', extends_on_detour()),
+    'B6 addresses stay': Scenario(
+        "the former primary's address leads to a third server for a while, which extends a lease", extends_on_detour()),
+    'B6 for a single address': Scenario(
+        'the address leads to a server that extends a lease, and then to another replica of the former primary',
+        extends_on_detour()),
     'A1': Scenario(
         'F5 is applied to a plain node whose former server still runs',
         [*STARTS, *takes_on_plain_node(0, 'a'), ('plain_node_starts', 1), *EXTENDS_AFTER_RESTART, *A_EXPIRES,
@@ -147,7 +190,22 @@ def outlasts_the_pause(s: State) -> Formula:
     return And(is_binding(s, 'a2'), s.now < pause_end, s.valid_until(Const('a2', SORTS['Request'])) > pause_end)
 
 
+def needs_epoch_or_gap() -> Formula:
+    return And(HAS_WITNESSES, Not(IS_VOTER))
+
+
+PLANNED_FAILOVER: list[Event] = [('lookup', 0), ('reset_statistics', 0), *inherits(0, 1)]
+
 EXAMPLES = [
+    Scenario(
+        'the primary of the next epoch is an heir after a long gap', PLANNED_FAILOVER,
+        lambda s: And(needs_epoch_or_gap(), s.since(1) > s.looked(0) + W)),
+    Scenario(
+        'the primary of a much later epoch is an heir after a short gap', PLANNED_FAILOVER,
+        lambda s: And(needs_epoch_or_gap(), s.epoch(1) > s.epoch(0) + 1)),
+    Scenario(
+        'a single address has an heir after a long gap', PLANNED_FAILOVER,
+        lambda s: And(Not(HAS_WITNESSES), Not(IS_VOTER), s.since(1) > s.looked(0) + W)),
     Scenario(
         'a reader keeps its lock through two planned failovers, and shares it before a pause would have ended',
         [*takes(0, 'a'), ('downgrade', 'a'), *inherits(0, 1), *inherits(1, 2), *gets(2, 'b1', 'hand_over')],
