@@ -4,7 +4,8 @@ This model knows nothing about servers. Any node may have any answer counted at 
 among the answers of each node. node.py proves that for plain nodes and for nodes that fail over, whatever the clients
 request and whenever they downgrade or give up. So any mix of such nodes is safe, and all may fail over at once.
 
-The list of nodes is fixed here. ../redlock.py covers changes of the list, for plain nodes.
+All quorums intersect here, as those of two lists that differ by one node do. ../redlock.py covers a series of such
+changes, for plain nodes.
 """
 from __future__ import annotations
 
