@@ -156,16 +156,17 @@ ASSUMPTIONS = [
     Assumption(
         'No client declares an heir unless the conditions of F6 hold, or those of F4c for a voter.',
         ['declare_heir', 'clocks.py'],
-        [Enforced('HeirRule'), Enforced('TermKeeper'), Tested('TermMarkerContractTests', 'declares heirs')]),
+        [Enforced('HeirRule'), Enforced('Inheritance'), Enforced('TermKeeper'),
+         Tested('TermMarkerContractTests', 'declares heirs')]),
     Assumption(
         'Unless it has loaded a snapshot, a primary follows only one server partially, which has all its data.',
         ['hand_over_role'],
         [Tested('HeirTests', 'a lossless failover keeps locks'), Tested('HeirTests', 'only looks lossless'),
-         Stated('B4', 'including the replicas')]),
+         Tested('HeirSearchTests'), Stated('B4', 'including the replicas')]),
     Assumption(
         'A former primary that is a read-only replica has granted nothing since its term.',
         ['hand_over_role'],
-        [Enforced('HeirRule'), Stated('B6', '`replica-read-only`')]),
+        [Enforced('Inheritance'), Stated('B6', '`replica-read-only`')]),
     Assumption(
         'No key has migrated to another shard before an heir takes over.',
         ['hand_over_role'],
@@ -173,7 +174,7 @@ ASSUMPTIONS = [
     Assumption(
         'A snapshot shows in the replication input, of which a process that was never a replica has none.',
         ['load_snapshot', 'follow_after_snapshot', 'declare_heir'],
-        [Stated('A4', 'truthfully')]),
+        [Tested('HeirSearchTests'), Tested('HeirTests')]),
     Assumption(
         'No reset of the statistics hides a snapshot.',
         ['reset_statistics', 'B6 no RESETSTAT'],
