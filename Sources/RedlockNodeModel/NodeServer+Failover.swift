@@ -51,8 +51,11 @@ extension NodeServer {
         let old = marker(named: key)
         var marker = marker(recording: term, evidence, after: old, now: time)
         let deferral = Self.microsecond * words.number(13)
-        if deferral > .zero, let old, old.term != term {
-            guard max(time - old.lookedUp, old.lookedUp - time) >= deferral else { return marker }
+        if deferral > .zero, let old, old.term != term, old.term.runID == term.runID || old.since > .zero {
+            guard max(time - old.lookedUp, old.lookedUp - time) >= deferral else {
+                guard marker.since == time else { return marker }
+                return TermMarker(term: term, since: time, lookedUp: marker.lookedUp, origin: .candidate(.unrecorded))
+            }
             let origin = old.term.runID == term.runID ? marker.origin : .successor(.tooLate)
             marker = TermMarker(term: term, since: marker.since, lookedUp: marker.lookedUp, origin: origin)
         }

@@ -42,6 +42,7 @@ final class TermKeeper {
 
     private var timing: FailoverTiming { follower.timing }
     private var prefix: String { link.access.options.keyPrefix }
+    private var isObserver: Bool { link.access.options.isObserver }
     private var now: Instant { link.access.environment.now() }
 
     /// Ends all lookups and connections of the keeper, because the voter is closed.
@@ -320,11 +321,12 @@ final class TermKeeper {
         connection.serverWasFound(at: location)
         // This needs no marker, which is unreadable while its hash slot migrates.
         extendWindow(byLookupOf: term, startedAt: start.instant, in: session)
-        if let warning = rivals.recordLookup(of: term, marked: known), let voter {
+        // An observer has not stored its term, so another epoch in the marker has overwritten nothing.
+        if !isObserver, let warning = rivals.recordLookup(of: term, marked: known), let voter {
             voter.delegate?.node(voter.id, isMisconfigured: warning)
         }
         var evidence = evidence(for: term, of: server)
-        if !link.access.options.isObserver { evidence.lookedUp = start.sharedTime(after: serverTime) }
+        if !isObserver { evidence.lookedUp = start.sharedTime(after: serverTime) }
         readMarker(with: TermMarker.command(recording: term, evidence, prefix: prefix), on: connection) { result in
             guard self.link.isCurrent(connection) else { return }
             switch result {
@@ -360,7 +362,7 @@ final class TermKeeper {
         evidence.epochWindow = link.endpoint.voter == nil ? .zero : timing.epochWindow
         evidence.pause = timing.pause
         evidence.knowsEarlierMarker = tracker?.provesEarlierUse(before: term) == true
-        if link.access.options.isObserver { evidence.deferral = timing.observerDeferral }
+        if isObserver { evidence.deferral = timing.observerDeferral }
         return evidence
     }
 }

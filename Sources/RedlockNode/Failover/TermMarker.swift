@@ -198,9 +198,13 @@ package struct TermMarker: Hashable, Sendable {
             isWriteOptional = oldReplicationID == replicationID
           end
         end
+        local isOtherTerm = oldRunID and (oldRunID ~= runID or oldReplicationID ~= replicationID or oldEpoch ~= epoch)
+        -- After an heir or an admitted term, another server is a candidate under any settings.
+        local dependsOnSettings = isOtherTerm and (oldRunID == runID or oldSince ~= '0')
         local isDeferred = false
-        if deferral and oldRunID and (oldRunID ~= runID or oldReplicationID ~= replicationID or oldEpoch ~= epoch) then
+        if deferral and dependsOnSettings then
           isDeferred = math.abs(now - oldLookedUp) < deferral
+          if isDeferred and since == now then origin = 'candidateUnrecorded' end
           if not isDeferred and oldRunID ~= runID then origin = 'successorTooLate' end
         end
         local marker = string.format('%s %s %s %.0f %.0f %s', runID, replicationID, epoch, since, lookedUp, origin)

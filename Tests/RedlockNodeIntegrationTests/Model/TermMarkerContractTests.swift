@@ -92,15 +92,23 @@ struct TermMarkerContractTests {
                 (Term(runID: "a", replicationID: "y", epoch: 0), .reset), (Term(runID: "a", replicationID: "x", epoch: 1), .reset),
             ]
             for (term, origin) in changes {
-                let before = try await markers(after: ["SET", Self.key, "a x 0 0 \(Self.recentLookup) first"])
+                let before = try await markers(after: ["SET", Self.key, "a x 0 1 \(Self.recentLookup) first"])
                 var evidence = TermMarker.Evidence()
                 evidence.deferral = Nanoseconds(Self.recentLookup * 1_000)
                 #expect(try await markers(after: TermMarker.command(recording: term, evidence, prefix: "")) == before)
+                let reply = try await server.command(TermMarker.command(recording: term, evidence, prefix: ""))
+                #expect(TermMarker(reply)?.obstacle == .unrecorded)
                 evidence.deferral = Nanoseconds(1_000)
                 for marker in try await markers(after: TermMarker.command(recording: term, evidence, prefix: "")) {
                     #expect(marker?.term == term && marker?.origin == origin && marker?.since != .zero)
                 }
             }
+            // A new heir has no lookup yet, which must not rule out the next one.
+            _ = try await markers(after: ["SET", Self.key, "a x 0 0 0 heir"])
+            var evidence = TermMarker.Evidence()
+            evidence.deferral = .seconds(10)
+            let next = try await markers(after: TermMarker.command(recording: changes[0].0, evidence, prefix: ""))
+            #expect(next.allSatisfy { $0?.origin == .candidate(nil) })
         }
     }
 

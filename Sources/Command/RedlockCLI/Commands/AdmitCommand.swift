@@ -230,12 +230,12 @@ struct Admission: Sendable {
 
     /// Reads the voting status of every node and, if `findsLocks` is set, searches it for a lock.
     static func probe(_ deployment: Deployment, findsLocks: Bool) async -> [NodeResponse<Traces>] {
-        let responses = await NodeConnections(deployment, isObserver: false).query { node, votingStatus throws(NodeFault) in
+        let responses = await NodeConnections(deployment).query { node, votingStatus throws(NodeFault) in
             try? await Task.sleep(for: settlingTime(of: votingStatus, findsLocks: findsLocks))
             return findsLocks ? try await traces(on: node, deployment) : Traces()
         }
         guard responses.contains(where: { $0.votingStatus?.isFirstUse == true }) else { return responses }
-        let settled = await NodeConnections(deployment, isObserver: false).query { _, _ in }
+        let settled = await NodeConnections(deployment).query { _, _ in }
         return zip(responses, settled).map { update($0, with: $1) }
     }
 

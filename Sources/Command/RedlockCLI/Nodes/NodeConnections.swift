@@ -108,7 +108,7 @@ final class Connections<Client: Sendable>: Sendable {
 extension Connections where Client == NodeClient {
     /// - Parameters:
     ///   - usesScripts: whether the handshake loads the scripts; by default, as the deployment's clients do.
-    ///   - isObserver: see `NodeClientOptions.isObserver`. Only `admit` is none, because it amends the stored term marker.
+    ///   - isObserver: see `NodeClientOptions.isObserver`. Only an admission is none, because it amends the stored term marker.
     convenience init(_ deployment: Deployment, usesScripts: Bool? = nil, isObserver: Bool = true) {
         self.init(deployment, link: \.link) { endpoint, id, options, eventLoop throws(NodeFault) in
             var options = options

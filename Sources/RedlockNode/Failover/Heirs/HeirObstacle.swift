@@ -2,6 +2,8 @@
 ///
 /// The raw values are stored in the `TermMarker`, so they must stay, and consist of letters.
 package enum HeirObstacle: String, CaseIterable, Error, Sendable {
+    /// Never stored: an observer sees this while it leaves the new term to the clients (F7).
+    case unrecorded = "Unrecorded"
     case formerPaused = "FormerPaused"
     case tooLate = "TooLate"
     case skippedEpoch = "SkippedEpoch"
@@ -35,10 +37,13 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
     /// The cause, and what avoids the pause next time.
     package var explanation: String {
         switch self {
+        case .unrecorded: "no client has found the new primary yet, so its pause has not begun to run out; start a client"
         case .formerPaused: "the former primary was still paused itself; let a pause end before the next failover"
         case .tooLate:
             "no client had confirmed the former primary recently enough; keep a client connected, and maxTTL well above failover"
-        case .skippedEpoch: "the failover took too long to rule out a third primary in between; keep a planned failover short"
+        case .skippedEpoch:
+            "an epoch was skipped, so there may have been a third primary in between; keep a planned failover short, "
+                + "with three hosts in the URL and no failover="
         case .hiddenReplication:
             "the servers hide fields of INFO, or are older than Redis 7, so no failover of theirs can be proved lossless"
         case .otherHistory: "the new primary did not replicate the former one up to its promotion; promote a replica that is in sync"
