@@ -95,6 +95,23 @@ struct WitnessDiagnosisTests {
         #expect(try finding(own, isRequired) == nil)
     }
 
+    @Test(
+        "a dead primary without slots is a warning, and a dead replica or a living primary is none",
+        arguments: [("master,fail", true), ("master,noaddr", true), ("slave,fail", false), ("master", false)])
+    func deadPrimary(flags: String, isDead: Bool) throws {
+        let nodes = "a 10.0.0.1:6379@16379 myself,master - 0 0 1 connected 0-16383\ng 10.0.0.7:6379@16379 \(flags) - 0 0 0 connected\n"
+        var server = try ServerIdentity(ServerInfo("run_id:1\nuptime_in_seconds:9\nrole:master\n"), readAt: Instant(nanoseconds: 0))
+        server.clusterNodes = .status(nodes)
+        let found = try problems(diagnosis("redis+cluster://a,b,c") { $0.server = server })
+        #expect(found.contains { $0.detail.contains("10.0.0.7:6379") && $0.remedy?.contains("`CLUSTER FORGET g`") == true } == isDead)
+    }
+
+    @Test("a failover at shutdown is a warning", arguments: [true, false])
+    func shutdown(failsOver: Bool) throws {
+        let found = try problems(diagnosis("redis+cluster://a,b,c") { $0.failover?.failsOverAtShutdown = failsOver })
+        #expect(found.contains { $0.detail.contains("shutdown-on-sigterm") } == failsOver)
+    }
+
     @Test("the output matches the golden files, and has every answer although no primary is reachable")
     func printed() throws {
         let answers = [names("172.18.0.2", id: "a1"), names("172.18.0.2", id: "b2"), Self.down]

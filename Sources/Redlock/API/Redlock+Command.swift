@@ -22,6 +22,27 @@ extension Redlock {
         }
     }
 
+    /// What is certainly wrong with this client's settings: a server that is listed twice, or other clients that disagree.
+    /// Waits for a `ClientCensus` that is under way.
+    package func settingsFaults() async -> [String] {
+        let coordinator = coordinators[0]
+        let configuration = configuration
+        let faults = coordinator.eventLoop.flatSubmit { () -> EventLoopFuture<[String]> in
+            let duplicates = coordinator.withState { $0.nodeGroup.duplicateNodes } ?? []
+            guard let census = coordinator.withState({ $0.nodeGroup.census }) ?? nil else {
+                return coordinator.eventLoop.makeSucceededFuture(duplicates)
+            }
+            let promise = coordinator.eventLoop.makePromise(of: [String].self)
+            census.whenOver { clients in
+                let mismatch = SettingsMismatch(among: clients ?? [], from: configuration.sharedSettings, nodes: configuration.endpoints)
+                guard let mismatch, mismatch.isCertain else { return promise.succeed(duplicates) }
+                promise.succeed(duplicates + [mismatch.description])
+            }
+            return promise.futureResult
+        }
+        return (try? await faults.get()) ?? []
+    }
+
     /// The delays of the nodes that vote, or will by waiting alone. No node is asked.
     package func votingDelays() async -> [VotingDelay] {
         let coordinator = coordinators[0]

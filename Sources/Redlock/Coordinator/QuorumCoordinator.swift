@@ -154,8 +154,4 @@ extension QuorumCoordinator: NodeClientDelegate {
     func node(_ id: NodeID, isMisconfigured warning: String) {
         enter { $0.nodeGroup.log.reportMisconfiguration(of: id, warning) }
     }
-
-    func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) {
-        enter { $0.nodeGroup.log.warnOfDifferentSettings(among: clients, at: id) }
-    }
 }

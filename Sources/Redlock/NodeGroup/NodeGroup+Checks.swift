@@ -23,6 +23,7 @@ extension NodeGroup {
 
     /// Checks that the nodes answer and accept writes, and reads their clocks, also while there are no leases.
     func sendHeartbeats() {
+        for monitor in witnessMonitors { monitor.check(at: coordinator.environment.now()) }
         for node in nodes {
             node.verify()
             node.probeWrites(on: probeKey)
@@ -54,6 +55,14 @@ extension NodeGroup {
         }
     }
 
+    /// A sentence for each node that is refused as the second name of a server.
+    var duplicateNodes: [String] {
+        nodes.compactMap { node in
+            guard let server = node.identity, let refusal = refusalOfSecondName(node, server) else { return nil }
+            return "\(node.endpoint) \(refusal.detail)"
+        }
+    }
+
     /// Refuses a node whose server is also behind an earlier URL of the configuration, and so would vote twice.
     ///
     /// The earlier node counts even while it is disconnected, because it may already have voted in an open round.
@@ -73,13 +82,15 @@ extension NodeGroup {
     /// clients', however many connect at the same time.
     private static let comparingClientsLimit = 100
 
-    /// Requests `CLIENT LIST` from the first node that connects, to compare the settings of its other clients with ours.
+    /// Takes a census on the first node that connects, to compare the settings of its other clients with ours.
     ///
     /// The answer costs the server a few microseconds for each client. If a thousand clients start together, only some of them ask.
     private mutating func compareClients(at node: NodeClient) {
         guard comparesClients, !node.isUnfit, let others = node.identity?.connectedClients else { return }
         comparesClients = false
         guard others <= Self.comparingClientsLimit || handovers.id % UInt64(others) < Self.comparingClientsLimit else { return }
-        node.requestClientList()
+        let prefix = configuration.settings.comparablePrefix(on: configuration.endpoints)
+        census = ClientCensus(over: node.link, prefix: prefix, timeout: configuration.client.connectTimeout)
+        census?.whenOver { [log] clients in log.warnOfDifferentSettings(among: clients ?? [], at: node.id) }
     }
 }

@@ -43,6 +43,9 @@ struct NodeGroup {
     var evictionReadings = Throttle(interval: .milliseconds(250))
     /// Whether the settings of the nodes' other clients still have to be compared with ours. Only the first coordinator does that, once.
     var comparesClients: Bool
+    var census: ClientCensus?
+    /// Empty in all coordinators but the first.
+    let witnessMonitors: [WitnessMonitor]
 
     /// Creates the node group of a coordinator.
     ///
@@ -54,6 +57,7 @@ struct NodeGroup {
         health = NodeHealth(of: nodes, configuration, lateness: coordinator.lateness)
         log = NodeLog(of: nodes, configuration, to: coordinator.logger, isFirst: isFirst)
         comparesClients = isFirst
+        witnessMonitors = isFirst ? nodes.compactMap { WitnessMonitor(of: $0, to: coordinator.logger) } : []
         let settings = configuration.settings
         voters = configuration.endpoints.compactMap(\.voter)
         let failsOver = configuration.endpoints.contains { $0.failover != nil }
@@ -74,6 +78,7 @@ struct NodeGroup {
     func close() {
         for node in nodes { node.link.close() }
         handovers.close()
+        census?.end()
     }
 
     /// The nodes that are connected.

@@ -104,15 +104,10 @@ struct NodeLog {
 
     /// Logs a warning if other clients of a node have different settings, because two such clients can hold the same lock.
     func warnOfDifferentSettings(among clients: Set<ConnectedClient>, at id: NodeID) {
-        let own = configuration.sharedSettings
-        // Clients with another prefix use other locks.
-        let differing = clients.filter { $0.settings.prefix == own.prefix && $0.settings != own }
-        guard let first = differing.min(by: { $0.description < $1.description }) else { return }
-        let others = differing.count == 1 ? "" : "; \(differing.count - 1) more clients differ, too"
-        logger.log(
-            .warning, "another client has other settings, so both can hold the same lock; use the same settings in all clients",
-            node: nodes[id.index].endpoint,
-            reason: "\(first): \(first.settings.differences(from: own).map(\.description).joined(separator: ", "))\(others)")
+        guard let mismatch = SettingsMismatch(among: clients, from: configuration.sharedSettings, nodes: configuration.endpoints) else {
+            return
+        }
+        logger.log(.warning, "\(SettingsMismatch.summary)", node: nodes[id.index].endpoint, reason: mismatch.reason)
     }
 
     // MARK: Clocks

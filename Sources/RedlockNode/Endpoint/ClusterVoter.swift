@@ -28,6 +28,9 @@ package struct ClusterVoter: Hashable, Sendable {
         tags[count].map { tags in tags.enumerated().map { ClusterVoter(number: $0.offset + 1, tag: $0.element, firstTag: tags[0]) } }
     }
 
+    /// The slot of the first voter, for each number of voters.
+    static let firstSlots = tags.values.map { ClusterSlots.slot(of: $0[0].utf8) }
+
     package var slot: Int { ClusterSlots.slot(of: tag.utf8) }
 
     /// Swaps `firstTag` and `tag` in the name of a key, or in a pattern for such names. So it translates both an argument for
@@ -45,6 +48,11 @@ package struct ClusterVoter: Hashable, Sendable {
         guard LockKey.isReserved(name), let colon = name.firstIndex(of: UInt8(ascii: ":")) else { return 0 }
         return colon + 1
     }
+}
+
+extension [NodeEndpoint] {
+    /// Whether these nodes come from a single Cluster URL, so that only `voters` decides their number.
+    package var isOneCluster: Bool { first?.voter != nil || (count == 1 && self[0].isCluster) }
 }
 
 extension NodeEndpoint {

@@ -116,7 +116,10 @@ final class PrimaryFollower {
     // MARK: Witnesses
 
     /// Asks every witness, and reports all answers in the order of the URL.
-    func askAllWitnesses(then completion: @escaping ([WitnessAnswer]) -> Void) {
+    ///
+    /// - Returns: the lookup, for cancelling it.
+    @discardableResult
+    func askAllWitnesses(then completion: @escaping ([WitnessAnswer]) -> Void) -> PrimaryLookup {
         let lookup = makeLookup(timeout: access.options.connectTimeout)
         // The handler keeps the lookup alive until the last answer.
         lookup.askWitnesses { tally in
@@ -124,6 +127,7 @@ final class PrimaryFollower {
             lookup.cancel()
             completion(tally.answers)
         }
+        return lookup
     }
 
     private func makeLookup(timeout: Nanoseconds) -> PrimaryLookup {

@@ -21,6 +21,7 @@ final class TermKeeper {
     /// Proves the heirs of this node; nil for an observer.
     private let heirs: HeirWatch?
     private var rivals = RivalWatch()
+    private var survey: PrimaryLookup?
     /// Whether the current connection owes the reply to a poll of the marker.
     private var isReadingMarker = false
     /// Whether the last repeated lookup failed, perhaps because the credentials from the user's provider have expired.
@@ -49,6 +50,13 @@ final class TermKeeper {
     func close() {
         follower.cancel()
         heirs?.close()
+        survey.take()?.cancel()
+    }
+
+    /// See `NodeClient.surveyWitnesses`.
+    func surveyWitnesses(then completion: @escaping (WitnessSurvey) -> Void) {
+        survey?.cancel()
+        survey = follower.askAllWitnesses { completion(WitnessSurvey(rounds: [$0])) }
     }
 
     // MARK: Status

@@ -92,7 +92,9 @@ package struct SharedSettings: Hashable, Sendable {
 
     /// How these settings differ from `others`. The prefix is not compared: clients with different prefixes share no
     /// locks.
-    package func differences(from others: SharedSettings) -> [Difference] {
+    ///
+    /// - Parameter inOneCluster: whether the nodes come from a single Cluster URL.
+    package func differences(from others: SharedSettings, inOneCluster: Bool = false) -> [Difference] {
         var found: [Difference] = []
         if maxTTL != others.maxTTL {
             found.append(Difference("maxTTL is \(Nanoseconds.milliseconds(maxTTL)), not \(Nanoseconds.milliseconds(others.maxTTL))"))
@@ -101,7 +103,8 @@ package struct SharedSettings: Hashable, Sendable {
             found.append(Difference("driftFactor is \(Double(drift) / 1_000_000), not \(Double(others.drift) / 1_000_000)"))
         }
         if nodeCount != others.nodeCount {
-            found.append(Difference("it knows \(nodeCount) \(nodeCount == 1 ? "node" : "nodes"), not \(others.nodeCount)"))
+            let hint = inOneCluster ? " (compare ?voters= in the URLs)" : ""
+            found.append(Difference("it knows \(nodeCount) \(nodeCount == 1 ? "node" : "nodes"), not \(others.nodeCount)\(hint)"))
         } else if nodes != others.nodes {
             found.append(Difference("it knows other nodes, or the same ones by other names", isCertain: false))
         }

@@ -4,6 +4,8 @@ package struct ClusterShards {
     package let others: Int
     /// How many of those have no replica that could take over.
     package let othersWithoutReplica: Int
+    /// The primaries that have failed and own no slots, as after a crash and its failover.
+    package let deadPrimaries: [(id: String, address: NodeEndpoint.Address?)]
 
     /// The flags of a replica that will not be promoted.
     private static let unfitFlags: Set<Substring> = ["fail", "noaddr", "nofailover"]
@@ -14,5 +16,7 @@ package struct ClusterShards {
         let replicated = Set(members.filter { Self.unfitFlags.isDisjoint(with: $0.flags) }.map(\.primaryID))
         others = primaries.count
         othersWithoutReplica = primaries.count { !replicated.contains($0.id) }
+        let dead = members.filter { !$0.isReplica && $0.hasFailed && $0.slots.isEmpty }
+        deadPrimaries = dead.map { (id: NodeFault.safe(String($0.id)), address: $0.ipAddress) }.sorted { $0.id < $1.id }
     }
 }

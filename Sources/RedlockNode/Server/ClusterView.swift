@@ -25,6 +25,8 @@ package struct ClusterView {
 
         var isMyself: Bool { flags.contains("myself") }
         var isReplica: Bool { flags.contains("slave") }
+        /// Whether the answering node gets no replies from this one, or has lost its address.
+        var hasFailed: Bool { flags.contains { ["fail", "fail?", "noaddr"].contains($0) } }
 
         func owns(_ slot: Int) -> Bool { slots.contains { $0.contains(slot) } }
 
@@ -71,4 +73,9 @@ package struct ClusterView {
     package var myself: Member? { members.first(where: \.isMyself) }
 
     func owner(ofSlot slot: Int) -> Member? { members.first { $0.owns(slot) } }
+
+    /// The address at which a client most likely reaches `member`: of the same kind as that at which it has reached `myself`.
+    func address(of member: Member, like ownAddress: NodeEndpoint.Address) -> NodeEndpoint.Address? {
+        myself?.namedAddress == ownAddress ? member.namedAddress : member.ipAddress
+    }
 }

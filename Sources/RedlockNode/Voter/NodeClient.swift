@@ -114,13 +114,8 @@ package final class NodeClient: @unchecked Sendable {
     /// commands of a handshake.
     package func write(_ batch: borrowing CommandBatch) { session?.write(batch) }
 
-    /// Requests the server's list of clients, and reports those of this library to the delegate's `node(_:isUsedBy:)`.
-    package func requestClientList() {
-        link.send(["CLIENT", "LIST"]) { reply in
-            guard let list = reply.text else { return }
-            self.delegate?.node(self.id, isUsedBy: ConnectedClient.all(in: list))
-        }
-    }
+    /// Asks every Sentinel or Cluster node that the URL lists, if it lists any. A new call abandons the previous one.
+    package func surveyWitnesses(then completion: @escaping (WitnessSurvey) -> Void) { termKeeper?.surveyWitnesses(then: completion) }
 
     // MARK: Reports
 

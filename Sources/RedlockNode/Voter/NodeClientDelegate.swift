@@ -20,8 +20,6 @@ package protocol NodeClientDelegate: AnyObject {
     func node(_ id: NodeID, failoverEndedIn outcome: FailoverOutcome)
     /// Reports a set-up that lookups have shown to be wrong. `warning` is the rest of a sentence that begins with the node's name.
     func node(_ id: NodeID, isMisconfigured warning: String)
-    /// Delivers the clients of this library that are connected to the node, after `NodeClient.requestClientList`.
-    func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>)
 }
 
 extension NodeClientDelegate {
@@ -31,5 +29,4 @@ extension NodeClientDelegate {
     package func nodeDidFailOver(_ id: NodeID) {}
     package func node(_ id: NodeID, failoverEndedIn outcome: FailoverOutcome) {}
     package func node(_ id: NodeID, isMisconfigured warning: String) {}
-    package func node(_ id: NodeID, isUsedBy clients: Set<ConnectedClient>) {}
 }

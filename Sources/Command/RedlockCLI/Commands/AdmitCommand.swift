@@ -61,6 +61,7 @@ struct AdmitCommand: AsyncParsableCommand {
 
     func run() async throws {
         let deployment = try nodes.deployment()
+        await deployment.warnOfOtherVoters()
         let admission = Admission(
             deployment: deployment, chosen: try positions(in: deployment.endpoints),
             responses: await Admission.probe(deployment, findsLocks: !yes))

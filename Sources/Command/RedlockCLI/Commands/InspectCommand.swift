@@ -61,6 +61,7 @@ struct InspectCommand: AsyncParsableCommand {
 
     func run() async throws {
         let deployment = try nodes.deployment()
+        await deployment.warnOfOtherVoters()
         for resource in resources { try ResourceName.validate(resource, prefix: deployment.prefix) }
         let names = Self.locks(of: resources, permits: permits)
         let connections = NodeConnections(deployment)

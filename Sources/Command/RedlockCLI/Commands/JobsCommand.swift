@@ -75,6 +75,7 @@ struct JobsCommand: AsyncParsableCommand {
         try require(changes.count <= 1, "--run-now, --repair and --retire exclude each other; leave all but one of them out")
         try require(changes.isEmpty || names.count == 1, "a change is for one job; write its name, as in: redlock jobs report --run-now")
         let deployment = try nodes.deployment()
+        await deployment.warnOfOtherVoters()
         for name in names { try ResourceName.validate(name, prefix: deployment.prefix) }
         if let change = changes.first {
             try await make(change, to: names[0], deployment)

@@ -50,6 +50,7 @@ struct ListCommand: AsyncParsableCommand {
     func run() async throws {
         try ResourceName.validate(pattern: pattern)
         let deployment = try nodes.deployment()
+        await deployment.warnOfOtherVoters()
         // Output to a pipe or file may be parsed, so names are never shortened there.
         let tableWidth = Terminal.output.isLive ? StandardOutput.width : .max
         let width = json ? nil : tableWidth

@@ -62,6 +62,7 @@ struct ReleaseCommand: AsyncParsableCommand {
             !force || yes || Confirmation.isPossible,
             "--force asks for confirmation, but there is no terminal; add --yes to skip the question")
         let deployment = try nodes.deployment()
+        await deployment.warnOfOtherVoters()
         try ResourceName.validate(resource, prefix: deployment.prefix)
         let key = deployment.key(of: resource)
         let (verdict, outcomes, fence) =

@@ -63,6 +63,7 @@ struct StatusCommand: AsyncParsableCommand {
             try require(interval >= .milliseconds(100), "--interval is \(interval.text); it must be 100ms or more")
         }
         let deployment = try nodes.deployment()
+        await deployment.warnOfOtherVoters()
         while watch {
             try show(await StatusReport(of: deployment))
             try await Task.sleep(for: interval ?? .seconds(1))
@@ -90,7 +91,7 @@ struct StatusReport: Report {
     let verdict: String
     let quorum: Int
     let counts: Counts
-    let nodes: [NodeRow]
+    private(set) var nodes: [NodeRow]
     let oddClients: [ClientSettingsComparison.Outliers]?
 
     struct Counts: Encodable {
@@ -108,7 +109,7 @@ struct StatusReport: Report {
         var warnings: [NodeWarning] = []
     }
 
-    init(_ names: [String], _ responses: [NodeResponse<Health>]) {
+    init(_ names: [String], _ responses: [NodeResponse<Health>], inOneCluster: Bool = false) {
         nodes = zip(names, responses).map { name, response in
             let health = try? response.answer.get()
             var row = NodeRow(name, response.votingStatus, response.fault ?? health?.fault)
@@ -124,7 +125,7 @@ struct StatusReport: Report {
             voting: nodes.count { $0.state == "votes" })
         verdict = counts.voting >= quorum ? "available" : "unavailable"
         let outliers = ClientSettingsComparison(
-            responses.reduce(into: []) { $0.formUnion((try? $1.answer.get())?.clients ?? []) }
+            responses.reduce(into: []) { $0.formUnion((try? $1.answer.get())?.clients ?? []) }, inOneCluster: inOneCluster
         ).outliers
         oddClients = outliers.isEmpty ? nil : outliers
     }
@@ -135,6 +136,7 @@ struct StatusReport: Report {
 
     /// Queries all nodes: measures the round trip, acquires a probe lock, and lists the connected clients.
     init(of deployment: Deployment) async {
+        async let surveys = NodeFactCollector(deployment: deployment).surveyWitnesses(rounds: 1)
         let responses = await NodeConnections(deployment).query(includingUnfit: true) {
             node, votingStatus throws(NodeFault) in
             let began = BootClock.now()
@@ -148,11 +150,16 @@ struct StatusReport: Report {
                 do throws(NodeFault) { try await probe.take(on: node) } catch { health.fault = error }
                 health.fault = health.fault ?? deployment.latencyFault(best)
             }
-            health.clients = await node.connectedClients() ?? []
+            health.clients = await node.connectedClients(of: deployment) ?? []
             health.warnings = deployment.warnings(about: votingStatus.identity).filter { !node.link.endpoint.accepts($0) }
             return health
         }
-        self.init(deployment.nodes, responses)
+        self.init(deployment.nodes, responses, inOneCluster: deployment.endpoints.isOneCluster)
+        // Voters share their witnesses, so the first speaks for all.
+        for (index, survey) in await surveys.enumerated() where index == 0 || !deployment.hasVoters {
+            guard let noun = deployment.endpoints[index].failover?.witnessNoun, let shortage = survey.shortage(of: noun) else { continue }
+            nodes[index].warnings = (nodes[index].warnings ?? []) + ["needs `redlock doctor`: \(shortage)"]
+        }
     }
 
     var isAvailable: Bool { verdict == "available" }

@@ -68,6 +68,7 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
             (.milliseconds(100) ... .seconds(3600)).contains(period),
             "--interval is \(period.text); it must be 100ms to 1h")
         let deployment = try nodes.deployment()
+        await deployment.warnOfOtherVoters()
         guard !json, let terminal = WatchTerminal() else { return try await printLines(about: deployment) }
         if let number = try await showScreen(of: deployment, on: terminal) { endBySignal(number) }
     }

@@ -9,8 +9,11 @@ extension Diagnosis {
 
     /// The findings about nodes that fail over. Empty if all nodes are plain.
     var failover: [Finding] {
-        [lookupFinding, dissentFinding, sharedHostFinding, announcementFinding, replicaFinding, coverageFinding, backlogFinding].flatMap(
-            failoverFindings)
+        let judges = [
+            lookupFinding, dissentFinding, sharedHostFinding, announcementFinding, replicaFinding, coverageFinding, deadPrimaryFinding,
+            shutdownFinding, backlogFinding,
+        ]
+        return judges.flatMap(failoverFindings)
     }
 
     /// The findings about the ACL permissions on Sentinels.
@@ -61,7 +64,8 @@ extension Diagnosis {
         return Finding(
             .failover, .warning, "its primary shows no replica",
             "start or add a replica; a managed service may have one that it does not show",
-            why: "Locks are safe without a replica, but nothing can take over if the primary is lost.")
+            why: "Locks are safe without a replica, but nothing can take over if the primary is lost. Adding the first one can pause locks."
+        )
     }
 
     /// States whether the locks depend on the Cluster's other shards, and warns if one of those cannot fail over.
@@ -87,6 +91,25 @@ extension Diagnosis {
             "give each shard a replica; or, if the Cluster's other users can work with a part of their keys, "
                 + Self.configRemedy("\(setting) no"),
             why: why)
+    }
+
+    /// Warns of Cluster nodes that rule out every heir, because they cannot say whether they import the locks' slot.
+    private func deadPrimaryFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {
+        guard let dead = node.server?.clusterNodes?.text.map(ClusterShards.init)?.deadPrimaries, !dead.isEmpty else { return nil }
+        let names = dead.map { $0.address?.text ?? $0.id }.joined(separator: ", ")
+        let commands = dead.map { "`CLUSTER FORGET \($0.id)`" }.joined(separator: " and ")
+        return Finding(
+            .failover, .warning, "every planned failover will pause locks, because the Cluster lists a dead primary: \(names)",
+            "start it; or, if it is gone for good, send \(commands) to every other server within a minute",
+            why: "A failover is proved lossless only if every primary answers, even one without slots.")
+    }
+
+    private func shutdownFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {
+        guard failover.failsOverAtShutdown else { return nil }
+        return Finding(
+            .failover, .warning, "shutdown-on-sigterm has failover, and such a failover pauses locks",
+            "run CLUSTER FAILOVER on the replica before you stop a primary, and take failover out of that setting",
+            why: "The former primary exits before clients can ask it whether the failover has lost anything.")
     }
 
     private func backlogFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {

@@ -16,10 +16,22 @@ extension Diagnosis {
         if !deployment.hasVoters, Set(known.compactMap(\.server?.runID)).count < known.count {
             return ok(.nodes, "\(count) nodes, but some share a server: see distinct")
         }
+        if let finding = shortHostListFinding { return [finding] }
         let survives = "\(count) \(deployment.hasVoters ? "voters" : "nodes") survive the loss of \(count - needed)"
         if count % 2 == 1 { return ok(.nodes, survives) }
         let remedy = "add or remove one node, in the settings of every client"
         return [Finding(.nodes, .warning, "\(survives), the same as \(count - 1)", remedy)]
+    }
+
+    /// Warns if the hosts in a URL tolerate fewer failures than its voters. A single host is a provider's endpoint for all nodes.
+    private var shortHostListFinding: Finding? {
+        guard deployment.hasVoters, let hosts = facts[0].failover?.settings.witnesses.count, (2..<facts.count).contains(hosts) else {
+            return nil
+        }
+        return Finding(
+            .nodes, .warning, "\(facts.count) voters, but all stop after the loss of \((hosts + 1) / 2) of the \(hosts) hosts in the URL",
+            "list \(facts.count) hosts on different machines, in all clients together",
+            why: "Each voter needs a majority of the listed hosts, even if those are replicas.")
     }
 
     var reachable: [Finding] {
@@ -85,7 +97,11 @@ extension Diagnosis {
     }
 
     var distinct: [Finding] {
-        let summary = facts.count == 1 ? "1 server" : "\(known.count) different servers"
+        var summary = facts.count == 1 ? "1 server" : "\(known.count) different servers"
+        if deployment.hasVoters {
+            let slots = deployment.endpoints.compactMap(\.voter).map { "\($0.slot)" }
+            summary += "; moving a voter's slot (\(slots.joined(separator: ", "))) pauses it, so move only one in each pause"
+        }
         return checkEachNode(.distinct, otherwise: summary) { node in
             if node.runIDs.count > 1 {
                 return Finding(
@@ -115,7 +131,8 @@ extension Diagnosis {
     var clients: [Finding] {
         let lists = facts.compactMap(\.clients)
         guard !lists.isEmpty else { return ok(.clients, "not known: no node answered CLIENT LIST (+client|list)") }
-        let comparison = ClientSettingsComparison(lists.reduce(into: []) { $0.formUnion($1) })
+        let comparison = ClientSettingsComparison(
+            lists.reduce(into: []) { $0.formUnion($1) }, inOneCluster: deployment.endpoints.isOneCluster)
         var problems = comparison.outliers.map { outliers in
             Finding(
                 .clients, outliers.isCertain ? .error : .warning, "\(outliers)",
@@ -151,7 +168,7 @@ extension Diagnosis {
             return comparison.hosts == 0 || isDeliberate
                 ? [] : ["none of them uses its prefix \"\(Escaping.name(prefix))\""]
         }
-        let found = own.differences(from: majority)
+        let found = own.differences(from: majority, inOneCluster: deployment.endpoints.isOneCluster)
         // A different node list may only use other host names. It is reported if some node has no client with our
         // prefix.
         let unused = facts.filter { node in node.clients.map { !$0.contains { $0.settings.prefix == own.prefix } } ?? false

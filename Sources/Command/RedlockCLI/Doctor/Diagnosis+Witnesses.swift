@@ -5,17 +5,11 @@ import RedlockNode
 extension Diagnosis {
     /// Warns of witnesses that are silent or name another primary, while the others still are a majority.
     func dissentFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {
-        let survey = failover.witnesses
-        let dissent = survey.dissent
-        // Without a majority, the check of reachability has the remedies.
-        guard survey.primary != nil, !dissent.isEmpty else { return nil }
         let noun = failover.settings.witnessNoun
-        let statements = dissent.map { "\($0.witness.text) \($0.statement)" }
+        // Without a majority, the check of reachability has the remedies.
+        guard let shortage = failover.witnesses.shortage(of: noun) else { return nil }
         return Finding(
-            .failover, .warning,
-            "\(dissent.count) of its \(survey.answers.count) listed \(noun) \(dissent.count == 1 ? "does" : "do") not name the primary, "
-                + "so \(survey.spare == 0 ? "no" : "only \(survey.spare)") more may fail: \(statements.joined(separator: "; "))",
-            WitnessAdvice(for: failover).agreement,
+            .failover, .warning, shortage, WitnessAdvice(for: failover).agreement,
             why: "The node votes only while a majority of the listed \(noun) names its primary.")
     }
 

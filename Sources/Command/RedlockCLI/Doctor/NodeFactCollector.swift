@@ -47,6 +47,8 @@ struct NodeFacts: Sendable {
         var witnesses = WitnessSurvey()
         /// A Cluster node's `cluster-require-full-coverage`, or nil if it cannot be read.
         var requiresFullCoverage: Bool?
+        /// Whether a Valkey Cluster node hands over to a replica when it gets SIGTERM.
+        var failsOverAtShutdown = false
     }
 
     /// The result of a scan under the key prefix: `count` keys that never expire, among `seen` keys.
@@ -110,7 +112,7 @@ struct NodeFactCollector: Sendable {
         async let handshakes = NodeConnections(deployment).queryUnchecked { _, client throws(NodeFault) in
             try await NodeVotingStatus.read(from: client)
         }
-        async let witnesses = surveyWitnesses()
+        async let witnesses = surveyWitnesses(rounds: Self.witnessRounds)
         async let subscriptions = Connections(inspecting: deployment).queryUnchecked {
             node, _ throws(NodeFault) in
             try await Self.probeSubscription(on: node)
@@ -141,14 +143,14 @@ struct NodeFactCollector: Sendable {
     }
 
     /// For each node, what its Sentinels or Cluster nodes say. This needs no connection to the primary.
-    private func surveyWitnesses() async -> [WitnessSurvey] {
+    func surveyWitnesses(rounds: Int) async -> [WitnessSurvey] {
         let surveys = await Connections(inspecting: deployment).queryUnchecked(connecting: false) { node, client in
-            await Self.surveyWitnesses(of: node, through: client)
+            await Self.surveyWitnesses(of: node, through: client, rounds: rounds)
         }
         return surveys.map { (try? $0.get()) ?? WitnessSurvey() }
     }
 
-    private static func surveyWitnesses(of node: ConnectedNode, through client: CommandClient) async -> WitnessSurvey {
+    private static func surveyWitnesses(of node: ConnectedNode, through client: CommandClient, rounds limit: Int) async -> WitnessSurvey {
         let endpoint = node.link.endpoint
         guard let failover = endpoint.failover, !failover.witnesses.isEmpty else { return WitnessSurvey() }
         // A Cluster's configuration endpoint is meant to lead to any of its nodes. The `failover` value covers that.
@@ -157,7 +159,7 @@ struct NodeFactCollector: Sendable {
         var rounds: [[WitnessAnswer]] = []
         repeat {
             rounds.append(await client.askWitnesses())
-        } while !mayBeShared && rounds.count < witnessRounds && BootClock.now() < end
+        } while !mayBeShared && rounds.count < limit && BootClock.now() < end
         return WitnessSurvey(rounds: rounds)
     }
 
@@ -214,7 +216,7 @@ struct NodeFactCollector: Sendable {
             try await readRoundTrips(node, &facts, until: end)
             try await readLeftovers(node, &facts, until: end)
             // CLIENT LIST comes last: it can be slow with thousands of clients, and the other facts matter more.
-            facts.clients = await node.connectedClients()
+            facts.clients = await node.connectedClients(of: deployment)
         } catch { facts.fault = error }
         return facts
     }
@@ -239,12 +241,16 @@ struct NodeFactCollector: Sendable {
     private func readFailover(_ node: ConnectedNode, _ facts: inout NodeFacts) async throws(NodeFault) {
         facts.server?.failsOver = true
         let replies = try await node.replies(
-            to: [["CONFIG", "GET", "repl-backlog-ttl"], ["CLUSTER", "NODES"], ["CONFIG", "GET", "cluster-require-full-coverage"]]
-                .map(\.asBytes))
+            to: [
+                ["CONFIG", "GET", "repl-backlog-ttl"], ["CLUSTER", "NODES"], ["CONFIG", "GET", "cluster-require-full-coverage"],
+                ["CONFIG", "GET", "shutdown-on-sigterm"],
+            ]
+            .map(\.asBytes))
         facts.failover?.backlogTTL = replies[0].items?.last?.number
         guard node.link.endpoint.isCluster else { return }
         facts.server?.clusterNodes = replies[1]
         facts.failover?.requiresFullCoverage = replies[2].items?.last?.text.map { $0 == "yes" }
+        facts.failover?.failsOverAtShutdown = replies[3].items?.last?.text?.contains("failover") == true
     }
 
     /// Measures round trips with TIME, which the library's ACL allows and which also samples the server's clock.

@@ -30,8 +30,10 @@ struct ClientSettingsComparison: Sendable {
 
     /// Groups the clients by key prefix, and finds those whose settings differ from the majority of their group.
     ///
-    /// - Parameter clients: the connected clients of all nodes together.
-    init(_ clients: Set<ConnectedClient>) {
+    /// - Parameters:
+    ///   - clients: the connected clients of all nodes together.
+    ///   - inOneCluster: whether the nodes come from a single Cluster URL.
+    init(_ clients: Set<ConnectedClient>, inOneCluster: Bool) {
         hosts = Set(clients.map(\.host)).count
         let groups = Dictionary(grouping: clients, by: \.settings.prefix)
         majority = groups.mapValues { group in
@@ -41,7 +43,7 @@ struct ClientSettingsComparison: Sendable {
             return most?.key ?? group[0].settings
         }
         let byDifferences = Dictionary(grouping: clients) { [majority] in
-            $0.settings.differences(from: majority[$0.settings.prefix] ?? $0.settings)
+            $0.settings.differences(from: majority[$0.settings.prefix] ?? $0.settings, inOneCluster: inOneCluster)
         }
         outliers = byDifferences.filter { !$0.key.isEmpty }.map { differences, clients in
             Outliers(

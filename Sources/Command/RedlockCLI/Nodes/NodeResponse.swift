@@ -1,4 +1,5 @@
 import CommandOutput
+import Redlock
 import RedlockCore
 import RedlockNode
 
@@ -67,9 +68,9 @@ struct ConnectedNode: Sendable {
 
     /// The clients of this library that are connected to the node. Nil if CLIENT LIST fails, for example because the
     /// ACL denies it.
-    func connectedClients() async -> Set<ConnectedClient>? {
-        let list = try? await send(["CLIENT", "LIST"])
-        return list?.text.map { ConnectedClient.all(in: $0) }
+    func connectedClients(of deployment: Deployment) async -> Set<ConnectedClient>? {
+        let prefix = deployment.configuration.comparablePrefix(on: deployment.endpoints)
+        return await ClientCensus.clients(over: link, prefix: prefix, timeout: timeout)
     }
 }
 

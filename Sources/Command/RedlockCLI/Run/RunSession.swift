@@ -249,6 +249,8 @@ final class RunSession: @unchecked Sendable {
             do throws(CommandFailure) {
                 let lease = try await session.request.takeLock(of: session.redlock, pauseWaiter: session.pauseWaiter)
                 session.lease = lease
+                // These are shown despite `--quiet`, because the lock does not protect as its user believes.
+                for fault in await session.redlock.settingsFaults() { RunMessages.log("warning: \(fault)") }
                 session.handle(.locked(isUsable: lease.isValid && lease.mustStopBy > .now))
             } catch {
                 if case .waiting = session.machine.state { error.messages.forEach(RunMessages.log) }

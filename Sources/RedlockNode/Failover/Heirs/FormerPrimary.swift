@@ -72,9 +72,7 @@ final class FormerPrimary {
 
     /// - Parameter view: the former primary's, which knows every server to which it can have migrated keys.
     private func askOtherPrimaries(in view: ClusterView, then completion: @escaping (Finding) -> Void) {
-        guard let myself = view.myself else { return completion(.failure(.formerSilent)) }
-        // The others are most likely reached by the same kind of address as this server was.
-        let usesHostnames = myself.namedAddress == location.address
+        guard view.myself != nil else { return completion(.failure(.formerSilent)) }
         let others = view.members.filter { !$0.isMyself && !$0.isReplica && heirID != .clusterNode(String($0.id)) }
         var remaining = others.count
         let succeed = { [weak self] in
@@ -83,7 +81,7 @@ final class FormerPrimary {
         }
         guard remaining > 0 else { return succeed() }
         for other in others {
-            guard let address = usesHostnames ? other.namedAddress : other.ipAddress else {
+            guard let address = view.address(of: other, like: location.address) else {
                 cancelQueries()
                 return completion(.failure(.shardSilent))
             }

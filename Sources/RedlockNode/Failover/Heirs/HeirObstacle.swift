@@ -46,7 +46,7 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
                 + "with three hosts in the URL and no failover="
         case .hiddenReplication:
             "the servers hide fields of INFO, or are older than Redis 7, so no failover of theirs can be proved lossless"
-        case .otherHistory: "the new primary did not replicate the former one up to its promotion; promote a replica that is in sync"
+        case .otherHistory: "the new primary did not replicate the former one up to the change, as when a Cluster's slot moves"
         case .formerSilent: "the former primary did not answer; in a planned failover, keep it running and its connections open"
         case .formerRestarted: "the former primary has restarted; in a planned failover, restart it only after it follows the new one"
         case .notFollowing: "the former primary does not replicate the new one; make it a replica of that server"
