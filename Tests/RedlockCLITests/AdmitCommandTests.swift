@@ -149,7 +149,7 @@ extension EndToEnd {
                 try await cluster(ports[0], "kill", "1")
                 try await cluster(ports[0], "start", "1")
                 let status = try await program("status")
-                #expect(status.output.split(separator: "\n")[1].contains("quarantined"), "\(status)")
+                #expect(status.output.split(separator: "\n")[1].contains("paused"), "\(status)")
             } catch { Issue.record(error) }
             for port in ports { do { try await cluster(port, "down") } catch { Issue.record(error) } }
             try? FileManager.default.removeItem(atPath: directory)

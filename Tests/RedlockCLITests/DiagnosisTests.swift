@@ -82,7 +82,7 @@ struct DiagnosisTests {
     @Test("nodes that share a server are not said to survive a loss")
     func sharedServer() {
         let findings = diagnosis(nodes: 3) { $0[1].server?.runID = "run1" }.findings
-        #expect(findings.first { $0.check == .nodes }?.detail == "3 nodes, but some share a server: see distinct")
+        #expect(findings.first { $0.check == .nodes }?.detail == "not known: some share a server, see distinct")
         #expect(findings.first { $0.check == .distinct }?.level == .error)
     }
 

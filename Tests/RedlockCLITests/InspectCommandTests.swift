@@ -34,6 +34,30 @@ extension EndToEnd {
             }
         }
 
+        @Test("finds a lock under the escaped or shortened name that list shows, but not for programs")
+        func listedNames() async throws {
+            try await withRedisFleet(1) { fleet in
+                let program = Program(trusting: fleet.urls)
+                _ = try await fleet.servers[0].cli("SET", "a b\n\u{1B}c", "3fa94c01d2e84b7c9a5501f2e3d4c5b6", "PX", "600000")
+                let shown = #""a b\n\u{1B}c""#
+                #expect(try await program("list").output.contains(shown))
+                for name in [shown, #"a b\n\u{1B}c"#, "a…c"] {
+                    #expect(try await program("inspect", name).output.hasPrefix("\(shown)\n  held by"), "\(name)")
+                }
+                #expect(try await program("inspect", "--json", shown)["locks.verdict"] == ["free"])
+            }
+        }
+
+        @Test("counts a server under two names once, as status does, and run warns of it")
+        func secondName() async throws {
+            try await withRedisFleet(2) { fleet in
+                let program = Program(trusting: [fleet.urls[0], "redis+unix://\(fleet.servers[0].unixSocketPath)", fleet.urls[1]])
+                #expect(try await program("status", "--json")["counts.answering"] == 2)
+                // A run does not wait for the last node to connect.
+                try await eventually("a warning") { try await program("run", "x", "--", "true").errors.contains("same server") }
+            }
+        }
+
         @Test("shows no name with --no-name, and escapes control characters in stored values")
         func names() async throws {
             try await withRedisFleet(3) { fleet in

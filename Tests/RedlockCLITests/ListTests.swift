@@ -125,7 +125,7 @@ extension EndToEnd {
 
                 // Quarantined nodes may have forgotten the key, so the orphan could have had a quorum.
                 let young = try await Program(nodes: fleet.urls)("list", "l:orphan")
-                #expect(young.output.contains("quarantined 1/5") && young.output.contains("\(fleet.urls[0]): quarantined"), "\(young)")
+                #expect(young.output.contains("paused 1/5") && young.output.contains("\(fleet.urls[0]): paused"), "\(young)")
 
                 fleet[1].pause()
                 await fleet[2].kill()

@@ -42,6 +42,13 @@ struct LockVerdictTests {
         #expect(LockVerdict(nodes.map { Self.snapshot($0) }).name == expected)
     }
 
+    @Test("is shown as probably held if a quorum stores one value", arguments: [("QQQ", true), ("bQq", true), ("aQq", false)])
+    func claim(nodes: String, isClaimed: Bool) {
+        let verdict = LockVerdict(nodes.map { Self.snapshot($0) })
+        #expect(verdict.label == (isClaimed ? "probably held" : "paused") && verdict.sentence(nodes: 3).hasPrefix(verdict.label))
+        #expect(verdict.name == "quarantined" && !verdict.hasHolder)
+    }
+
     @Test("is quarantined until the remaining quarantined nodes cannot complete a quorum")
     func quarantine() {
         func snapshots(_ ttls: [Int64]) -> [LockSnapshot] { ttls.map { Self.snapshot("q", ttl: $0) } }

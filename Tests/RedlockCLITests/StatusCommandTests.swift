@@ -44,7 +44,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("shows nodes that restarted a short time ago as quarantined")
+        @Test("shows nodes that restarted a short time ago as paused")
         func quarantined() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(nodes: fleet.urls)
@@ -52,7 +52,7 @@ extension EndToEnd {
                 #expect(status.status == 69 && status["nodes.state"] == Array(repeating: "quarantined", count: 3), "\(status)")
                 #expect((status["nodes.quarantine_ms"] as [Int]?)?.allSatisfy((1...64_000).contains) == true, "\(status)")
                 let text = try await program("status")
-                #expect(text.status == 69 && text.output.contains("quarantined") && text.output.contains("no lock can be taken"))
+                #expect(text.status == 69 && text.output.contains("paused") && text.output.contains("no lock can be taken"))
                 #expect(text.output.split(separator: "\n").allSatisfy { $0.count <= 80 } && !text.output.contains("\u{1B}"))
                 let refused = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")
                 #expect(refused.status == 75 && refused.errors.contains("is quarantined"), "\(refused)")

@@ -75,13 +75,13 @@ import Testing
         let endpoints = try client.nodes.map { try $0.endpoint.get() }
         #expect(endpoints.map(\.description) == ["rediss://a:6379", "rediss://b:6379"])
         #expect(endpoints[0].credentials == .init(user: "locks", password: "s3cret") && endpoints[0].tls?.caFile == "/ca.pem")
-        #expect(client.keyPrefix == "locks:" && client.maxTTL == .seconds(30) && !client.fencing && client.holderName == nil)
+        #expect(client.keyPrefix == "locks:" && client.maxTTL == .seconds(30) && !client.fencing && client.holderName == .process())
     }
 
     @Test func `a value may have the type that a file gives it, and the others keep their defaults`() throws {
         let client = try read(["nodes": list("redis://a"), "lanes": 3, "drift": 0.05, "fencing": false])
         #expect(client.lanes == 3 && client.driftFactor == 0.05 && !client.fencing)
-        #expect(client.maxTTL == .seconds(60) && client.holderName == nil)
+        #expect(client.maxTTL == .seconds(60) && client.holderName == .process())
     }
 
     @Test func `what cannot be used is an error, with its key, and never a default`() {

@@ -22,6 +22,8 @@ import Testing
 
     @Test func `a name that cannot be is refused when the client is made`() throws {
         var configuration = RedlockConfiguration(nodes: ["redis://a"])
+        #expect(try ValidatedConfiguration(configuration).settings.holderName == .process())
+        try Setting.all.first { $0.name == "holder-name" }?.read("none", &configuration)
         #expect(try ValidatedConfiguration(configuration).settings.holderName == nil)
         configuration.holderName = "nightly report"
         #expect(try ValidatedConfiguration(configuration).settings.holderName == "nightly report")

@@ -64,7 +64,10 @@ package struct Table: Sendable {
         let last = row.count - 1
         let head = (0..<last).map { aligned($0) + Self.gap }.joined()
         let text = row.count == columns.count && columns[last].isRightAligned ? aligned(last) : row[last]
-        return wrapped(text, width: width, after: head).map { line in
+        // A text that spans columns goes below its row if less than half of the line is left for it.
+        let isSqueezed = row.count < columns.count && head.columns > width / 2 && text.columns > width - head.columns
+        let lines = isSqueezed ? [head] + wrapped(text, width: width, after: Self.gap) : wrapped(text, width: width, after: head)
+        return lines.map { line in
             String(line[...(line.lastIndex { $0 != " " } ?? line.startIndex)])
         }
     }

@@ -146,8 +146,10 @@ public struct RedlockConfiguration: Sendable {
     /// scripts. A client never falls back to this mode by itself, because it would silently lose its fencing tokens.
     public var usesScripts: Bool = true
 
-    /// The name that operators see as the holder of this client's locks. None by default. See ``Redlock/HolderName``.
-    public var holderName: HolderName?
+    /// The name that operators see as the holder of this client's locks. By default, it is the host and the process id.
+    ///
+    /// Set it to nil to store no name. See ``Redlock/HolderName``.
+    public var holderName: HolderName? = .process()
 
     /// How many quorum coordinators share this client's locks, each on an event loop. 1 by default, at most 64.
     ///

@@ -64,7 +64,7 @@ package struct Setting: Sendable {
         Setting("scripts", flag: \.usesScripts),
         Setting("holder-name", isText: true) { text, configuration throws(Remedy) in
             if let fault = LockValue.fault(ofName: text) { throw Remedy("it \(fault)") }
-            configuration.holderName = HolderName(text)
+            configuration.holderName = text == "none" ? nil : HolderName(text)
         },
         Setting("lanes") { text, configuration throws(Remedy) in
             guard let lanes = Int(text), (1...64).contains(lanes) else { throw Remedy("write a number from 1 to 64") }

@@ -66,4 +66,11 @@ import Testing
     func `text takes as many columns as a terminal gives it`(text: String, columns: Int) {
         #expect(text.columns == columns)
     }
+
+    @Test func `a long text beside a long name goes below it`() {
+        var table = Table("NODE", "STATE", "RTT")
+        let name = String(repeating: "n", count: 50)
+        table.add(name, "unreachable: two of its three Sentinels refuse connections")
+        #expect(table.lines(width: 80).dropFirst() == [name, "  unreachable: two of its three Sentinels refuse connections"])
+    }
 }

@@ -11,7 +11,7 @@ struct DoctorCommand: AsyncParsableCommand {
         abstract: "Check the nodes and the settings, and show how to fix them.",
         usage: "redlock doctor [OPTIONS]",
         discussion: """
-            Each check prints a line: ok, warning or error. For a warning or an error, it also \
+            Each check prints a line: ok, unknown, warning or error. For a warning or an error, it also \
             prints the nodes, why it matters, and the command or the line of redis.conf that fixes \
             it.
 
@@ -37,7 +37,8 @@ struct DoctorCommand: AsyncParsableCommand {
                            Sentinel or Cluster node: address, agrees (with a majority),
                            and id, primary and epoch, or the reason why it names none
               checks       for each finding: check, level, nodes (empty if it concerns all
-                           of them), detail, why, remedy
+                           of them), detail, why, remedy. An unknown result has the level
+                           ok, and "not known" in its detail
               Checks: nodes, reachable, quorum, distinct, role, mode, version, round_trip,
               budget, memory, persistence, uptime, clock, clients, rights, writes, tls,
               leftovers, failover if a node fails over, and jobs if any are found.
@@ -117,7 +118,7 @@ struct DoctorReport: Report {
 
     func lines(width: Int) -> [String] {
         let verdictLine = Terminal.output.styled(summary, Self.style(verdict))
-        return findingLines(width: width) + witnessLines(width: width) + [verdictLine]
+        return findingLines(width: width) + unknownLines(width: width) + witnessLines(width: width) + [verdictLine]
     }
 
     /// For each node that lists Sentinels or Cluster nodes, a table of their answers.
@@ -135,16 +136,29 @@ struct DoctorReport: Report {
 
     /// One line for each finding. Problems are followed by the nodes, why it matters, and how to fix it.
     private func findingLines(width: Int) -> [String] {
-        checks.flatMap { finding in
+        checks.filter { !$0.isUnknown }.flatMap { finding in
             let level = finding.level.rawValue
-            let title = finding.check.rawValue.replacing("_", with: " ")
-            var lines = wrapped(finding.detail, width: width, after: level.padded(to: 9) + title.padded(to: 13))
+            var lines = wrapped(finding.detail, width: width, after: level.padded(to: 9) + finding.title.padded(to: 13))
             lines[0] = Terminal.output.styled(level, Self.style(finding.level)) + lines[0].dropFirst(level.count)
             let why = finding.level > .ok || explains ? finding.why : nil
             for (label, text) in finding.nodes.map({ ("node", NodeRow.label(of: $0)) }) + [("why", why), ("do", finding.remedy)] {
                 if let text { lines += wrapped(text, width: width, after: "         " + label.padded(to: 6)) }
             }
             return lines
+        }
+    }
+
+    /// The checks that could not be made, with each cause said once.
+    private func unknownLines(width: Int) -> [String] {
+        let unknown = checks.filter(\.isUnknown)
+        var seen = Set<String>()
+        return unknown.filter { seen.insert($0.detail).inserted }.flatMap { first in
+            let alike = unknown.filter { $0.detail == first.detail }
+            let title = alike.count == 1 ? first.title : "\(alike.count) checks"
+            let names = alike.count == 1 ? "" : " (\(alike.map(\.title).joined(separator: ", ")))"
+            let cause = String(first.detail.trimmingPrefix("not known: "))
+            let lines = wrapped(cause + names, width: width, after: "unknown".padded(to: 9) + title.padded(to: 13))
+            return lines + (explains ? alike.flatMap { wrapped($0.why, width: width, after: "         why   ") } : [])
         }
     }
 

@@ -15,13 +15,14 @@ struct InspectCommand: AsyncParsableCommand {
               held         a quorum of the nodes stores the same holder
               free         no node stores one, and enough nodes answered to be sure
               split        some nodes store holders, but none has a quorum
-              quarantined  nodes that restarted or failed over may lack the lock
+              paused       nodes that restarted or failed over may lack the lock; if a
+                           quorum stores it, "probably held". In JSON, both are quarantined
               unknown      too many nodes do not answer
 
             A lock that was released within its --at-least or --once-per is in its cooldown: nobody holds it, and \
             nobody can take it. Its verdict is held, and its holder is "cooldown".
 
-            VOTE is "no" for a quarantined node, with the time that is left. TTL is what \
+            VOTE is "no" for a paused node, with the time that is left. TTL is what \
             remains on the node; the holder stops using the lock a little earlier, or extends it. \
             Only the beginning of a lock's token is shown. Holders and waiting clients are shown \
             by name if they have one.
@@ -69,12 +70,32 @@ struct InspectCommand: AsyncParsableCommand {
         var locks = zip(names, snapshots).map { name, snapshots in
             InspectReport.Lock(name, key: deployment.key(of: name), nodes: deployment.nodes, snapshots)
         }
+        // Programs pass names verbatim.
+        for index in locks.indices where !json && locks[index].verdict == "free" {
+            if let listed = await Self.lock(listedAs: names[index], on: connections) { locks[index] = listed }
+        }
         var survey = JobSurvey(connections)
         let jobs = await survey.read(names)
         for (index, job) in jobs.enumerated() where survey.isComplete && job.record != nil { locks[index].job = JobRow(job) }
         let inspection = InspectReport(locks, quorum: deployment.quorum)
         try StandardOutput.write(inspection, json: json)
         if inspection.verdict == "unknown" { throw ExitCode(ExitStatus.unavailable) }
+    }
+
+    /// The lock that `redlock list` prints as `text`, if that is an escaped or shortened name. Nil if there is none, or several.
+    private static func lock(listedAs text: String, on connections: NodeConnections) async -> InspectReport.Lock? {
+        guard let pattern = ListedName.pattern(for: text) else { return nil }
+        let deployment = connections.deployment
+        var scan = LockScan(connections, pattern: pattern)
+        await scan.findNames()
+        guard let key = scan.names.first else { return nil }
+        guard scan.names.count == 1 else {
+            StandardError.log("\(scan.names.count) other locks are listed under this name; `redlock list | cat` shows whole names")
+            return nil
+        }
+        let responses = await connections.query { node, _ throws(NodeFault) in try await LockSnapshot.read([key], .clients, from: node) }
+        let name = Escaping.text(key.dropFirst(deployment.prefix.utf8.count))
+        return InspectReport.Lock(name, key: deployment.key(of: name), nodes: deployment.nodes, responses.map { $0.snapshot { $0[0] } })
     }
 
     /// The names of the locks behind these resources. A semaphore has one for each permit.

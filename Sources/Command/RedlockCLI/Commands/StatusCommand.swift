@@ -12,7 +12,7 @@ struct StatusCommand: AsyncParsableCommand {
         discussion: """
             Takes a lock of its own on each node and releases it, so the answer is that of redlock \
             run. All nodes are asked at once. RTT is the best of a few round trips. A node that \
-            restarted less than --max-ttl ago is quarantined: it may have forgotten locks that are \
+            restarted less than --max-ttl ago is paused: it may have forgotten locks that are \
             still held, so its votes are ignored. A node that may evict locks, or hides what clients \
             must check, votes and gets a warning.
 
@@ -40,8 +40,8 @@ struct StatusCommand: AsyncParsableCommand {
               but cannot vote: a replica, a Sentinel, part of a Cluster, a server listed
               twice, not Redis, out of memory, slower than clients wait for a vote, or one
               that rejects this user. Keys without a value are left out. With --watch,
-              there is one object a line. A paused node has the state quarantined, and
-              the pause_cause first_use or failover.
+              there is one object a line. A paused node has the state quarantined and,
+              if it fails over, the pause_cause first_use or failover.
 
             EXIT STATUS
               0   a quorum of the nodes votes    69  it does not: no lock can be taken
@@ -120,8 +120,12 @@ struct StatusReport: Report {
             return row
         }
         quorum = Quorum(nodes: nodes.count).needed
+        // A server that is listed twice answers once. Voters may share a server.
+        let answering = zip(nodes, responses).filter { $0.0.state != "unreachable" }
+        let runIDs = inOneCluster ? [] : answering.compactMap { $0.1.votingStatus?.identity.runID }
+        let secondNames = min(runIDs.count - Set(runIDs).count, answering.count { $0.1.refusal != nil })
         counts = Counts(
-            nodes: nodes.count, answering: nodes.count { $0.state != "unreachable" },
+            nodes: nodes.count, answering: answering.count - secondNames,
             voting: nodes.count { $0.state == "votes" })
         verdict = counts.voting >= quorum ? "available" : "unavailable"
         let outliers = ClientSettingsComparison(

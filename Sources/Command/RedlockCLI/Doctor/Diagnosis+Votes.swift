@@ -14,7 +14,7 @@ extension Diagnosis {
             return [Finding(.nodes, .warning, detail, remedy)]
         }
         if !deployment.hasVoters, Set(known.compactMap(\.server?.runID)).count < known.count {
-            return ok(.nodes, "\(count) nodes, but some share a server: see distinct")
+            return ok(.nodes, "not known: some share a server, see distinct")
         }
         if let finding = shortHostListFinding { return [finding] }
         let survives = "\(count) \(deployment.hasVoters ? "voters" : "nodes") survive the loss of \(count - needed)"

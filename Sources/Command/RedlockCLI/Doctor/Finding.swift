@@ -17,6 +17,11 @@ struct Finding: Encodable, Sendable, Hashable {
         self.why = why ?? check.why
     }
 
+    /// Whether the check could not be made. Programs that read the JSON expect only three levels, so the detail says that.
+    var isUnknown: Bool { level == .ok && detail.contains("not known") }
+
+    var title: String { check.rawValue.replacing("_", with: " ") }
+
     enum Level: String, Encodable, Sendable, Comparable, CaseIterable {
         /// The check passed, or its result is not known.
         case ok

@@ -9,7 +9,8 @@ import Synchronization
 struct LockScan {
     private let nodes: NodeConnections
     private let pattern: String
-    private var names: ArraySlice<[UInt8]> = []
+    /// The keys that were found and are not read yet.
+    private(set) var names: ArraySlice<[UInt8]> = []
     /// For each node, its voting status and its first fault. A node that has failed is not queried again.
     private var outcomes: [NodeResponse<Void>] = []
     private var counts = LockList.Counts()

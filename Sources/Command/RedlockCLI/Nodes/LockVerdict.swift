@@ -10,8 +10,9 @@ enum LockVerdict: Sendable, Hashable {
     /// The lock is free: no node stores a value for it, and the unavailable nodes are too few to form a quorum.
     case free
     /// So many nodes restarted recently that they may have forgotten a lock that is still held. `left` is the time
-    /// until that is ruled out. `isPause` is set if one of them is a node that fails over.
-    case quarantined(nodes: Int, left: Duration, isPause: Bool = false)
+    /// until that is ruled out. `isPause` is set if one of them is a node that fails over. `claim` is a value that a quorum
+    /// stores if those nodes are counted, as when a holder has kept its lock through a restart.
+    case quarantined(nodes: Int, left: Duration, isPause: Bool = false, claim: [UInt8]? = nil)
     /// Nobody holds the lock, but its key exists on some nodes: no value has a quorum, even if the unavailable
     /// nodes stored it too. Several clients tried at the same time or left keys behind, or a key of another Redis
     /// type (`isForeign`) blocks the lock.
@@ -56,10 +57,12 @@ enum LockVerdict: Sendable, Hashable {
         } else if possible >= quorum {
             self = .unknown(answering: snapshots.count - unavailable)
         } else if possible + quarantined.count >= quorum {
+            let values = snapshots.compactMap(\.token).filter { Cooldown(value: $0) == nil }
+            let claim = values.first { value in values.count { $0 == value } >= quorum }
             // The verdict holds until so many quarantines have ended that the rest cannot complete a quorum.
             self = .quarantined(
                 nodes: quarantined.count, left: quarantined.sorted()[possible + quarantined.count - quorum],
-                isPause: snapshots.contains(where: \.isPaused))
+                isPause: snapshots.contains(where: \.isPaused), claim: claim)
         } else if snapshots.contains(where: { $0.state == .jobRecord }) {
             self = .split("the key is the record of a periodic job, and not a lock", isForeign: true)
         } else if foreign > 0 {
@@ -107,7 +110,10 @@ enum LockVerdict: Sendable, Hashable {
     }
 
     /// The verdict as it appears in tables.
-    var label: String { cooldown == nil ? name : "cooldown" }
+    var label: String {
+        if case .quarantined(_, _, _, let claim) = self { return claim == nil ? "paused" : "probably held" }
+        return cooldown == nil ? name : "cooldown"
+    }
 
     /// The verdict as it appears in JSON.
     var name: String {
@@ -129,13 +135,16 @@ enum LockVerdict: Sendable, Hashable {
         case .held(let token, let nodes, let atLeast?):
             "held by \(Escaping.holderInFull(token)) on \(NodeShare(nodes, of: count)), for at least \(atLeast.text) unless released"
         case .held(let token, let nodes, nil):
-            "held by \(Escaping.holderInFull(token)) on \(NodeShare(nodes, of: count)), and never expires, so another program wrote it"
+            "held by \(Escaping.holderInFull(token)) on \(NodeShare(nodes, of: count)), and never expires, so another program wrote it, and may still use it"
         case .free: "free"
-        case .quarantined(let nodes, let left, isPause: true) where left <= Self.longestQuarantine:
-            "quarantined: \(NodeShare(nodes, of: count).subject(of: "are", "is")) new, restarted or failed over, "
+        case .quarantined(let nodes, _, _, let claim?):
+            "probably held by \(Escaping.holderInFull(claim)), but \(NodeShare(nodes, of: count).subject(of: "are", "is")) paused, "
+                + "and cannot confirm that"
+        case .quarantined(let nodes, let left, isPause: true, _) where left <= Self.longestQuarantine:
+            "paused: \(NodeShare(nodes, of: count).subject(of: "are", "is")) new, restarted or failed over, "
                 + "and may lack a lock that is still held; wait \(left.countdown)"
-        case .quarantined(let nodes, let left, _):
-            "quarantined: \(NodeShare(nodes, of: count)) restarted recently and may have forgotten a lock that is still held; "
+        case .quarantined(let nodes, let left, _, _):
+            "paused: \(NodeShare(nodes, of: count)) restarted recently and may have forgotten a lock that is still held; "
                 + (left > Self.longestQuarantine ? "`redlock status` says what to do" : "wait \(left.countdown)")
         case .split(let how, _): "split: \(how)"
         case .unknown where count == 1: "unknown: the node did not answer, and may hold the lock"

@@ -110,7 +110,7 @@ struct NodeRow: Encodable, Sendable {
     var vote: String {
         if let problem { return problem }
         guard let quarantineMs else { return "votes" }
-        return "\(pauseMs == nil ? "quarantined" : "paused") \(Duration.milliseconds(quarantineMs).countdown)"
+        return "paused \(Duration.milliseconds(quarantineMs).countdown)"
     }
 
     /// The lines that name the node's current primary and explain its pause. Empty for a plain node.
@@ -138,7 +138,7 @@ struct NodeRow: Encodable, Sendable {
         case nil: "not asked yet"
         case "unseen": "votes; to see its locks the user needs +scan +getrange +pttl, and no rename-command for them"
         case "unfit": "no vote: \(reason ?? "")"
-        case "quarantined" where reason != nil: "quarantined: \(reason ?? "")"
+        case "quarantined" where reason != nil: "paused: \(reason ?? "")"
         case "unreachable": "unreachable: \(reason ?? "")"
         case "wrong_type" where type == LockSnapshot.State.jobRecordType: "the record of a periodic job, and not a lock"
         case "wrong_type": "wrong type (\(type ?? "")): another program wrote this key"
@@ -167,9 +167,21 @@ extension [NodeRow] {
 }
 
 extension Table {
+    private static let longestRepeatedReason = 120
+
     /// A table with one row for each node. A node without data shows the reason instead of its cells.
     init(_ columns: Column..., nodes: [NodeRow], cells: (NodeRow) -> [String]) {
         self.init(columns)
-        for node in nodes { add([NodeRow.label(of: node.node)] + (node.problem.map { [$0] } ?? cells(node))) }
+        for node in nodes {
+            let label = NodeRow.label(of: node.node)
+            guard let problem = node.problem else {
+                add([label] + cells(node))
+                continue
+            }
+            // A long reason that several nodes share, as voters do, is said once.
+            let first = nodes.first { $0.problem == problem }?.node ?? node.node
+            let isRepeated = first != node.node && problem.count > Self.longestRepeatedReason
+            add(label, isRepeated ? "the same as \(NodeRow.label(of: first))" : problem)
+        }
     }
 }

@@ -59,7 +59,8 @@ struct RunRequest: Sendable {
         var configuration = deployment.configuration
         configuration.connection.clientName = "redlock-run"
         let program = URL(fileURLWithPath: String(decoding: arguments[0], as: UTF8.self)).lastPathComponent
-        let name = command.name.map { HolderName($0) } ?? configuration.holderName ?? .process(program)
+        if configuration.holderName == .process() { configuration.holderName = .process(program) }
+        let name = command.name.map { HolderName($0) } ?? configuration.holderName
         configuration.holderName = command.noName ? nil : name
         return configuration
     }

@@ -16,7 +16,7 @@ struct WatchScreen {
     /// The colours of states and event kinds. Those not listed use the default colour.
     private static let styles: [String: Terminal.Style] = [
         "expired": .red, "lost": .red, "unfit": .red, "unknown": .red, "unreachable": .red, "contended": .yellow,
-        "quarantined": .yellow,
+        "quarantined": .yellow, "paused": .yellow, "probably held": .yellow,
         "split": .yellow, "unseen": .yellow, "free": .faint, "cooldown": .faint,
     ]
 
