@@ -9,19 +9,29 @@ package final class GuardedProcess: Sendable {
 
     /// Waits for one line before it executes the program, which gives ``ProcessGuard`` time to register the child. If
     /// this process dies earlier, the shell reads end-of-file and exits.
-    private static let startGate = #"read -r word && exec "$0" "$@""#
+    private static let startGate = #"read -r word && exec "$0" "$@" 2>&1"#
 
     /// Starts a program in a minimal environment plus `variables`, and appends its output and errors to the file `log`.
-    package init(_ path: String, _ arguments: [String], variables: [String: String] = [:], log: String) throws {
+    package convenience init(_ path: String, _ arguments: [String], variables: [String: String] = [:], log: String) throws {
+        try self.init(path, arguments, environment: Program.environment.merging(variables) { $1 }, output: .log(log)) { _ in }
+    }
+
+    /// - Parameter willReap: called with the process ID after the child has ended, which counts as running until this returns.
+    init(
+        _ path: String, _ arguments: [String], environment: [String: String], output: ChildProcess.Stream,
+        willReap: @escaping @Sendable (Int32) -> Void
+    ) throws {
         let processGuard = try ProcessGuard.shared.get()
         let pipe = Pipe.closedOnExec()
         var registration: Result<Void, any Error> = .success(())
         child = try ChildProcess(
-            "/bin/sh", ["-c", Self.startGate, path] + arguments,
-            environment: Program.environment.merging(variables) { $1 },
-            input: .pipe(pipe), output: .log(log), errors: .log(log), startsSession: true,
+            "/bin/sh", ["-c", Self.startGate, path] + arguments, environment: environment,
+            input: .pipe(pipe), output: output, errors: .null, startsSession: true,
             didStart: { pid in registration = Result { try processGuard.register(pid) } },
-            willReap: { pid in processGuard.unregister(pid) })
+            willReap: { pid in
+                willReap(pid)
+                processGuard.unregister(pid)
+            })
         input = pipe.fileHandleForWriting
         try registration.get()
         tell("go")
@@ -34,6 +44,8 @@ package final class GuardedProcess: Sendable {
 
     /// Whether the child has not ended yet. A paused child counts as running.
     package var isRunning: Bool { child.termination == nil }
+
+    var termination: ChildProcess.Termination? { child.termination }
 
     /// The child's exit code, or nil if it is running or was killed by a signal.
     package var exitCode: Int32? {

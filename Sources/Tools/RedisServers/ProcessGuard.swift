@@ -17,7 +17,8 @@ final class ProcessGuard: Sendable {
     /// The watchdog's script. It reads `+ PID` and `- PID` lines that register and unregister process groups.
     ///
     /// The script ignores the signals that a test runner may send to all its children. It retries `rm`, because the
-    /// last system call of a killed process may still add a file.
+    /// last system call of a killed process may still add a file. Each child also leads a session, whose other groups
+    /// `pkill` reaches where it is installed.
     private static let script = """
         trap '' HUP INT TERM PIPE
         groups=' '
@@ -28,6 +29,8 @@ final class ProcessGuard: Sendable {
             esac
         done
         for group in $groups; do kill -s KILL -- "-$group"; done
+        set -- $groups
+        [ "$#" -eq 0 ] || (IFS=,; pkill -KILL -s "$*")
         tries=0
         until rm -rf -- "$0" || [ "$tries" -ge 50 ]; do tries=$((tries + 1)); sleep 0.1; done
         """

@@ -1,7 +1,7 @@
 import CHiredis
 import Foundation
 
-/// A blocking hiredis connection to a server's Unix socket, used for one command.
+/// A blocking hiredis connection to a server's Unix socket, used for one command or by a ``ServerMonitor``.
 ///
 /// The alternative, starting redis-cli for each of a thousand commands, costs a quarter of the tests' CPU time.
 final class ServerSocket {
@@ -35,6 +35,14 @@ final class ServerSocket {
         }
         defer { freeReplyObject(reply) }
         return text(reply.assumingMemoryBound(to: redisReply.self).pointee).trimmingCharacters(in: .whitespacesAndNewlines)
+    }
+
+    /// Blocks until the server sends something unasked. Returns nil if the connection has ended.
+    func nextMessage() -> String? {
+        var reply: UnsafeMutableRawPointer?
+        guard redisGetReply(context, &reply) == REDIS_OK, let reply else { return nil }
+        defer { freeReplyObject(reply) }
+        return text(reply.assumingMemoryBound(to: redisReply.self).pointee)
     }
 
     private func text(_ reply: redisReply) -> String {
