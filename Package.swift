@@ -217,10 +217,15 @@ let package = Package(
                 yams,
             ],
             swiftSettings: settings),
+        // The example of a service under `redlock-chaos test`.
+        .executableTarget(
+            name: "Invoices", dependencies: ["Redlock", configuration], path: "Tests/Invoices", exclude: ["check.sh"],
+            swiftSettings: settings),
         .testTarget(
             name: "RedlockChaosIntegrationTests",
             dependencies: [
-                "FaultyLinks", "RedisServers", "RedlockChaos", "RedlockHistory", "RedlockNode", "RedlockSimulation", "TestSupport", nioCore,
+                "FaultyLinks", "Invoices", "RedisServers", "RedlockChaos", "RedlockHistory", "RedlockNode", "RedlockSimulation",
+                "TestSupport", nioCore,
             ],
             swiftSettings: settings),
     ]

@@ -11,8 +11,8 @@ struct RedlockChaos: AsyncParsableCommand {
             Exit codes: 0 nothing was found; 1 safety was violated; 64 wrong usage; others as each command's help says.
             """,
         subcommands: [
-            Run.self, FailoverCommand.self, Suite.self, Once.self, CrowdCommand.self, Baseline.self, Simulate.self, Replay.self,
-            Explore.self, HeirsCommand.self, Nightly.self, ClientCommand.self, OnceClient.self,
+            TestCommand.self, Run.self, FailoverCommand.self, Suite.self, Once.self, CrowdCommand.self, Baseline.self, Simulate.self,
+            Replay.self, Explore.self, HeirsCommand.self, Nightly.self, ClientCommand.self, OnceClient.self,
         ])
 }
 

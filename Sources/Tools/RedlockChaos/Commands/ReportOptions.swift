@@ -2,7 +2,7 @@ import ArgumentParser
 import CommandOutput
 import Foundation
 
-/// The command-line options that say how `run`, `suite` and `failover` report their results.
+/// The command-line options that say how `run`, `suite`, `failover` and `test` report their results.
 struct ReportOptions: ParsableArguments {
     @Option(help: "The folder for reports; a new one under the temporary directory if not given.")
     var report: String?
@@ -18,19 +18,23 @@ struct ReportOptions: ParsableArguments {
 
     /// Runs a plan and prints its result. Throws a nonzero exit code.
     func runAndReport(_ plan: RunPlan) async throws {
+        let result = try await showingProgress(folder: plan.folder) { try await plan.run(screen: $0) }
+        print(json ? VerdictFile(result).json(isPretty: true) : result.summary)
+        try end(plan.folder, result.word.exitCode, "report: \(plan.folder)/report.html")
+    }
+
+    /// Gives a run its screen. If the run throws, prints the error as a harness failure and throws that exit code.
+    func showingProgress<Value>(folder: String, _ run: (RunScreen) async throws -> Value) async throws -> Value {
         let screen = RunScreen()
-        let result: RunResult
+        defer { screen.finish() }
         do {
-            result = try await plan.run(screen: screen)
+            return try await run(screen)
         } catch {
             screen.finish()
-            let rest = FileManager.default.fileExists(atPath: plan.folder) ? "what there is lies in \(plan.folder)\n" : ""
+            let rest = FileManager.default.fileExists(atPath: folder) ? "what there is lies in \(folder)\n" : ""
             try? Terminal.error.write("redlock-chaos: \(error)\n" + rest)
             throw ExitCode(RunResult.Word.harnessFailure.exitCode)
         }
-        screen.finish()
-        print(json ? VerdictFile(result).json(isPretty: true) : result.summary)
-        try end(plan.folder, result.word.exitCode, "report: \(plan.folder)/report.html")
     }
 
     /// Prints where the reports are, or deletes them after a clean run unless the user wants them. Throws a nonzero

@@ -42,6 +42,13 @@ protocol FailoverNode: Sendable {
 }
 
 extension FailoverNode {
+    func stop(keepingLogsIn folder: String) async {
+        await stop()
+        for (index, server) in servers.enumerated() {
+            try? Data(server.log.utf8).write(to: URL(filePath: "\(folder)/server-\(index + 1).log"))
+        }
+    }
+
     func markers() async throws -> [TermMarker?] { [try await primary().marker(prefix: FailoverPlan.keyPrefix)] }
 
     func upgrade() async throws { try await upgrade(try await primary(), after: changeRoles) }
@@ -62,9 +69,11 @@ extension FailoverNode {
 
 extension FailoverPlan {
     /// Starts the servers of this plan's kind, and the links for this many clients.
-    func startNode(clients: Int) async throws -> any FailoverNode {
+    ///
+    /// - Parameter extra: more lines for the servers' redis.conf.
+    func startNode(clients: Int, extra: [String] = []) async throws -> any FailoverNode {
         let authority = usesTLS ? try await CertificateAuthority() : nil
-        var options = RedisServer.Options(program: server)
+        var options = RedisServer.Options(extra: extra, program: server)
         // A Cluster issues its own certificates.
         if !kind.isCluster { options.tls = try await authority?.certificate() }
         switch kind {
@@ -119,7 +128,7 @@ extension RedisServer {
         // In a connection's name, the client's settings follow the semicolon.
         let names = clients.map { " name=\(ClientPlan.connectionName(ofProcess: $0 + 1));" }
         // The harness's own connections use the Unix socket.
-        let kept = names + [unixSocketPath]
+        let kept = names + clients.map { CopyLogin($0).field } + [unixSocketPath]
         for line in try await cli("CLIENT", "LIST").split(whereSeparator: \.isNewline) where !kept.contains(where: { line.contains($0) }) {
             await operate("CLIENT", "KILL", "ID", String(line.trimmingPrefix("id=").prefix(while: \.isNumber)))
         }

@@ -75,6 +75,6 @@ extension RunPlan {
     var hoarder: Int { clients - 2 }
     var prober: Int { clients - 1 }
 
-    /// The clients that a partition leaves with the former primary: the hoarder and every second worker.
-    var strandedClients: [Int] { workers.filter { $0.isMultiple(of: 2) } + [hoarder] }
+    /// The clients that a partition leaves with the former primary: the hoarder and every second worker, or half of a service's copies.
+    var strandedClients: [Int] { service == nil ? workers.filter { $0.isMultiple(of: 2) } + [hoarder] : Array(0..<clients / 2) }
 }

@@ -214,10 +214,7 @@ struct FailoverRun: Sendable {
         for client in killed where isComplete {
             log.violate("no hang", "client \(client + 1) did not end when it was told to, and was killed")
         }
-        await node.stop()
-        for (index, server) in node.servers.enumerated() {
-            try? Data(server.log.utf8).write(to: URL(filePath: "\(plan.folder)/server-\(index + 1).log"))
-        }
+        await node.stop(keepingLogsIn: plan.folder)
     }
 
     private func judge(startedAt: Instant, isComplete: Bool) -> RunResult {

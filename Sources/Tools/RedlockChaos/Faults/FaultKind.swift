@@ -84,6 +84,8 @@ struct Injection: Sendable {
     let nodes, clients: [Int]
     /// Removes the fault. Always runs to completion, even in a cancelled task.
     let undo: @Sendable () async throws -> Void
+    /// Waits until the fault has had its effect. Its duration counts from then.
+    var effect: @Sendable () async -> Void = {}
 
     init(_ what: String, nodes: [Int] = [], clients: [Int] = [], undo: @escaping @Sendable () async throws -> Void = {}) {
         self.what = what

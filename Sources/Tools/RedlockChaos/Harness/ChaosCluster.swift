@@ -16,28 +16,35 @@ struct ChaosCluster: Sendable {
     /// The protected resource; no fault touches it.
     let vault: RedisServer
     let proxy: FaultProxy
+    /// The harness's own clients. There are none if a user's service is tested.
     let crew: ClientProcesses
+    var copies: ServiceCopies?
     private let nodeClocks: NodeClocks?
 
     /// Starts all servers and the proxy; the clients come later.
-    static func start(_ plan: RunPlan, log: RunLog) async throws -> ChaosCluster {
+    static func start(_ plan: RunPlan, log: RunLog, servers: RedisServer.Options = .init()) async throws -> ChaosCluster {
         let needs = plan.faults.reduce(into: Set<FaultKind.Need>()) { $0.formUnion($1.needs) }
         let clocks = needs.contains(.clocks) ? try await NodeClocks(folder: "\(plan.folder)/clocks", nodes: plan.nodes) : nil
         // Replicas would need certificates too.
-        let isEncrypted = plan.settings.usesTLS && needs.isDisjoint(with: [.replicas, .unencryptedLinks])
+        let isEncrypted = plan.service == nil && plan.settings.usesTLS && needs.isDisjoint(with: [.replicas, .unencryptedLinks])
         let certificate = isEncrypted ? try await CertificateAuthority().certificate(hosts: ["localhost"]) : nil
         let firstDurable = needs.contains(.durability) ? plan.nodes - max(plan.nodes / 2, 1) : plan.nodes
         let fleet = try await RedisFleet.start(
-            (0..<plan.nodes).map { .init(tls: certificate, appendonly: $0 >= firstDurable, variables: clocks?.variables($0) ?? [:]) })
+            (0..<plan.nodes).map {
+                .init(
+                    tls: certificate, appendonly: $0 >= firstDurable, extra: servers.extra, variables: clocks?.variables($0) ?? [:],
+                    program: servers.program)
+            })
         let copied = needs.contains(.replicas) ? fleet.servers.prefix(plan.nodes / 2 + 1) : []
         let replicas = try await RedisFleet.start(copied.map { .init(extra: ["replicaof 127.0.0.1 \($0.port)"]) }).servers
         // A server gets a new replication id with its first replica, which would void an earlier admission.
         for (replica, primary) in zip(replicas, copied) { try await replica.copy(primary) }
         for server in fleet.servers { try await server.admit() }
-        let vault = try await RedisServer.start()
+        let vault = try await RedisServer.start(.init(program: servers.program))
         let proxy = try await FaultProxy(clients: plan.clients, nodePorts: fleet.servers.map(\.port))
         var random = PRNG(seed: plan.seed)
-        let plans = (0..<plan.clients).map { client in
+        let ownClients = plan.service == nil ? plan.clients : 0
+        let plans = (0..<ownClients).map { client in
             ClientPlan(
                 process: client + 1, firstLease: 0, seed: random.next(),
                 nodes: proxy.urls(for: client, trusting: certificate?.authorityPath), vault: vault.url, resources: plan.resources,
@@ -62,6 +69,9 @@ struct ChaosCluster: Sendable {
 
     func urls(for client: Int) -> [String] { proxy.urls(for: client, trusting: fleet[0].options.tls?.authorityPath) }
 
+    /// The processes that take locks.
+    var processes: any Crew { copies ?? crew }
+
     var nodes: Int { plan.nodes }
     var clients: Int { plan.clients }
     /// The most nodes that can be away while locks are still given.
@@ -81,10 +91,12 @@ struct ChaosCluster: Sendable {
     }
 
     func sentence(_ injection: Injection) -> String {
-        let whom = [("client", injection.clients, clients), ("node", injection.nodes, nodes)].compactMap { noun, numbers, all -> String? in
+        let client = copies == nil ? (one: "client", many: "clients") : (one: "copy", many: "copies")
+        let node = (one: "node", many: "nodes")
+        let whom = [(client, injection.clients, clients), (node, injection.nodes, nodes)].compactMap { noun, numbers, all -> String? in
             if numbers.isEmpty { return nil }
-            if numbers.count == all, all > 1 { return "all \(noun)s" }
-            return "\(noun)\(numbers.count == 1 ? "" : "s") \(numbers.sorted().map { "\($0 + 1)" }.joined(separator: ", "))"
+            if numbers.count == all, all > 1 { return "all \(noun.many)" }
+            return "\(numbers.count == 1 ? noun.one : noun.many) \(numbers.sorted().map { "\($0 + 1)" }.joined(separator: ", "))"
         }
         return injection.what + (whom.isEmpty ? "" : ": \(whom.joined(separator: "; "))")
     }

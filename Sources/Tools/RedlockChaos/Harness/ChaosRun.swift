@@ -88,17 +88,18 @@ final class ChaosRun: Sendable {
 
     /// Whether the run got to its end.
     private func phases(_ arena: ChaosCluster) async -> Bool {
+        let nemesis = Nemesis(cluster: arena, screen: screen) { self.shouldEnd }
         screen.phase("healthy")
-        guard await wait(.seconds(1)) else { return false }
+        guard await nemesis.wait(.seconds(1)) else { return false }
         screen.phase("faults")
-        if plan.faults.contains(where: \.isWatched) { await makeFaultsInTurn(in: arena) } else { await makeFaults(in: arena) }
+        if plan.faults.contains(where: \.isWatched) { await makeFaultsInTurn(nemesis) } else { await nemesis.makeScheduled(plan.faults) }
         arena.crew.tell(.work)
         screen.phase("healing")
-        guard await wait(.seconds(plan.quarantineSeconds + 1)) else { return false }
+        guard await nemesis.wait(.seconds(plan.quarantineSeconds + 1)) else { return false }
 
         screen.phase("contention")
         arena.crew.tell(.burst)
-        guard await waitForClients(.burst, "end its work"), await wait(.seconds(1.5)) else { return false }
+        guard await waitForClients(.burst, "end its work"), await nemesis.wait(.seconds(1.5)) else { return false }
         arena.crew.tell(.rest)
         // At once, or the keys of failed attempts expire before anybody looks for them.
         guard await waitForClients(.rest, "come to rest") else { return false }
@@ -110,24 +111,8 @@ final class ChaosRun: Sendable {
         return await waitForClients(.settle, "get every lock")
     }
 
-    private func makeFaults(in arena: ChaosCluster) async {
-        let schedule = FaultSchedule(
-            plan.faults, milliseconds: plan.duration.milliseconds, ttl: plan.ttl.milliseconds,
-            quarantine: Int64(plan.quarantineSeconds * 1_000), seed: plan.seed)
-        let start = ContinuousClock.now
-        // Faults of one kind never overlap, even if undoing one takes longer than planned.
-        await concurrently(Array(Dictionary(grouping: schedule.faults, by: \.kind).values)) { faults in
-            for fault in faults {
-                guard await self.wait(start + .milliseconds(fault.at) - .now) else { return }
-                if start + .milliseconds(fault.at + fault.duration) < .now { continue }
-                await self.make(self.plan.faults[fault.kind], seed: fault.seed, for: .milliseconds(fault.duration), in: arena)
-            }
-        }
-        _ = await wait(start + plan.duration - .now)
-    }
-
     /// One fault after the other, each at least once, however long that takes.
-    private func makeFaultsInTurn(in arena: ChaosCluster) async {
+    private func makeFaultsInTurn(_ nemesis: Nemesis) async {
         let end = ContinuousClock.now + plan.duration
         await withTaskGroup(of: Void.self) { group in
             group.addTask {
@@ -135,36 +120,16 @@ final class ChaosRun: Sendable {
                 repeat {
                     for kind in self.plan.faults where !Task.isCancelled {
                         let span = kind.isWatched ? 0 : random.between(kind.span.lowerBound, kind.span.upperBound)
-                        await self.make(kind, seed: random.next(), for: self.plan.ttl * Double(span) / 100, in: arena)
-                        _ = await self.wait(.seconds(kind.emptiesMajority ? self.plan.quarantineSeconds : 0.1))
+                        await nemesis.make(kind, seed: random.next(), for: self.plan.ttl * Double(span) / 100)
+                        _ = await nemesis.wait(.seconds(kind.emptiesMajority ? self.plan.quarantineSeconds : 0.1))
                     }
                 } while ContinuousClock.now < end && !Task.isCancelled
             }
             // Ends what waits within a fault, too.
-            group.addTask { while await self.wait(.seconds(1)) {} }
+            group.addTask { while await nemesis.wait(.seconds(1)) {} }
             await group.next()
             group.cancelAll()
         }
-    }
-
-    private func make(_ kind: FaultKind, seed: UInt64, for duration: Duration, in arena: ChaosCluster) async {
-        var random = PRNG(seed: seed)
-        let number = log.begin(kind)
-        do {
-            let injection = try await kind.inject(arena, &random)
-            let detail = arena.sentence(injection)
-            log.describe(number, injection, detail)
-            screen.say("\(kind.name): \(detail)")
-            let completeAt = BootClock.now()
-            _ = await wait(duration)
-            log.noteInForce(number, since: completeAt)
-            try await injection.undo()
-        } catch  where Interruption.hasCome {
-            // The run says that it was.
-        } catch {
-            log.fail("fault \(kind.name): \(error)")
-        }
-        log.end(number)
     }
 
     /// Nobody holds or wants a lock, and no key is due to expire. So every key that is still there was left behind.
@@ -176,11 +141,6 @@ final class ChaosRun: Sendable {
             return remaining.isEmpty
         }
         for key in remaining { log.note(.left(node: key.node, token: key.token)) }
-    }
-
-    /// False if the run is to end.
-    private func wait(_ duration: Duration) async -> Bool {
-        await !eventually(within: duration, every: .milliseconds(50)) { shouldEnd || Task.isCancelled }
     }
 
     private var shouldEnd: Bool {

@@ -5,7 +5,7 @@ import RedlockHistory
 import Synchronization
 
 /// The client processes. A killed one is replaced by another with the same number and links.
-final class ClientProcesses: Sendable {
+final class ClientProcesses: Crew {
     private struct Member {
         var process: GuardedProcess?
         var starts = 0

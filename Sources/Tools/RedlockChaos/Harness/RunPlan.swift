@@ -25,6 +25,8 @@ struct RunPlan: Sendable {
     var folder: String
     /// The node and the faults of a run on one node that fails over; nil for a run on plain nodes.
     var failover: FailoverPlan?
+    /// The user's command, if that takes the place of the harness's clients.
+    var service: ServicePlan?
 
     var hasFaults: Bool { failover.map { !$0.faults.isEmpty } ?? !faults.isEmpty }
 
@@ -45,6 +47,7 @@ struct RunPlan: Sendable {
     var quarantineSeconds: Double { quarantine ? (maxTTL / .seconds(1) * 1.01 + 0.002).rounded(.up) + 1.2 : 0 }
 
     var command: String {
+        if let service { return service.commandLine(of: self) }
         if let failover {
             return "redlock-chaos failover --kind \(failover.kind.rawValue) --faults \(faultText) --clients \(workers.count)"
                 + " --duration \(duration.argument) --max-ttl \(maxTTL.argument)\(failover.optionalArguments) --seed \(seed)"

@@ -1,0 +1,23 @@
+/// The ACL user in the URLs of one copy, by which the harness recognizes its connections, whatever library it uses.
+struct CopyLogin {
+    /// The servers are thrown away, and their default user has no password at all.
+    private static let password = "chaos"
+
+    private let user: String
+
+    init(_ copy: Int) { user = "copy-\(copy + 1)" }
+
+    /// The line for redis.conf.
+    ///
+    /// It leaves out `CLIENT LIST`. Each copy reaches the nodes through its own ports, so our library would conclude from that list
+    /// that the others use other nodes, and warn. Redis 6 cannot forbid a single subcommand.
+    var configuration: String {
+        let allowed = ["setname", "getname", "id", "info", "tracking", "caching"].map { "+client|\($0)" }
+        return "user \(user) on >\(Self.password) ~* &* +@all -client \(allowed.joined(separator: " "))"
+    }
+
+    /// What the copy's lines in `CLIENT LIST` contain.
+    var field: String { " user=\(user) " }
+
+    func added(to url: String) -> String { url.replacing("://", with: "://\(user):\(Self.password)@", maxReplacements: 1) }
+}

@@ -1,0 +1,110 @@
+import Foundation
+import RedisServers
+import Synchronization
+
+/// The copies of a user's command. One that was killed, or has ended with status 0, is replaced by another with the same number.
+final class ServiceCopies: Crew {
+    private struct Member {
+        /// Nil before the start, and while a fault keeps the copy dead.
+        var session: GuardedSession?
+        /// How many faults keep the copy frozen.
+        var pauses = 0
+        var wasToldToEnd = false
+    }
+
+    private let command: [String]
+    private let environments: [[String: String]]
+    private let transcript: Transcript
+    private let members: Mutex<[Member]>
+
+    init(_ command: [String], environments: [[String: String]], transcript: Transcript) {
+        self.command = command
+        self.environments = environments
+        self.transcript = transcript
+        members = Mutex(Array(repeating: Member(), count: environments.count))
+    }
+
+    func start(_ copy: Int) throws {
+        try members.withLock { if $0[copy].session == nil { $0[copy].session = try launch(copy) } }
+    }
+
+    /// Starts the copies again that have done their work, as a single `redlock run` does.
+    func restartFinished() throws {
+        try members.withLock { members in
+            for (copy, member) in members.enumerated() where member.session?.termination?.status == 0 && member.pauses == 0 {
+                members[copy].session = try launch(copy)
+            }
+        }
+    }
+
+    func kill(_ copy: Int) async {
+        let session = members.withLock { members -> GuardedSession? in
+            // A crash must stay on record.
+            guard Self.crash(of: members[copy]) == nil else { return nil }
+            return members[copy].session.take()
+        }
+        await session?.kill()
+    }
+
+    func pause(_ copy: Int) {
+        members.withLock { members in
+            members[copy].pauses += 1
+            members[copy].session?.pause()
+        }
+    }
+
+    func resume(_ copy: Int) {
+        members.withLock { members in
+            members[copy].pauses -= 1
+            if members[copy].pauses == 0 { members[copy].session?.resume() }
+        }
+    }
+
+    /// Sends SIGTERM to all copies that run.
+    func terminate() {
+        members.withLock { members in
+            for copy in members.indices where members[copy].session?.termination == nil {
+                members[copy].wasToldToEnd = true
+                members[copy].session?.terminate()
+            }
+        }
+    }
+
+    /// Kills what is left, and waits for the rest of the output.
+    func killAll() async { await concurrently(members.withLock { $0.compactMap(\.session) }) { await $0.kill() } }
+
+    var running: [Int] {
+        members.withLock { members in members.indices.filter { members[$0].session.map { $0.termination == nil } ?? false } }
+    }
+
+    var crashes: [(copy: Int, end: ChildProcess.Termination)] {
+        members.withLock { $0.enumerated().compactMap { copy, member in Self.crash(of: member).map { (copy, $0) } } }
+    }
+
+    /// Programs differ in the status with which they answer SIGTERM, so only another signal is a crash then.
+    private static func crash(of member: Member) -> ChildProcess.Termination? {
+        switch member.session?.termination {
+        case .exited(let code) where code == 0 || member.wasToldToEnd: nil
+        case .killed(SIGTERM) where member.wasToldToEnd: nil
+        case let end: end
+        }
+    }
+
+    private func launch(_ copy: Int) throws -> GuardedSession {
+        try GuardedSession(command[0], Array(command.dropFirst()), environment: environments[copy]) { [transcript] in
+            transcript.add($0, from: "copy \(copy + 1)")
+        }
+    }
+}
+
+extension ChildProcess.Termination {
+    /// Whether this is a shell's status for a program that is not executable, or not found.
+    var isFailureToStart: Bool { status == 126 || status == 127 }
+
+    var text: String {
+        switch self {
+        case .exited(let code): "exit code \(code)"
+        case .killed(let signal): "signal \(signal)"
+        }
+    }
+}

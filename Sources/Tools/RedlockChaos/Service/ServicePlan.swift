@@ -1,0 +1,51 @@
+import CommandOutput
+import RedisServers
+
+/// The part of a `RunPlan` that describes a run of `redlock-chaos test`, whose clients are *copies* of a user's command.
+struct ServicePlan: Sendable {
+    static let defaultTimeout = Duration.seconds(30)
+
+    /// The faults of nodes and links that need nothing of a client.
+    static let plainFaults: [FaultKind] = [.kill, .majority, .pause, .pauseLong, .slow, .partition, .oneWay, .reset]
+    static let copyFaults: [FaultKind] = [.clientKill, .clientPause]
+
+    let command: [String]
+    /// A command line for the shell.
+    let check: String
+    /// Nil for plain nodes.
+    var failover: FailoverPlan?
+    var freezesHolders = true
+    /// Whether a copy keeps its lock for as long as it runs.
+    var hasLeader = false
+    var timeout = defaultTimeout
+    var server = RedisServer.Options.defaultProgram
+
+    static func faultNames(for kind: FailoverPlan.Kind?) -> [String] {
+        let failovers = kind.map { FailoverFault.defaults(for: $0).filter { $0.breaks == nil && $0.missing == nil }.map(\.rawValue) }
+        return (failovers ?? plainFaults.map(\.name)) + copyFaults.map(\.name) + [FaultKind.holderPauseName]
+    }
+
+    /// The command line that repeats a run.
+    func commandLine(of plan: RunPlan) -> String {
+        var words = ["redlock-chaos", "test"]
+        words += failover.map { ["--kind", $0.kind.rawValue] } ?? ["--nodes", "\(plan.nodes)"]
+        words += ["--processes", "\(plan.clients)", "--duration", plan.duration.argument, "--max-ttl", plan.maxTTL.argument]
+        if plan.faultText != "all" { words += ["--nemesis", plan.faultText] }
+        if hasLeader { words += ["--leader"] }
+        if timeout != Self.defaultTimeout { words += ["--timeout", timeout.argument] }
+        if server != RedisServer.Options.defaultProgram { words += ["--server", server] }
+        words += ["--seed", "\(plan.seed)", "--check", check, "--"] + command
+        return words.map(Self.quoted).joined(separator: " ")
+    }
+
+    private static func quoted(_ word: String) -> String {
+        let isPlain = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./,:=".contains($0) }
+        return isPlain ? word : "'\(word.replacing("'", with: #"'\''"#))'"
+    }
+}
+
+extension RunPlan {
+    /// The longest expiry that a service's locks may have. Clients add a margin to their ttl on a node that fails over, and the shortest
+    /// freeze of a copy still outlasts this.
+    var longestStoredTTL: Duration { maxTTL * 1.1 }
+}

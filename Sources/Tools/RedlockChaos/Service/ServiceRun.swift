@@ -1,0 +1,187 @@
+import CommandOutput
+import RedisServers
+import RedlockSimulation
+import Synchronization
+
+/// One run of `redlock-chaos test`, from the start of the servers to the user's check.
+struct ServiceRun: Sendable {
+    private let plan: RunPlan
+    private let service: ServicePlan
+    private let screen: RunScreen
+    private let log: RunLog
+    private let stage: ServiceStage
+
+    /// How long copies have to end after SIGTERM, if the run ends early.
+    private static let shortGrace = Duration.seconds(2)
+
+    /// Runs a plan, saves the verdict, and stops all processes.
+    static func run(_ plan: RunPlan, _ service: ServicePlan, screen: RunScreen) async throws -> ServiceResult {
+        Interruption.watch()
+        let servers = service.failover.map { "the servers (\($0.kind.rawValue))" } ?? "the nodes"
+        screen.say("starting \(servers) and \(plan.clients) × \(service.command[0]), seed \(plan.seed)")
+        let log = RunLog()
+        let stage = try await ServiceStage(plan, service, log: log)
+        screen.copy(to: stage.transcript)
+        let result = await ServiceRun(plan: plan, service: service, screen: screen, log: log, stage: stage).run()
+        try result.save()
+        return result
+    }
+
+    private func run() async -> ServiceResult {
+        let supervision = Task { await supervise() }
+        var passed: Set<ServiceResult.Promise> = []
+        do {
+            if try await exercise(), await locksResume() { passed.insert(.locksResume) }
+        } catch {
+            if !Interruption.hasCome { log.fail("\(error)") }
+        }
+        supervision.cancel()
+        await supervision.value
+        let isComplete = !mustEnd && stage.watch.grants > 0
+        await stopCopies(isComplete: isComplete)
+        if isComplete, !Interruption.hasCome {
+            passed.formUnion([.noCrash, .noHang])
+            do { if try await check() { passed.insert(.check) } } catch { log.fail("the check could not be started: \(error)") }
+        }
+        await stage.stopServers()
+        if let failure = stage.transcript.failure { log.fail(failure) }
+        return ServiceResult(
+            plan, log, startedAt: stage.transcript.startedAt, passed: passed, grants: stage.watch.grants,
+            longestTTL: stage.watch.longestTTL, tail: stage.transcript.tail)
+    }
+
+    /// Shows progress, and keeps the copies running.
+    private func supervise() async {
+        while !Task.isCancelled {
+            do { try stage.copies.restartFinished() } catch { return log.fail("\(error)") }
+            screen.show("\(stage.watch.grants) locks taken", faults: log.faults)
+            try? await Task.sleep(for: .milliseconds(200))
+        }
+    }
+
+    private var mustEnd: Bool {
+        Interruption.hasCome || !stage.copies.crashes.isEmpty || !log.failures.isEmpty || stage.watch.longestTTL > plan.longestStoredTTL
+    }
+
+    private var nemesis: Nemesis { Nemesis(cluster: stage.cluster, screen: screen) { mustEnd } }
+
+    private var holderPause: FaultKind { .holderPause(stage.watch, patience: stage.recovery + plan.maxTTL) { mustEnd } }
+
+    // MARK: Faults
+
+    /// Starts the copies, causes the faults and undoes them. Returns false if the run must end.
+    private func exercise() async throws -> Bool {
+        for copy in 0..<plan.clients { try stage.copies.start(copy) }
+        if stage.node != nil {
+            screen.phase("pause at first use")
+            guard await nemesis.wait(stage.recovery) else { return false }
+        }
+        screen.phase("waiting for the first lock")
+        guard await waitForGrants(above: 0) else { return false }
+        screen.phase("faults")
+        // Nothing else tests fencing as surely, and other faults may leave nobody to take over. So the first one comes alone.
+        if service.freezesHolders { await nemesis.make(holderPause, seed: plan.seed) }
+        let kinds = plan.faults + (service.freezesHolders ? [holderPause] : [])
+        if let node = stage.node, let failovers = service.failover?.faults, !failovers.isEmpty {
+            await alternate(failovers.map { fault($0, of: node) }, with: kinds)
+        } else {
+            await nemesis.makeScheduled(kinds)
+        }
+        if mustEnd { return false }
+        screen.phase("healing")
+        return await nemesis.wait(stage.recovery)
+    }
+
+    /// Makes one fault at a time, because overlapping failovers are outside the assumptions.
+    private func alternate(_ failovers: [FaultKind], with ofCopies: [FaultKind]) async {
+        var random = PRNG(seed: plan.seed)
+        let failovers = failovers.shuffled(using: &random)
+        let ofCopies = ofCopies.shuffled(using: &random)
+        let end = ContinuousClock.now + plan.duration
+        for round in 0... {
+            if mustEnd || (round > 0 && .now >= end) { return }
+            // The repair waits for the end of the pause, so that both sides of a partition work for a while.
+            await nemesis.make(failovers[round % failovers.count], seed: 0, for: stage.recovery)
+            if mustEnd || .now >= end || ofCopies.isEmpty { continue }
+            await nemesis.make(ofCopies[round % ofCopies.count], seed: random.next())
+        }
+    }
+
+    private func fault(_ failover: FailoverFault, of node: any FailoverNode) -> FaultKind {
+        FaultKind(failover.rawValue, failover.summary) { _, _ in
+            screen.say("\(failover.rawValue) begins")
+            let injection = try await failover.inject(into: node, in: plan, log: log)
+            return Injection(injection.what, clients: injection.clients) {
+                if mustEnd { return }
+                try await injection.undo()
+                try await node.settle()
+            }
+        }
+    }
+
+    // MARK: Judging
+
+    /// Demands a new grant, now that everything has healed.
+    private func locksResume() async -> Bool {
+        screen.phase("waiting for a new lock")
+        let before = stage.watch.grants
+        if service.hasLeader { await nemesis.make(holderPause, seed: plan.seed) }
+        if await waitForGrants(above: before) { return true }
+        if mustEnd { return false }
+        var sentence = "no copy took a lock within \(service.timeout.text), although everything had healed"
+        if let holding = await stage.watch.holding() {
+            sentence += "; copy \(holding.copy + 1) still holds \(Escaping.name(holding.lock.key))"
+            if !service.hasLeader { sentence += " (if it is meant to, add --leader)" }
+        }
+        violate(.locksResume, sentence)
+        return false
+    }
+
+    private func waitForGrants(above count: Int) async -> Bool {
+        await eventually(within: service.timeout, every: .milliseconds(50)) { stage.watch.grants > count || mustEnd } && !mustEnd
+    }
+
+    private func stopCopies(isComplete: Bool) async {
+        screen.phase("stopping the copies")
+        let copies = stage.copies
+        copies.terminate()
+        _ = await eventually(within: isComplete ? service.timeout : Self.shortGrace, every: .milliseconds(50)) {
+            copies.running.isEmpty || (isComplete && Interruption.hasCome)
+        }
+        for (copy, end) in copies.crashes {
+            if end.isFailureToStart, stage.watch.grants == 0 {
+                log.fail("copy \(copy + 1) ended with \(end.text): a program is missing or not executable; its output says which")
+            } else {
+                violate(.noCrash, "copy \(copy + 1) ended by itself with \(end.text)")
+            }
+        }
+        for copy in copies.running where isComplete && !Interruption.hasCome {
+            violate(.noHang, "copy \(copy + 1) did not end within \(service.timeout.text) after SIGTERM, and was killed")
+        }
+        await copies.killAll()
+    }
+
+    /// Runs the user's check, and returns whether it has passed.
+    private func check() async throws -> Bool {
+        screen.phase("checking")
+        let lastLine = Mutex<String?>(nil)
+        let check = try GuardedSession("/bin/sh", ["-c", service.check], environment: stage.environment) { line in
+            stage.transcript.add(line, from: "check")
+            if !line.isEmpty { lastLine.withLock { $0 = line } }
+        }
+        _ = await eventually(within: service.timeout, every: .milliseconds(50)) { check.termination != nil || Interruption.hasCome }
+        let end = check.termination
+        await check.kill()
+        let lastWords = lastLine.withLock { $0.map { ": " + Escaping.visible(String($0.prefix(200))) } } ?? ""
+        switch end {
+        case .exited(0): return true
+        case let end? where end.isFailureToStart: log.fail("the check could not be run\(lastWords)")
+        case let end?: violate(.check, "it ended with \(end.text)\(lastWords)")
+        case nil where Interruption.hasCome: break
+        case nil: log.fail("the check did not end within \(service.timeout.text), and was killed; if it needs longer, raise --timeout")
+        }
+        return false
+    }
+
+    private func violate(_ promise: ServiceResult.Promise, _ sentence: String) { log.violate(promise.rawValue, sentence) }
+}

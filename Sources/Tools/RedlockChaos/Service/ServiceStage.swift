@@ -1,0 +1,65 @@
+import CommandOutput
+import Foundation
+import RedisServers
+import RedlockCore
+import RedlockNode
+
+/// The servers, links and copies of a run of `redlock-chaos test`, and what the copies are told about them.
+struct ServiceStage: Sendable {
+    /// The plain nodes and the storage. With a node that fails over, it has no nodes.
+    let cluster: ChaosCluster
+    let node: (any FailoverNode)?
+    let copies: ServiceCopies
+    let watch: LockWatch
+    let transcript: Transcript
+    /// The environment of the check, to which each copy's own variables are added.
+    let environment: [String: String]
+
+    /// Starts the servers and links. The copies come later.
+    init(_ plan: RunPlan, _ service: ServicePlan, log: RunLog) async throws {
+        // A new name, so that neither an earlier run's files are checked, nor a user's deleted.
+        let files = URL(filePath: plan.folder).appending(path: "files-\(UUID().uuidString.prefix(8))")
+        do {
+            try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
+            transcript = try Transcript(folder: plan.folder)
+        } catch {
+            throw ToolFailure("the folder \(plan.folder) cannot be used: \(error.localizedDescription); choose another with --report")
+        }
+        let extra = [ServerMonitor.configuration] + (0..<plan.clients).map { CopyLogin($0).configuration }
+        var cluster = try await ChaosCluster.start(plan, log: log, servers: RedisServer.Options(extra: extra, program: service.server))
+        let node = try await service.failover?.startNode(clients: plan.clients, extra: extra)
+        let tally = service.failover?.kind == .voters ? GrantTally(nodes: 3, hasVoters: true) : GrantTally(nodes: max(plan.nodes, 1))
+        watch = try await LockWatch(node?.servers ?? cluster.fleet.servers, copies: plan.clients, tally: tally)
+
+        // The user's own settings are for other servers.
+        var shared = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("REDLOCK_") }
+        shared["CHAOS_FOLDER"] = files.absoluteURL.path
+        shared["CHAOS_STORAGE"] = cluster.vault.url
+        let environments = (0..<plan.clients).map { copy in
+            let urls = node.map { [$0.url(for: copy)] } ?? cluster.urls(for: copy)
+            var own = shared
+            own["CHAOS_PROCESS"] = "\(copy + 1)"
+            own["REDLOCK_NODES"] = urls.map(CopyLogin(copy).added).joined(separator: ",")
+            own["REDLOCK_MAX_TTL"] = plan.maxTTL.argument
+            if node != nil { own["REDLOCK_PREFIX"] = FailoverPlan.keyPrefix }
+            return own
+        }
+        copies = ServiceCopies(service.command, environments: environments, transcript: transcript)
+        cluster.copies = copies
+        self.cluster = cluster
+        self.node = node
+        environment = shared
+    }
+
+    /// For how long after a fault the rules may keep clients from counting a node's votes.
+    var recovery: Duration {
+        let plan = cluster.plan
+        guard let timing = plan.service?.failover?.timing(maxTTL: plan.maxTTL) else { return .seconds(plan.quarantineSeconds) }
+        return timing.pause.duration + .seconds(1)
+    }
+
+    func stopServers() async {
+        await node?.stop(keepingLogsIn: cluster.plan.folder)
+        await cluster.stop()
+    }
+}

@@ -1,0 +1,45 @@
+// A service that numbers invoices under a lock: the example for `redlock-chaos test` in TestingYourService.md.
+// With --unfenced, all holders show the storage the same token, so it cannot reject a late write.
+
+#if Services || Configuration
+import Configuration
+import Foundation
+import Redlock
+
+let config = ConfigReader(provider: EnvironmentVariablesProvider())
+let redlock = try Redlock(configuration: RedlockConfiguration(configReader: config.scoped(to: "redlock")))
+let storageURL = try config.requiredString(forKey: "chaos.storage")
+let ledgerPath = try config.requiredString(forKey: "chaos.folder") + "/invoices"
+let ledger = FileHandle(fileDescriptor: open(ledgerPath, O_WRONLY | O_CREAT | O_APPEND, 0o600))
+let isFenced = !CommandLine.arguments.contains("--unfenced")
+
+/// Unlike `print`, this is not buffered, so a killed process loses no line.
+func write(_ line: String, to file: FileHandle) throws { try file.write(contentsOf: Data("\(line)\n".utf8)) }
+
+/// Stands for work that cancellation does not undo.
+func renderInvoice() async { try? await Task.sleep(for: .milliseconds(200)) }
+
+@MainActor func issueInvoice(in storage: RedisFencingGuard) async throws {
+    // example: TestingYourService
+    try await redlock.withLock("invoices") { lease in
+        let token = isFenced ? lease.fencingToken : 1
+        let last = try await storage.get("last", fencingToken: token).flatMap { Int($0) } ?? 0
+        await renderInvoice()
+        try await storage.set("last", to: "\(last + 1)", fencingToken: token)
+        for file in [ledger, .standardOutput] { try write("invoice \(last + 1)", to: file) }
+    }
+    // end
+}
+
+while true {
+    do {
+        let storage = try await RedisFencingGuard(storageURL)
+        while true { try await issueInvoice(in: storage) }
+    } catch {
+        try write("\(error)", to: .standardError)
+        try await Task.sleep(for: .milliseconds(200))
+    }
+}
+#else
+print("Invoices needs the trait Configuration.")
+#endif
