@@ -209,6 +209,12 @@ struct ConfigurationFileTests {
         #expect(performing: { try twice.deployment() }, throws: { "\($0)".contains("same server") })
     }
 
+    @Test("a boolean may be 0 or 1, as for services", arguments: [("0", false), ("1", true)])
+    func numericBoolean(text: String, value: Bool) throws {
+        #expect(try read(environment: ["REDLOCK_FENCING": text]).configuration.fencing == value)
+        #expect(try read("fencing: \(text)").configuration.fencing == value)
+    }
+
     @Test("a line break or a byte-order mark around a password is ignored", arguments: ["s3cret\n", "s3cret\r\n", "\u{FEFF}s3cret"])
     func password(text: String) throws {
         let deployment = try read(environment: ["REDLOCK_NODES": "redis://a", "REDLOCK_PASSWORD": text]).deployment()

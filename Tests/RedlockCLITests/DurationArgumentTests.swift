@@ -1,3 +1,4 @@
+import ArgumentParser
 import Testing
 
 @testable import RedlockCLI
@@ -9,7 +10,7 @@ struct DurationArgumentTests {
         arguments: [
             ("500ms", Duration.milliseconds(500)), ("10s", .seconds(10)), ("2m", .seconds(120)), ("1h", .seconds(3600)),
             ("1.5s", .milliseconds(1500)), ("0.25m", .seconds(15)), ("0s", .zero), ("0.5ms", .microseconds(500)),
-            ("0.000000001h", .nanoseconds(3600)), ("8760h", .seconds(8760 * 3600)), ("007s", .seconds(7)),
+            ("0.000000001h", .nanoseconds(3600)), ("8760h", .seconds(8760 * 3600)), ("007s", .seconds(7)), ("1d", .seconds(86_400)),
         ])
     func readsExactly(text: String, expected: Duration) throws {
         #expect(try Duration.argument(text) == expected)
@@ -18,14 +19,14 @@ struct DurationArgumentTests {
     @Test(
         "are rejected in any other form, with an example of the right one",
         arguments: [
-            "", "10", "s", "ms", ".5s", "5.s", "-1s", "+1s", "1 s", " 1s", "1s ", "1d", "1e3s", "1.2.3s", "١s", "1m30s", "0x1s",
+            "", "10", "s", "ms", ".5s", "5.s", "-1s", "+1s", "1 s", " 1s", "1s ", "1w", "1e3s", "1.2.3s", "١s", "1m30s", "0x1s",
             "1.0000000001s", "1S",
         ])
     func refuses(text: String) {
         #expect(performing: { try Duration.argument(text) }, throws: { "\($0)".contains("500ms, 10s, 1.5s, 2m or 1h") })
     }
 
-    @Test("may be days, and up to ten years, for --at-least")
+    @Test("may be up to ten years, for --at-least")
     func cooldowns() throws {
         let seconds = try ["90s", "55m", "23h", "6.5d", "3660d"].map { try Duration.cooldownArgument($0).components.seconds }
         #expect(seconds == [90, 3300, 82_800, 561_600, 316_224_000])
@@ -37,5 +38,11 @@ struct DurationArgumentTests {
     @Test("are a year at the most", arguments: ["8761h", "9223372036854775807h", "9223372036854775807ms", "99999999999999999999s"])
     func refusesTooLong(text: String) {
         #expect(performing: { try Duration.argument(text) }, throws: { "\($0)".contains("a year is the most") })
+    }
+
+    @Test("may be a number of seconds for both waits")
+    func waits() throws {
+        let command = try RunCommand.parse(["x", "--wait", "5", "--wait-for-nodes", "1.5", "--once-per", "1d"])
+        #expect([command.wait, command.waitForNodes, command.oncePer] == [.seconds(5), .milliseconds(1500), .seconds(86_400)])
     }
 }

@@ -22,7 +22,7 @@ extension RedlockConfiguration {
     public init(configReader: ConfigReader) throws(RedlockError) {
         self.init(nodes: try configReader.nodes())
         for setting in Setting.all {
-            guard let text = configReader.text(of: setting) else { continue }
+            guard let text = configReader.text(setting.name) else { continue }
             do {
                 try setting.read(text, &self)
             } catch {
@@ -65,15 +65,6 @@ extension ConfigReader {
         if let number = double(forKey: key, isSecret: isSecret) { return "\(number)" }
         if let flag = bool(forKey: key, isSecret: isSecret) { return "\(flag)" }
         return stringArray(forKey: key, isSecret: isSecret)?.joined(separator: ",")
-    }
-
-    /// Reads the value of a setting as text. The JSON provider converts between booleans and numbers, so `0` and `1`
-    /// are read again as booleans if the setting is a flag.
-    fileprivate func text(of setting: Setting) -> String? {
-        let key = ConfigKey(setting.name)
-        let text = text(setting.name)
-        guard setting.isFlag, text == "0" || text == "1", let flag = bool(forKey: key) else { return text }
-        return "\(flag)"
     }
 
     /// Reads the TLS options whose keys begin with `scope`; nil if none is configured.

@@ -9,8 +9,6 @@ package struct Setting: Sendable {
     /// Whether a YAML file must give the value as a string, because other parsers turn `null` into a missing value, and
     /// `007` into the number 7.
     package let isText: Bool
-    /// Whether the value is a boolean.
-    let isFlag: Bool
     /// Parses a value and stores it in a configuration, or throws a `Remedy`. Surrounding white space and quotes are
     /// ignored.
     package let read: @Sendable (String, inout RedlockConfiguration) throws(Remedy) -> Void
@@ -73,18 +71,17 @@ package struct Setting: Sendable {
     ]
 
     private init(_ name: String, flag property: any WritableKeyPath<RedlockConfiguration, Bool> & Sendable) {
-        self.init(name, isFlag: true) { text, configuration throws(Remedy) in
+        self.init(name) { text, configuration throws(Remedy) in
             configuration[keyPath: property] = try Self.flag(text)
         }
     }
 
     private init(
-        _ name: String, isText: Bool = false, isFlag: Bool = false,
+        _ name: String, isText: Bool = false,
         read: @escaping @Sendable (String, inout RedlockConfiguration) throws(Remedy) -> Void
     ) {
         self.name = name
         self.isText = isText
-        self.isFlag = isFlag
         self.read = { text, configuration throws(Remedy) in
             try read(try Self.sanitized(text, "it"), &configuration)
         }
@@ -159,8 +156,8 @@ package struct Setting: Sendable {
 extension Setting {
     private static func flag(_ text: String) throws(Remedy) -> Bool {
         switch text.lowercased() {
-        case "true", "yes", "on": return true
-        case "false", "no", "off": return false
+        case "true", "yes", "on", "1": return true
+        case "false", "no", "off", "0": return false
         default: throw Remedy("write true or false")
         }
     }
@@ -173,9 +170,9 @@ extension Setting {
 
     private static let secondsPerYear = 365 * 24 * 3600
 
-    /// Parses a duration such as `500ms`, `10s`, `1.5s`, `2m` or `1h`. At most a year is accepted.
+    /// Parses a duration such as `500ms`, `10s`, `1.5s`, `2m`, `1h` or `1d`. At most a year is accepted.
     package static func duration(_ text: String) throws(Remedy) -> Duration {
-        guard let duration = TimeText.span(in: text)?.duration else {
+        guard let duration = TimeText.span(in: text, allowingDays: true)?.duration else {
             throw Remedy("write a number and a unit: 500ms, 10s, 1.5s, 2m or 1h")
         }
         // A longer duration is probably a mistake.

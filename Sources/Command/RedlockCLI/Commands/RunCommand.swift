@@ -95,8 +95,8 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Option(
         duration:
-            "How long to wait while too few nodes vote, for example until the network is up. (default: as --wait; 10s with --try)"
-    )
+            "How long to wait while too few nodes vote, for example until the network is up. (default: as --wait; 10s with --try)",
+        read: Duration.waitArgument)
     var waitForNodes: Duration?
 
     @Option(
@@ -182,9 +182,9 @@ struct RunCommand: ParsableCommand, Sendable {
     /// Whether the lock is acquired with a fencing token.
     func takesToken(_ deployment: Deployment) -> Bool { !noFencing && !shared && deployment.configuration.fencing }
 
-    /// Parses `--wait`. A number without a unit means seconds, as for `flock`.
+    /// Parses `--wait`.
     private static func wait(_ text: String) throws -> Duration {
-        text == "forever" ? .seconds(Int64.max) : try .argument(text.last?.isNumber == true ? text + "s" : text)
+        text == "forever" ? .seconds(Int64.max) : try .waitArgument(text)
     }
 
     /// Validates the options as far as that is possible without a node, and computes the timing of the run.

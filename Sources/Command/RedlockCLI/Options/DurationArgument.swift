@@ -14,12 +14,17 @@ extension Option where Value == Duration? {
 }
 
 extension Duration {
-    /// Parses a duration on the command line: `500ms`, `10s`, `1.5s`, `2m`, `1h`.
+    /// Parses a duration on the command line: `500ms`, `10s`, `1.5s`, `2m`, `1h`, `1d`.
     static func argument(_ text: String) throws -> Duration {
         do { return try Setting.duration(text) } catch { throw ValidationError("\(error)") }
     }
 
-    /// Parses the value of `--at-least`, which may also be in days, and as long as `Cooldown.longest`.
+    /// Parses a time to wait. A number without a unit means seconds, as for `flock`.
+    static func waitArgument(_ text: String) throws -> Duration {
+        try argument(text.last?.isNumber == true ? text + "s" : text)
+    }
+
+    /// Parses the value of `--at-least`, which may be as long as `Cooldown.longest`.
     static func cooldownArgument(_ text: String) throws -> Duration {
         guard let duration = TimeText.span(in: text, allowingDays: true)?.duration else { return try argument(text) }
         let longest = Cooldown.longest.duration
