@@ -1,3 +1,4 @@
+import Redlock
 import Testing
 
 @testable import RedlockCLI
@@ -25,6 +26,26 @@ struct CronPeriodTests {
         let midnight = Self.someMidnight - Self.minutes(1)
         let remainder = period.remainder(at: midnight) { Self.minutes($0 < midnight + Self.minutes(2) ? 1 : 2) }
         #expect(remainder == Self.minutes(4, 42))
+    }
+
+    @Test(
+        "the last run before summer time has a cooldown until shortly before the next start",
+        arguments: [(60, "00:30", 30, 57), (20, "00:10", 10, 19), (120, "01:30", 30, 54)])
+    func beforeSummerTime(length: Int, start: String, minutesBefore: Int, blocked: Int) throws {
+        let period = try #require(try CronPeriod(oncePer: .seconds(length * 60), at: start))
+        let change = Self.someMidnight + Self.minutes(2)
+        let remainder = period.remainder(at: change - .seconds(minutesBefore * 60)) { Self.minutes($0 < change ? 0 : 1) }
+        #expect(remainder == .seconds(blocked * 60))
+    }
+
+    @Test(
+        "the next nightly start follows a change of the clocks at 02:00",
+        arguments: [(4, 1, 23), (4, -1, 25), (1, 1, 24), (1, -1, 24), (2, 1, 25), (2, -1, 25)])
+    func nextStart(hour: Int, changeInHours: Int, hoursLater: Int) throws {
+        let period = try #require(try CronPeriod(oncePer: Self.minutes(24), at: "\(hour):00"))
+        let time = Self.someMidnight + Self.minutes(hour)
+        let schedule = period.schedule(at: time) { Self.minutes($0 < Self.someMidnight + Self.minutes(26) ? 0 : changeInHours) }
+        #expect(.milliseconds(schedule.nextStartMs) - time == Self.minutes(hoursLater))
     }
 
     @Test("a run that a pause has delayed does not block the next five-minute tick", arguments: [-10, 0, 90, 284])

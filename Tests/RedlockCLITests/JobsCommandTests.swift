@@ -84,5 +84,97 @@ extension EndToEnd {
                 }
             }
         }
+
+        /// A program whose time zone makes it about 02:00 now, so that a test stays within one period of `nightly`.
+        private func cron(_ nodes: [String]) -> Program {
+            let minutesBehind = (Int(Date().timeIntervalSince1970) / 60 - 120) % 1_440
+            var program = Program(trusting: nodes)
+            program.variables["TZ"] = "XYZ\(minutesBehind / 60):\(minutesBehind % 60)"
+            return program
+        }
+
+        private static let nightly = ["run", "x", "-nq", "--once-per=24h", "--at=02:00", "--", "echo", "ran"]
+        /// A job that waits for the line `go`, and exits with 3.
+        private static let gatedJob = Holder.started("until grep -q go \"$0\"; do sleep 0.02; done; exit 3")
+
+        @Test("follows a job of cron that runs, fails, is retired and is repeated")
+        func lifeOfACronJob() async throws {
+            try await withRedisFleet(3) { fleet in
+                let program = cron(fleet.urls)
+                let holder = try await Holder(program, "-nq", "--once-per=24h", "--at=02:00", script: Self.gatedJob)
+                defer { holder.remove() }
+                let running = try await program("jobs", "x", "--json")
+                #expect(running.status == 0 && running["jobs.state"] == ["running"], "\(running)")
+                holder.log.append("go")
+                #expect(await holder.process.end.status == 3)
+                let failed = try await program("jobs", "x", "--json")
+                #expect(failed.status == 2 && failed["jobs.state"] == ["cooldown"] && failed["jobs.0.exit_status"] == 3, "\(failed)")
+                #expect(try await program("jobs", "x", "--run-now").status == 75)
+
+                #expect(try await program("release", "x", "--force", "--yes").status == 0)
+                #expect(try await program("jobs", "x", "--retire").status == 0)
+                let refused = try await program.start(Self.nightly).end
+                #expect(refused.status == 75 && refused.output.isEmpty && refused.errors.isEmpty, "\(refused)")
+                #expect(try await program("jobs", "x", "--resume").status == 0)
+                #expect(try await program.start(Self.nightly).end.output == "ran\n")
+                let repeated = try await program("jobs", "x", "--json")
+                #expect(repeated.status == 0 && repeated["jobs.outcome"] == ["completed"], "\(repeated)")
+            }
+        }
+
+        @Test("shows the outcome of a job of cron that ended while the server was down")
+        func lateOutcome() async throws {
+            try await withRedisServer { server in
+                let program = cron([server.url])
+                let holder = try await Holder(program, "-nq", "--once-per=24h", "--at=02:00", script: Self.gatedJob)
+                defer { holder.remove() }
+                await server.kill()
+                holder.log.append("go")
+                try await eventually("the end of the job") { try holder.isGone }
+                try await server.restart(wiping: true)
+                let end = await holder.process.end
+                #expect(end.status == 3 && end.errors.isEmpty, "\(end)")
+                #expect(try await program("jobs", "x", "--json")["jobs.outcome"] == ["failed"])
+            }
+        }
+
+        @Test(
+            "lets cron run a job whose record is out of reach, or that of a retired job of every",
+            arguments: [["LPUSH", "data"], ["SET", "redlock.job 0 1 completed 0 revision=1 retired=1"]])
+        func unusableRecord(write: [String]) async throws {
+            try await withRedisServer { server in
+                _ = try await server.cli(write[0], "redlock.job:x", write[1])
+                let before = try await server.cli("GET", "redlock.job:x")
+                let end = try await cron([server.url]).start(Self.nightly).end
+                #expect(end.status == 0 && end.output == "ran\n" && end.errors.isEmpty, "\(end)")
+                #expect(try await server.cli("GET", "redlock.job:x") == before)
+                let clash = try await cron([server.url])("run", "redlock.job:y", "--", "true")
+                #expect(clash.status == 0 && clash.errors.contains("give the lock another name"), "\(clash)")
+            }
+        }
+
+        @Test("blames full memory for a job that is overdue or has never run", arguments: ["report", "new"])
+        func fullMemory(job: String) async throws {
+            try await withRedisServer { server in
+                _ = try await server.cli("SET", "redlock.job:report", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
+                _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+                let shown = try await Program(trusting: [server.url])("jobs", job, "--json")
+                #expect(shown.status == 2 && shown.output.contains("out of memory") && !shown.output.contains("a process"), "\(shown)")
+            }
+        }
+
+        @Test("finds the records that the manual's commands have moved to another server")
+        func movedRecords() async throws {
+            try await withRedisFleet(2) { fleet in
+                #expect(try await cron([fleet[0].url]).start(Self.nightly).end.status == 0)
+                var program = cron([fleet[1].url])
+                program.variables["OLD"] = fleet[0].url
+                program.variables["NEW"] = fleet[1].url
+                let steps = try MarkdownArticle("ScheduledJobs.md").blocks("sh", below: "Move jobs to another server")
+                #expect(try await program.shell(steps.joined(separator: "\n")).status == 0)
+                #expect(try await fleet[1].cli("GET", "redlock.job:x") == fleet[0].cli("GET", "redlock.job:x"))
+                #expect(try await program("jobs", "x", "--json")["jobs.outcome"] == ["completed"])
+            }
+        }
     }
 }

@@ -75,6 +75,28 @@ import Testing
         }
     }
 
+    @Test func `a Wednesday that is added to a Monday has its run in the same week`() async throws {
+        let start = try Date.ISO8601FormatStyle().parse("2027-01-20T08:58:00Z")
+        try await TestFleet.inVirtualTime(nodes: 3, startingAt: start) { fleet in
+            let redlock = try Redlock(configuration: fleet.configuration)
+            let periodStarts = Shared<[Duration]>([])
+            for days: Set<CalendarSchedule.Weekday> in [[.monday], [.monday, .wednesday]] {
+                async let _ = redlock.every(.week(on: days, at: "09:00", in: "UTC"), "report") { run in
+                    periodStarts.withLock { $0.append(run.periodStart) }
+                }
+                await fleet.advance(by: .seconds(90))
+            }
+            let wednesday = Duration.seconds(start.timeIntervalSince1970 + 120)
+            #expect(periodStarts.withLock { $0 } == [wednesday - Self.hour * 48, wednesday])
+        }
+    }
+
+    @Test(arguments: ["2027-01-15T10:00:00Z", "2027-07-15T10:00:00Z"])
+    func `the manual's fixed offset works in place of a zone with outdated rules`(start: String) throws {
+        let date = try Date.ISO8601FormatStyle().parse(start)
+        #expect(try CalendarSchedule.day(at: "03:00", in: "Etc/GMT+7").period(containing: date).lowerBound == date)
+    }
+
     @Test func `an impossible schedule is refused at once, with the job's name`() async throws {
         try await withVirtualClient(seeds: 0..<1) { fleet, redlock in
             let error = await #expect(throws: RedlockError.self) { try await redlock.every(.day(at: "03:00", in: "Berlin"), "report") {} }

@@ -1,5 +1,6 @@
 import Redlock
 import RedlockTesting
+import Synchronization
 import TestSupport
 import Testing
 
@@ -190,11 +191,87 @@ import Testing
         }
     }
 
+    @Test func `a request adds one attempt to a period that has used up its own`() async throws {
+        try await inEachOrder(seeds: 0..<2) { fleet in
+            let deployment = JobDeployment(fleet, period: .seconds(300), limits: .init(attempts: 2)) { _ in throw Broken() }
+            for machine in 0..<2 { try deployment.start(machine) }
+            await fleet.advance(by: .seconds(100))
+            try await deployment.change(.runNow)
+            await fleet.advance(by: .seconds(300))
+            try await deployment.stopAll()
+            #expect(deployment.runs.map(\.period) == [0, 0, 0, 1, 1])
+        }
+    }
+
+    @Test func `a job that is resumed does not repeat the run of its period`() async throws {
+        try await inEachOrder(seeds: 0..<2) { fleet in
+            let deployment = JobDeployment(fleet, period: .seconds(200))
+            try deployment.start(0)
+            for change in [JobChange.retire, .resume] {
+                await fleet.advance(by: .seconds(50))
+                try await deployment.change(change)
+            }
+            await fleet.advance(by: .seconds(150))
+            try await deployment.stopAll()
+            #expect(deployment.completedPeriods == [0, 1])
+        }
+    }
+
     @Test func `a change without a quorum fails, and says that nothing has changed`() async throws {
         try await withVirtualClient(seeds: 0..<1) { fleet, redlock in
             for node in 1...2 { await fleet.kill(node: node) }
             let error = await #expect(throws: RedlockError.self) { try await redlock.change(job: "report", .retire, waiting: .seconds(3)) }
             #expect(error?.code == .unreachable && error?.message.contains("was not changed") == true)
+        }
+    }
+
+    // MARK: Names
+
+    @Test func `a client warns of two calls with one name, but not of one after the other`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let log = WarningTests.Log()
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            for names in [["single"], ["single"], ["double", "double"]] {
+                await withThrowingTaskGroup(of: Void.self) { group in
+                    for name in names { group.addTask { try await redlock.every(.seconds(60), name) {} } }
+                    await fleet.advance(by: .seconds(1))
+                    group.cancelAll()
+                }
+            }
+            try await log.wait(for: "double", in: fleet)
+            try await log.wait(for: "have one name", in: fleet)
+            #expect(log.lines.withLock { $0.filter { $0.contains("have one name") }.map { $0.contains("double") } } == [true])
+            await redlock.shutdown()
+        }
+    }
+
+    @Test func `a lock with the key of a job's record gets a warning, and keeps its holder`() async throws {
+        try await inEachOrder(seeds: 0..<2) { fleet in
+            let deployment = JobDeployment(fleet, period: .seconds(200))
+            let redlock = try Redlock(configuration: fleet.configuration, logger: deployment.log.logger)
+            let lease = try await redlock.acquire("redlock.job:report", ttl: .seconds(10), options: .extending)
+            try deployment.start(0)
+            await fleet.advance(by: .seconds(90))
+            #expect(lease.isValid && deployment.runs.isEmpty)
+            try await deployment.expectLog("are for the records of jobs", count: 1)
+            try await deployment.log.wait(for: "a lock has the key of the job's record", in: fleet)
+            await lease.release()
+            await fleet.advance(by: .seconds(30))
+            try await deployment.stopAll()
+            await redlock.shutdown()
+            #expect(deployment.completedPeriods == [0])
+        }
+    }
+
+    @Test func `a run is fenced with the token of its lease`() async throws {
+        try await withVirtualClient(seeds: 0..<1) { fleet, redlock in
+            let matches = Shared<[Bool]>([])
+            async let _ = redlock.every(.seconds(60), "report") { (run: Redlock.JobRun) in
+                let token: UInt64 = (run as any Fenced).fencingToken
+                matches.withLock { $0.append(token > 0 && token == run.lease.fencingToken) }
+            }
+            await fleet.advance(by: .seconds(1))
+            #expect(matches.withLock { $0 } == [true])
         }
     }
 }

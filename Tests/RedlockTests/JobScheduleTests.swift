@@ -84,6 +84,22 @@ import Testing
         #expect(hourly.isPlausible(request, at: timeMs) && request.awaitsRequestedRun)
     }
 
+    @Test func `the claim of a requested run wins against a completion without an attempt`() throws {
+        let odd = try #require(JobRecord(text: "redlock.job \(Self.hour) 0 completed 0 requested=1"))
+        let claim = try attempt(on: hourly, after: odd, hour: 1)
+        #expect(claim.isSameAttempt(as: JobRecord.merged([odd, claim], at: Self.hour)))
+    }
+
+    @Test func `a service takes a job over from cron without repeating its run`() throws {
+        let cron = CronSchedule(period: hourly.period(containing: Self.hour), nextStartMs: 2 * Self.hour)
+        let last = cron.outcome(of: cron.attempt(after: nil, at: Self.hour), exitStatus: 0, at: Self.hour + 5)
+        let timeMs = Self.hour + 9
+        #expect(hourly.step(after: last, at: timeMs) == .wait(untilMs: 2 * Self.hour))
+        #expect(JobChange.runNow.applied(to: last, at: timeMs) == nil)
+        let adopted = try #require(JobRecord.merged([last, hourly.annotating(last, at: timeMs)], at: timeMs))
+        #expect(JobChange.runNow.applied(to: adopted, at: timeMs)?.awaitsRequestedRun == true)
+    }
+
     // MARK: The schedule
 
     @Test func `a failure while the clocks were ahead within the period does not delay the retry`() throws {

@@ -79,7 +79,8 @@ extension Redlock {
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration?, waiting: Duration? = nil,
         _ options: LeaseOptions
     ) throws(RedlockError) -> LockRequest {
-        LockRequest(
+        jobNames.check(lock: resource, in: self)
+        return LockRequest(
             resource: resource, key: try configuration.key(resource), mode: mode,
             ttl: ttl ?? min(Self.defaultTTL, configuration.maxTTL.duration), waiting: waiting, options: options,
             onGracefulShutdown: configuration.settings.waitsThroughShutdown ? .keepsWaiting : .takesOnlyFreeLock)

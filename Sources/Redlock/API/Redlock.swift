@@ -31,6 +31,7 @@ public final class Redlock: Sendable {
     /// The semaphores of this client that are in use, held weakly, so that all callers of one semaphore share its
     /// queue of waiting calls.
     let semaphores = Mutex<[SemaphoreID: WeakSemaphore]>([:])
+    let jobNames = JobNames()
     #if Services || Tracing
     /// Creates the spans of lock requests; nil if the client is not traced.
     let tracer: LeaseTracer?

@@ -1,4 +1,4 @@
-/// A value that carries a fencing token: a ``Redlock/Lease``, a semaphore's permit, or the term of a leader.
+/// A value that carries a fencing token: a ``Redlock/Lease``, a semaphore's permit, the term of a leader, or a job's run.
 public protocol Fenced {
     /// A number that is larger for every new holder, with which storage can reject writes of earlier holders.
     ///

@@ -4,16 +4,19 @@ import RedlockNode
 /// What an operator can do to a periodic job. Each change is a new `JobRecord` that wins every merge with the former one, so it
 /// holds against the processes that remember that.
 package enum JobChange: Sendable {
-    /// Opens the latest period again, whatever its outcome and the job's limits, and ends a retirement.
+    /// Opens the latest period again, whatever its outcome and the job's limits, and ends a retirement. Does nothing to a
+    /// job of cron, for which no process waits.
     case runNow
     /// Replaces a record from the future. The job runs when its next period begins, because the current one may have had its run.
     case repair
     /// Stops all further runs. The record stays, because processes would restore a deleted one.
     case retire
+    /// Ends a retirement, and leaves the next run to the schedule.
+    case resume
 
     package enum Outcome: Hashable, Sendable {
         case changed(JobRecord)
-        /// The run was already requested, the record is not from the future, or the job was already retired.
+        /// The change was already made, or does not apply to this record.
         case unchanged(JobRecord)
         case noSuchJob
     }
@@ -23,6 +26,7 @@ package enum JobChange: Sendable {
         var changed = record
         switch self {
         case .runNow:
+            guard record.cron == nil else { return nil }
             guard record.isRetired || record.isFromTheFuture(at: timeMs) || !record.awaitsRequestedRun else { return nil }
             // Processes would ignore a request whose period is in the far future.
             changed = Self.reopening(Self.repair.applied(to: record, at: timeMs) ?? record, at: timeMs)
@@ -31,9 +35,14 @@ package enum JobChange: Sendable {
             changed = JobRecord(idleSince: timeMs)
             changed.lastSuccessMs = record.lastSuccessMs.flatMap { JobRecord.isFuture($0, at: timeMs) ? nil : $0 }
             changed.isRetired = record.isRetired
+            changed.cron = record.cron.map { JobRecord.Cron(periodMs: $0.periodMs, streak: 0) }
         case .retire:
             guard !record.isRetired else { return nil }
             changed.isRetired = true
+        case .resume:
+            guard record.isRetired else { return nil }
+            changed = Self.repair.applied(to: record, at: timeMs) ?? record
+            changed.isRetired = false
         }
         // The time makes this change outrank an earlier one that the nodes have lost, and a process still remembers.
         changed.revision = min(max(record.revision + 1, timeMs), JobRecord.validNumbers.upperBound)
@@ -44,6 +53,7 @@ package enum JobChange: Sendable {
     private static func reopening(_ record: JobRecord, at timeMs: Int64) -> JobRecord {
         var request = record
         request.periodStartMs += 1
+        request.attemptsBeforeRequest += record.attempt
         request.attempt = 0
         request.state = .failed
         request.retryAtMs = timeMs

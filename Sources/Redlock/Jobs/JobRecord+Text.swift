@@ -14,11 +14,13 @@ extension JobRecord {
 
     /// The stored form.
     package var text: String {
-        let numbers: [(name: String, value: Int64?)] = [
+        var numbers: [(name: String, value: Int64?)] = [
             ("from", period?.startMs), ("until", period?.endMs), ("due", dueAtMs), ("began", beganAtMs), ("ended", endedAtMs),
             ("success", lastSuccessMs), ("missed", missedPeriods == 0 ? nil : Int64(missedPeriods)),
             ("requested", isRequested ? 1 : nil), ("revision", revision == 0 ? nil : revision), ("retired", isRetired ? 1 : nil),
         ]
+        if attemptsBeforeRequest > 0 { numbers.append(("earlier", Int64(attemptsBeforeRequest))) }
+        if let cron { numbers += [("cron", cron.periodMs), ("streak", Int64(cron.streak)), ("exit", cron.exitStatus.map { Int64($0) })] }
         var fields = [Self.tag, "\(periodStartMs)", "\(attempt)", state.rawValue, "\(retryAtMs)"]
         for case (let name, let value?) in numbers { fields.append("\(name)=\(value)") }
         if let holder { fields.append(Self.holderMark + holder) }
@@ -35,7 +37,8 @@ extension JobRecord {
         guard fields.count >= 5, fields[0] == Self.tag, let state = State(rawValue: fields[3]) else { return nil }
         guard let startMs = Self.number(fields[1]), let attempt = Self.number(fields[2]), attempt >= 0 else { return nil }
         guard let retryAtMs = Self.number(fields[4]) else { return nil }
-        self.init(periodStartMs: startMs, attempt: Int(clamping: attempt), state: state, retryAtMs: retryAtMs)
+        // A completion without an attempt would outrank the period's first attempt, which could then never begin.
+        self.init(periodStartMs: startMs, attempt: Int(clamping: attempt), state: attempt == 0 ? .failed : state, retryAtMs: retryAtMs)
 
         let holderIndex = words.firstIndex { $0.starts(with: Self.holderMark.utf8) } ?? words.endIndex
         read(optionalFields: fields[5..<holderIndex])
@@ -61,6 +64,11 @@ extension JobRecord {
         isRequested = numbers["requested"] == 1
         revision = max(numbers["revision"] ?? 0, 0)
         isRetired = numbers["retired"] == 1
+        attemptsBeforeRequest = Int(clamping: max(numbers["earlier"] ?? 0, 0))
+        if let periodMs = numbers["cron"] {
+            let streak = Int(clamping: max(numbers["streak"] ?? 0, 0))
+            cron = Cron(periodMs: periodMs, streak: streak, exitStatus: numbers["exit"].map { Int(clamping: $0) })
+        }
     }
 
     private static func number(_ text: some StringProtocol) -> Int64? {

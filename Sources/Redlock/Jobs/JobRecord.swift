@@ -13,6 +13,15 @@ package struct JobRecord: Hashable, Sendable {
         case completed
     }
 
+    /// What only the record of a run of `redlock run --once-per` has.
+    package struct Cron: Hashable, Sendable {
+        /// The value of `--once-per`.
+        package let periodMs: Int64
+        /// How many periods in a row have had a run, as far as `CronSchedule` counts them.
+        let streak: Int
+        package var exitStatus: Int?
+    }
+
     /// The start of the attempt's period, by which records are ordered. An operator's change moves it later, but not `period`.
     package var periodStartMs: Int64
     /// The number of the attempt within its period, from 1. With 0, the period has had none, and `state` is `failed`.
@@ -35,14 +44,19 @@ package struct JobRecord: Hashable, Sendable {
     package var missedPeriods = 0
     /// Whether an operator has asked for the period's attempts.
     package var isRequested = false
+    /// How many attempts the period had before an operator's request, which numbers them from 1 again.
+    var attemptsBeforeRequest = 0
+    /// Nil unless cron starts the job. A process that calls `every` removes it.
+    package var cron: Cron?
     /// Rises with each `JobChange`.
     package var revision: Int64 = 0
     package var isRetired = false
 
     /// What the name of a job's record has between the client's `keyPrefix` and the job's name.
     package static let namePrefix = "redlock.job:"
+    package static let lockNameWarning = "names that begin with \(namePrefix) are for the records of jobs; give the lock another name"
     /// How far a time may be ahead of the nodes' time, because their clocks differ.
-    private static let usualSkewMs: Int64 = 10_000
+    package static let usualSkewMs: Int64 = 10_000
 
     package init(periodStartMs: Int64, attempt: Int, state: State, retryAtMs: Int64) {
         self.periodStartMs = periodStartMs
@@ -55,6 +69,15 @@ package struct JobRecord: Hashable, Sendable {
     init(idleSince timeMs: Int64) {
         self.init(periodStartMs: timeMs, attempt: 0, state: .failed, retryAtMs: Self.validNumbers.upperBound)
         period = JobPeriod(startMs: timeMs, endMs: timeMs)
+    }
+
+    /// Whether a lock with this name has the key of a job's record.
+    package static func isRecordName(_ name: String) -> Bool { name.utf8.starts(with: namePrefix.utf8) }
+
+    mutating func end(isCompleted: Bool, at timeMs: Int64) {
+        state = isCompleted ? .completed : .failed
+        endedAtMs = timeMs
+        if isCompleted { lastSuccessMs = timeMs }
     }
 
     /// How the latest attempt has ended, or `started`; nil if none is known.
@@ -106,7 +129,10 @@ extension JobRecord {
         result.period = ofSamePeriod.compactMap(\.period).last
         result.isRequested = ofSamePeriod.contains(where: \.isRequested)
         result.missedPeriods = ofSamePeriod.map(\.missedPeriods).max() ?? 0
-        result.dueAtMs = ofSamePeriod.filter { $0.progress == result.progress }.compactMap(\.dueAtMs).max()
+        result.attemptsBeforeRequest = ofSamePeriod.map(\.attemptsBeforeRequest).max() ?? 0
+        let ofSameProgress = ofSamePeriod.filter { $0.progress == result.progress }
+        result.dueAtMs = ofSameProgress.compactMap(\.dueAtMs).max()
+        if ofSameProgress.contains(where: { $0.cron == nil }) { result.cron = nil }
         return result
     }
 

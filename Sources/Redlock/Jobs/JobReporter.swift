@@ -127,7 +127,7 @@ final class JobReporter: Sendable {
 
     func retired(_ record: JobRecord) {
         guard isNew(.retired(revision: record.revision)) else { return }
-        log(.warning, "a job is retired, so it does not run; remove its call of `every`, or start it with `redlock jobs NAME --run-now`")
+        log(.warning, "a job is retired, so it does not run; remove its call of `every`, or run `redlock jobs NAME --resume`")
     }
 
     /// Sets the job's gauges.

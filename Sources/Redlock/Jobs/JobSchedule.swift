@@ -72,11 +72,14 @@ package struct JobSchedule: Sendable {
     ///
     /// The record may come from another schedule. A period that starts soon after the recorded one, within half of the
     /// shorter of the two, is then the same period moved. So after a run at 03:00, a daily job that is moved to 04:00 or to
-    /// 02:00 runs next on the following day, and one that is changed to five minutes runs at 03:05.
+    /// 02:00 runs next on the following day, and one that is changed to five minutes runs at 03:05. A start that this
+    /// schedule also has is not moved, so a Wednesday that is added to a Monday needs its own run.
     package func nextPeriodStart(after record: JobRecord) -> Int64 {
         let recorded = period(of: record)
-        let next = period(containing: period(containing: recorded.startMs).endMs)
-        let isSamePeriodMoved = next.startMs - recorded.startMs <= min(recorded.lengthMs, next.lengthMs) / 2
+        let surrounding = period(containing: recorded.startMs)
+        let next = period(containing: surrounding.endMs)
+        let isNear = next.startMs - recorded.startMs <= min(recorded.lengthMs, next.lengthMs) / 2
+        let isSamePeriodMoved = isNear && surrounding.startMs != recorded.startMs
         return isSamePeriodMoved ? next.endMs : next.startMs
     }
 
@@ -110,7 +113,8 @@ package struct JobSchedule: Sendable {
         if record.awaitsRequestedRun { return record.retryAtMs }
         let nextPeriodMs = nextPeriodStart(after: record)
         let needsRetry = record.attempt > 0 && record.state != .completed
-        let mayRetry = record.attempt < limits.attempts ?? .max && !isTooLate(record.retryAtMs, for: record)
+        let attempts = record.attemptsBeforeRequest + record.attempt
+        let mayRetry = attempts < limits.attempts ?? .max && !isTooLate(record.retryAtMs, for: record)
         return needsRetry && mayRetry ? min(record.retryAtMs, nextPeriodMs) : nextPeriodMs
     }
 
@@ -150,10 +154,12 @@ package struct JobSchedule: Sendable {
         } else {
             attempt.periodStartMs = max(period.startMs, record.map { $0.periodStartMs + 1 } ?? .min)
             attempt.attempt = 1
+            attempt.attemptsBeforeRequest = 0
             attempt.missedPeriods = record.map { missedPeriods(from: $0, to: period) } ?? 0
             attempt.isRequested = record?.awaitsRequestedRun ?? false
         }
         attempt.state = .started
+        attempt.cron = nil
         attempt.period = period
         attempt.beganAtMs = timeMs
         attempt.endedAtMs = nil
@@ -165,9 +171,7 @@ package struct JobSchedule: Sendable {
     /// The record of `attempt` after it has ended at `timeMs`.
     func outcome(of attempt: JobRecord, isCompleted: Bool, at timeMs: Int64) -> JobRecord {
         var outcome = attempt
-        outcome.state = isCompleted ? .completed : .failed
-        outcome.endedAtMs = timeMs
-        if isCompleted { outcome.lastSuccessMs = timeMs }
+        outcome.end(isCompleted: isCompleted, at: timeMs)
         outcome.retryAtMs = timeMs + Self.backoff(afterAttempt: attempt.attempt, in: period(of: attempt))
         outcome.dueAtMs = dueTime(after: outcome)
         return outcome
@@ -176,6 +180,7 @@ package struct JobSchedule: Sendable {
     /// `record` with what this schedule knows and its writer did not, so that a changed schedule does not look overdue.
     func annotating(_ record: JobRecord, at timeMs: Int64) -> JobRecord {
         var record = record
+        record.cron = nil
         let current = period(containing: timeMs)
         if record.period == nil, record.periodStartMs == current.startMs { record.period = current }
         record.dueAtMs = max(record.dueAtMs ?? .min, dueTime(after: record))

@@ -10,7 +10,7 @@ package enum JobStatus: String, Sendable {
     /// A clock that was ahead has written the record, which delays the job until that time. `JobChange.repair` corrects it.
     case fromTheFuture
     case retired
-    /// The record does not say when the job is due. A running process adds that at its next read.
+    /// The record does not say when the job is due. A process that calls `every` adds that; for cron, see `CronSchedule`.
     case unknown
 
     /// - Parameter isLockHeld: Whether the job's lock has a holder. A cooldown or another program's key is none.
@@ -22,9 +22,12 @@ package enum JobStatus: String, Sendable {
             self = .fromTheFuture
         } else if record.state == .started, isLockHeld {
             let nextPeriodMs = record.period.map { max($0.endMs, record.dueAtMs ?? .min) } ?? timeMs
-            self = timeMs > nextPeriodMs + toleranceMs ? .overdue : .running
+            let mayHaveLongerPeriod = record.cron != nil && record.dueAtMs == nil
+            self = timeMs > nextPeriodMs + toleranceMs && !mayHaveLongerPeriod ? .overdue : .running
         } else if let dueAtMs = record.dueAtMs {
             self = timeMs < dueAtMs ? .waiting : timeMs > dueAtMs + toleranceMs ? .overdue : .due
+        } else if record.cron != nil, let period = record.period, timeMs < period.endMs {
+            self = .waiting
         } else {
             self = .unknown
         }

@@ -43,7 +43,7 @@ struct JobStore: Sendable {
     private(set) var record: JobRecord?
     /// The latest record that was left out of the merge, because it is not plausible.
     private(set) var ignored: JobRecord?
-    /// What each node is believed to store. Each value is part of `record`, or is not worth keeping.
+    /// What each node is believed to store. Each value is part of `record`, a lock, or not worth keeping.
     private var values: [NodeID: [UInt8]] = [:]
     /// The median of the nodes' clock offsets in the latest exchange with a quorum.
     private var clockOffset: Nanoseconds?
@@ -123,10 +123,16 @@ struct JobStore: Sendable {
     private mutating func commands(for node: NodeID, writing record: JobRecord?) -> [[[UInt8]]] {
         let read = [[Array("GET".utf8), key], [Array("TIME".utf8)]]
         let old = values[node]
-        guard let record, old.flatMap(JobRecord.init(value:)) != record else { return read }
+        guard let record, old.flatMap(JobRecord.init(value:)) != record, !Self.isLock(old) else { return read }
         let new = Array(record.text.utf8)
         values[node] = new
         return LockScripts.commands(replacing: old, with: new, in: key, usesScripts: redlock.configuration.settings.usesScripts) + read
+    }
+
+    /// Whether a lock has the record's key. Overwriting it would take it from its holder.
+    private static func isLock(_ value: [UInt8]?) -> Bool {
+        guard let value else { return false }
+        return LockValue.isOurs(value) || Cooldown(value: value) != nil
     }
 
     private static func answer(of node: NodeID, _ replies: [RESPValue], at now: Instant) -> Answer? {
@@ -150,8 +156,11 @@ struct JobStore: Sendable {
 
     private func noQuorum(_ refusal: NodeFault?) -> NoQuorum {
         if let outage = redlock.outage { return NoQuorum(reason: "\(outage)") }
-        guard let refusal else { return NoQuorum(reason: "too few nodes answered in time; `redlock status` shows why") }
         let name = NodeFault.safe(String(decoding: key, as: UTF8.self))
+        if values.values.contains(where: Self.isLock) {
+            return NoQuorum(reason: "a lock has the key of the job's record, \"\(name)\"; give that lock another name")
+        }
+        guard let refusal else { return NoQuorum(reason: "too few nodes answered in time; `redlock status` shows why") }
         return NoQuorum(reason: "for the key \"\(name)\", a node \(refusal.detail)")
     }
 }

@@ -2,7 +2,7 @@ import RedlockCore
 
 extension Redlock {
     /// One attempt to run a periodic job. `every` passes it to its body.
-    public struct JobRun: Sendable {
+    public struct JobRun: Sendable, Fenced {
         /// The lease on the job's lock. Do not release it: `every` does that after it has stored the outcome.
         public let lease: Lease
         /// When the period of this run began, as the time since 1970-01-01 00:00 UTC by the nodes' clocks.
@@ -54,7 +54,8 @@ extension Redlock {
     ///
     /// - Parameters:
     ///   - period: The length of a period: 1 s to 366 days, in whole milliseconds.
-    ///   - name: The name of the job, which is also the name of the lock that a run holds.
+    ///   - name: The name of the job, which is also the name of the lock that a run holds. Calls with one name are
+    ///     one job, whatever their schedules.
     ///   - offset: How long after the usual time each period begins. With three hours, a daily job runs at 03:00 UTC.
     ///   - ttl: How long the nodes keep the lock if a process dies during a run. By default a quarter of the period,
     ///     but at least 1 s, and at most 30 s and `maxTTL`. The ttl does not limit how long the body may run.
@@ -110,6 +111,8 @@ extension Redlock {
         // Unusable options are refused now, and not when the job is first due.
         _ = try configuration.leaseParameters(request, startedAt: now, giveUpAt: nil)
 
+        jobNames.enter(name, in: self)
+        defer { jobNames.leave(name) }
         var runner = JobRunner(request, schedule, in: self, body: body)
         try await runner.run()
     }

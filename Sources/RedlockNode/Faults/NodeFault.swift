@@ -119,7 +119,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     static func indicatesMovedSlot(_ errorReply: String) -> Bool { code(of: errorReply) == "MOVED" }
 
     /// Whether an error reply means that the server refuses all writes, and not only one key or command.
-    static func stopsAllWrites(_ errorReply: String) -> Bool {
+    package static func stopsAllWrites(_ errorReply: String) -> Bool {
         indicatesDemotion(errorReply)
             || ["OOM", "MISCONF", "NOREPLICAS", "BUSY", "CLUSTERDOWN", "MOVED", "ASK", "TRYAGAIN"].contains(code(of: errorReply))
     }

@@ -6,13 +6,13 @@ import Redlock
 struct JobsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "jobs",
-        abstract: "Show the scheduled jobs, or run, repair or retire one.",
+        abstract: "Show the scheduled jobs, or run, repair, retire or resume one.",
         usage: """
             redlock jobs [JOB ...] [OPTIONS]
-            redlock jobs JOB (--run-now | --repair | --retire) [OPTIONS]
+            redlock jobs JOB (--run-now | --repair | --retire | --resume) [OPTIONS]
             """,
         discussion: """
-            Shows the latest run of each job that a service schedules with every, and says what needs \
+            Shows the latest run of each job of every or of redlock run --once-per, and says what needs \
             attention. Without a JOB, it looks at all keys under the prefix. For monitoring, name the \
             jobs: that needs no scan, and notices a job that is missing. The state is one of these:
 
@@ -21,14 +21,14 @@ struct JobsCommand: AsyncParsableCommand {
               running      a run is under way
               overdue      due, or running beyond its period, for too long
               wrong_clock  its record is from the future, which may stop it
-              retired      it does not run until --run-now
+              retired      it does not run until --resume
               unknown      its record does not say when it is due
               cooldown     cron has run it with --once-per or --at-least
               missing      the nodes know nothing of it
 
             The outcome is completed, failed, running, abandoned (no result, and nobody holds the \
-            lock), none or unknown. A job of cron shows only during its cooldown, and its outcome is \
-            unknown.
+            lock), none or unknown. --once-per 24h may be a weekly or monthly job, so it can be overdue only \
+            after runs on seven days in a row. A job with --at-least shows only during its cooldown.
 
             EXAMPLES
               redlock jobs
@@ -41,7 +41,8 @@ struct JobsCommand: AsyncParsableCommand {
               counts       jobs, problems
               jobs         for each: job, state, outcome, attempt, missed_periods,
                            holder_name, period_start, ran_at, ended_at,
-                           last_success_at, due_at, blocked_until, problem, remedy
+                           last_success_at, due_at, blocked_until, exit_status,
+                           problem, remedy, doubt
               nodes        as in list
               Keys without a value are left out. After a change, there are only job,
               detail and verdict: changed, unchanged or missing.
@@ -51,7 +52,8 @@ struct JobsCommand: AsyncParsableCommand {
               2   a job is overdue, missing, or stopped by a wrong clock, or its
                   latest run has failed, was abandoned or was given up
               64  wrong usage                    74  the output could not be written
-              69  too few nodes answer           75  the job to change has no record
+              69  too few nodes answer           75  the job to change has no record,
+                                                     or --run-now names a job of cron
             """)
 
     @Argument(help: ArgumentHelp("The jobs to look at. (default: all)", valueName: "job"))
@@ -66,13 +68,16 @@ struct JobsCommand: AsyncParsableCommand {
     @Flag(help: "Stop the job in all processes, so that it is never overdue. A run under way finishes.")
     var retire = false
 
+    @Flag(help: "End a retirement. The job runs when its schedule says so.")
+    var resume = false
+
     @Flag(help: "Print JSON.") var json = false
     @OptionGroup(title: "Nodes") var nodes: NodeOptions
 
     func run() async throws {
-        let options: [(isGiven: Bool, change: JobChange)] = [(runNow, .runNow), (repair, .repair), (retire, .retire)]
+        let options: [(isGiven: Bool, change: JobChange)] = [(runNow, .runNow), (repair, .repair), (retire, .retire), (resume, .resume)]
         let changes = options.filter(\.isGiven).map(\.change)
-        try require(changes.count <= 1, "--run-now, --repair and --retire exclude each other; leave all but one of them out")
+        try require(changes.count <= 1, "--run-now, --repair, --retire and --resume exclude each other; leave all but one of them out")
         try require(changes.isEmpty || names.count == 1, "a change is for one job; write its name, as in: redlock jobs report --run-now")
         let deployment = try nodes.deployment()
         await deployment.warnOfOtherVoters()
@@ -88,7 +93,7 @@ struct JobsCommand: AsyncParsableCommand {
         var survey = JobSurvey(NodeConnections(deployment))
         let wanted = names.isEmpty ? await survey.findNames() : names
         // Only a job that was asked for is reported as missing.
-        let jobs = await survey.read(wanted).filter { $0.exists || !names.isEmpty }.map(JobRow.init)
+        let jobs = await survey.read(wanted, expectsAll: !names.isEmpty).filter { $0.exists || !names.isEmpty }.map(JobRow.init)
         let report = JobsReport(jobs, nodes: survey.nodeRows, isComplete: survey.isComplete, quorum: deployment.quorum)
         try StandardOutput.write(report, json: json)
         if report.verdict == "unknown" { throw ExitCode(ExitStatus.unavailable) }
@@ -110,7 +115,7 @@ struct JobsCommand: AsyncParsableCommand {
         await redlock.shutdown()
         let report = JobChangeReport(name, change, outcome)
         try StandardOutput.write(report, json: json)
-        if report.verdict == "missing" { throw ExitCode(ExitStatus.notObtained) }
+        if report.isRefused { throw ExitCode(ExitStatus.notObtained) }
     }
 }
 
@@ -151,9 +156,15 @@ struct JobsReport: Report {
     }
 }
 
-/// The output of `redlock jobs` with `--run-now`, `--repair` or `--retire`.
+/// The output of `redlock jobs` with `--run-now`, `--repair`, `--retire` or `--resume`.
 struct JobChangeReport: Report {
     let job, verdict, detail: String
+    /// Whether the change is impossible, and not merely needless.
+    private(set) var isRefused = false
+
+    enum CodingKeys: CodingKey {
+        case job, verdict, detail
+    }
 
     init(_ job: String, _ change: JobChange, _ outcome: JobChange.Outcome) {
         self.job = job
@@ -164,8 +175,13 @@ struct JobChangeReport: Report {
                 switch change {
                 case .runNow: "a run is requested; a process that calls `every` starts it within a minute"
                 case .repair: "the record is repaired; the job runs when its next period begins, or with --run-now"
-                case .retire: "retired; no process runs it until --run-now"
+                case .retire: "retired; no process runs it until --resume"
+                case .resume: "resumed; the job runs when its schedule says so"
                 }
+        case .unchanged(let record) where change == .runNow && record.cron != nil:
+            verdict = "unchanged"
+            detail = "only cron starts this job; end its cooldown with `redlock release NAME --force`, and run its cron line"
+            isRefused = true
         case .unchanged:
             verdict = "unchanged"
             detail =
@@ -173,11 +189,12 @@ struct JobChangeReport: Report {
                 case .runNow: "a run is requested already"
                 case .repair: "nothing to repair: the record is not from the future"
                 case .retire: "retired already"
+                case .resume: "not retired"
                 }
         case .noSuchJob:
             verdict = "missing"
-            detail =
-                "the nodes have no record of it; check the name and --prefix. For a job of cron, `redlock release --force` ends the cooldown"
+            detail = "the nodes have no record of it; check the name and --prefix"
+            isRefused = true
         }
     }
 

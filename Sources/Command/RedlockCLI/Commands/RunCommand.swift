@@ -37,7 +37,7 @@ struct RunCommand: ParsableCommand, Sendable {
             period: later runs are refused, and say when it ran. The lock stays taken until a twentieth \
             of the period before the next start, by this machine's local time, so a late run does not \
             cancel the next one. --at-least keeps the lock taken for a fixed time instead. That may be \
-            longer than --max-ttl, except with --shared.
+            longer than --max-ttl, except with --shared. With --once-per, redlock jobs shows how the run ended.
 
             If the nodes are down when COMMAND ends, redlock keeps trying to store this cooldown, for 5 \
             minutes or --wait-for-nodes, and prints a line if that fails. If redlock is killed, the lock \

@@ -10,29 +10,31 @@ struct JobRow: Encodable, Sendable {
     var state: String
     /// How the latest run has ended: completed, failed, running, abandoned, none, or unknown.
     var outcome = "unknown"
-    var attempt, missedPeriods: Int?
+    var attempt, missedPeriods, exitStatus: Int?
     var holderName: String?
     var periodStart, ranAt, endedAt, lastSuccessAt, dueAt, blockedUntil: Date?
     /// What needs an operator's attention, and what to do, with commands in backticks. Both are nil if all is well.
     var problem, remedy: String?
+    /// Why nobody can tell whether the job is overdue; nil if that is known.
+    var doubt: String?
     /// The table's text for when the job runs next.
     private var next = "-"
 
     enum CodingKeys: CodingKey {
         case job, state, outcome, attempt, missedPeriods, holderName, periodStart, ranAt, endedAt, lastSuccessAt, dueAt, blockedUntil
-        case problem, remedy
+        case exitStatus, problem, remedy, doubt
     }
 
     init(_ snapshot: JobSnapshot) {
         job = snapshot.name
         state = "missing"
-        if let record = snapshot.record {
-            describe(record, in: snapshot)
+        if let record = snapshot.record, let status = snapshot.status, !snapshot.hasUnrecordedRun {
+            describe(record, status, in: snapshot)
         } else if let cooldown = snapshot.lock.cooldown {
             describe(cooldown, in: snapshot)
         } else {
             problem = "has neither a record nor a cooldown" + (snapshot.lock.hasHolder ? ", but its lock is held" : "")
-            remedy = "check the name and --prefix, and that a process calls `every`; a job of cron shows only during its cooldown"
+            remedy = snapshot.outage ?? "check the name and --prefix; a job shows from its first run with `every` or --once-per"
         }
         if case .held(let value, _, let left?) = snapshot.lock, Cooldown(value: value) != nil {
             blockedUntil = Date(nodeTimeMs: snapshot.timeMs + left.milliseconds)
@@ -43,7 +45,7 @@ struct JobRow: Encodable, Sendable {
         }
     }
 
-    // MARK: A job that cron starts
+    // MARK: A run that has left only a cooldown
 
     private mutating func describe(_ cooldown: Cooldown, in snapshot: JobSnapshot) {
         state = "cooldown"
@@ -51,11 +53,12 @@ struct JobRow: Encodable, Sendable {
         holderName = cooldown.holder
     }
 
-    // MARK: A job of `every`
+    // MARK: A job with a record
 
-    private mutating func describe(_ record: JobRecord, in snapshot: JobSnapshot) {
-        let status = JobStatus(of: record, at: snapshot.timeMs, isLockHeld: snapshot.lock.hasHolder)
+    private mutating func describe(_ record: JobRecord, _ status: JobStatus, in snapshot: JobSnapshot) {
         state = status == .fromTheFuture ? "wrong_clock" : status.rawValue
+        if status == .waiting, record.cron != nil, snapshot.lock.cooldown != nil { state = "cooldown" }
+        exitStatus = record.cron?.exitStatus
         outcome = Self.outcome(of: record, lock: snapshot.lock)
         attempt = record.attempt > 0 ? record.attempt : nil
         missedPeriods = record.missedPeriods > 0 ? record.missedPeriods : nil
@@ -73,7 +76,10 @@ struct JobRow: Encodable, Sendable {
             let distance = Duration.milliseconds(abs(dueAtMs - snapshot.timeMs)).countdown
             next = dueAtMs > snapshot.timeMs ? "in \(distance)" : "\(distance) ago"
         }
-        (problem, remedy) = trouble(with: record, status, lock: snapshot.lock) ?? (nil, nil)
+        (problem, remedy) = trouble(with: record, status, in: snapshot) ?? (nil, nil)
+        if status == .unknown, record.cron != nil, record.attempt > 0 {
+            doubt = "may be overdue, or a weekly or monthly job; it counts as daily after runs on seven days in a row"
+        }
     }
 
     private static func outcome(of record: JobRecord, lock: LockVerdict) -> String {
@@ -83,15 +89,19 @@ struct JobRow: Encodable, Sendable {
         return lock.hasHolder ? "running" : "abandoned"
     }
 
-    private func trouble(with record: JobRecord, _ status: JobStatus, lock: LockVerdict) -> (problem: String?, remedy: String?)? {
+    private func trouble(with record: JobRecord, _ status: JobStatus, in snapshot: JobSnapshot) -> (problem: String?, remedy: String?)? {
         if status == .fromTheFuture {
             return (
                 "has a record from the future, \(Self.text(periodStart)), so the nodes' clocks were ahead or are behind",
                 "correct the clocks, and run \(command("jobs", "--repair"))"
             )
         }
-        if status == .overdue { return overdueTrouble(lock: lock) }
+        if status == .overdue { return overdueTrouble(in: snapshot) }
         let log = "read the log of \(holderName.map(Escaping.name) ?? "its processes")"
+        if record.cron != nil, outcome == "failed" {
+            let firstStep = snapshot.lock.cooldown == nil ? "" : "\(command("release", "--force")) and then "
+            return ("has failed\(exitStatus.map { " with exit status \($0)" } ?? "")", "to repeat it, run \(firstStep)its cron line")
+        }
         if record.isGivenUp {
             return ("has no completed run in this period, and gets no more attempts", "\(log), and run \(command("jobs", "--run-now"))")
         }
@@ -100,7 +110,8 @@ struct JobRow: Encodable, Sendable {
         return nil
     }
 
-    private func overdueTrouble(lock: LockVerdict) -> (problem: String?, remedy: String?) {
+    private func overdueTrouble(in snapshot: JobSnapshot) -> (problem: String?, remedy: String?) {
+        let lock = snapshot.lock
         let inspect = command("inspect")
         if outcome == "running" {
             return ("is overdue: its run has outlasted its period", "if the run hangs, end its process; \(inspect) names it")
@@ -113,11 +124,13 @@ struct JobRow: Encodable, Sendable {
         }
         if lock.hasHolder { return ("is overdue: another client holds its lock", "\(inspect) names the holder") }
         if lock.isForeign { return ("is overdue: another program's key has the name of its lock", "rename the job, or delete that key") }
-        return (
-            "is overdue, although nothing blocks its lock",
-            "start a process that calls `every`, or read the log of one; after its `startWithin`, run \(command("jobs", "--run-now")); "
-                + "if the job is no longer wanted, run \(command("jobs", "--retire"))"
-        )
+        if let outage = snapshot.outage { return ("is overdue: too few nodes grant locks", outage) }
+        let check =
+            snapshot.record?.cron == nil
+            ? "start a process that calls `every`, or read the log of one; after its `startWithin`, run \(command("jobs", "--run-now"))"
+            : "check its cron line, and cron's mail"
+        let retire = command("jobs", "--retire")
+        return ("is overdue, although nothing blocks its lock", "\(check); if the job is no longer wanted, run \(retire)")
     }
 
     /// A command about this job, for copying. A name that a shell or the parser would interpret is left to the operator.
@@ -139,8 +152,8 @@ struct JobRow: Encodable, Sendable {
         return ranAt == nil ? "\(Self.text(periodStart)) or later" : Self.text(ranAt)
     }
 
-    /// The problem and its remedy, to follow the job's name.
-    var advice: String? { problem.map { "\($0); \(remedy ?? "")" } }
+    /// The problem and its remedy, or else the doubt, to follow the job's name.
+    var advice: String? { problem.map { "\($0); \(remedy ?? "")" } ?? doubt }
 
     /// The row as a sentence, for `inspect`.
     var sentence: String {

@@ -3,19 +3,30 @@ import RedlockCore
 import RedlockNode
 import Synchronization
 
-/// What the nodes store about one job: the record that `Redlock.every` keeps, and the lock of the same name.
+/// What the nodes store about one job: its record, and the lock of the same name.
 struct JobSnapshot: Sendable {
     let name: String
-    /// The current record; nil for a job that cron starts, and for a name that is no job.
+    /// The current record; nil for a job that leaves only a cooldown, and for a name that is no job.
     var record: JobRecord?
     var lock = LockVerdict.free
     /// The nodes' time, in milliseconds since 1970.
     let timeMs: Int64
+    /// A node that cannot vote and why, if too few can. Only read for a job that should have run.
+    var outage: String?
 
     var exists: Bool { record != nil || lock.cooldown != nil }
+
+    var status: JobStatus? { record.map { JobStatus(of: $0, at: timeMs, isLockHeld: lock.hasHolder) } }
+
+    /// Whether the cooldown is that of a later run than cron's record describes, as an older command or `--at-least` leaves it.
+    var hasUnrecordedRun: Bool {
+        guard let cron = record?.cron, let beganAtMs = record?.beganAtMs, let cooldown = lock.cooldown else { return false }
+        // The two times may come from the clocks of different nodes.
+        return cooldown.grantedAtMs > beganAtMs + min(cron.periodMs / 2, JobRecord.usualSkewMs)
+    }
 }
 
-/// Finds and reads jobs on all nodes. It writes nothing.
+/// Finds and reads jobs on all nodes. It changes nothing.
 struct JobSurvey {
     private let nodes: NodeConnections
     /// For each node, its voting status and its first fault.
@@ -58,7 +69,36 @@ struct JobSurvey {
     }
 
     /// Reads the jobs from all nodes. Returns none if no node answers.
-    mutating func read(_ names: [String]) async -> [JobSnapshot] {
+    ///
+    /// - Parameter expectsAll: whether each name should be a job, so that a missing one needs an explanation.
+    mutating func read(_ names: [String], expectsAll: Bool = false) async -> [JobSnapshot] {
+        var jobs = await readConsistently(names)
+        guard isComplete, jobs.contains(where: { $0.status == .overdue || expectsAll && !$0.exists }) else { return jobs }
+        let outage = await findOutage()
+        for index in jobs.indices { jobs[index].outage = outage }
+        return jobs
+    }
+
+    /// Why the nodes grant no lock although a quorum answers reads; nil if nothing shows that.
+    private func findOutage() async -> String? {
+        let deployment = nodes.deployment
+        // The key does not exist, so this write changes nothing.
+        let probe = ["SET", ProbeLock(prefix: deployment.prefix, usesScripts: false).key.name, "probe", "XX"].asBytes
+        let responses = await nodes.query { node, _ throws(NodeFault) -> String? in
+            guard case .error(let text)? = try await node.replies(to: [probe]).first, NodeFault.stopsAllWrites(text) else { return nil }
+            return NodeFault(errorReply: text, of: node.spelling).detail
+        }
+        var voters = 0
+        var causes: [String] = []
+        for (node, response) in zip(deployment.nodes, responses) {
+            guard case .success(let writeFault) = response.vote else { continue }
+            let cause = writeFault ?? response.votingStatus?.quarantine.map { _ in "does not vote yet; `redlock status` says why" }
+            if let cause { causes.append("\(node) \(cause)") } else { voters += 1 }
+        }
+        return voters < deployment.quorum ? causes.first : nil
+    }
+
+    private mutating func readConsistently(_ names: [String]) async -> [JobSnapshot] {
         let jobs = await readOnce(names)
         // A lock and its record are not read at the same instant, so a run that has just begun can seem to lack its lock.
         let doubtful = jobs.filter { $0.record?.lastOutcome == .started && !$0.lock.hasHolder }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandOutput
 import Foundation
+import Redlock
 
 /// The periods of `--once-per` and `--at`: the times at which cron starts a job on this machine. Pure.
 ///
@@ -13,6 +14,8 @@ struct CronPeriod: Sendable, Hashable {
     let length: Duration
     /// The time from midnight to one of the starts.
     private let start: Duration
+    /// Whether `--at` is given. Without it, cron may start an hourly job at any minute.
+    private let isStartKnown: Bool
 
     private static let day = Duration.seconds(86_400)
 
@@ -30,6 +33,7 @@ struct CronPeriod: Sendable, Hashable {
             time != nil || length <= .seconds(3600),
             "--once-per \(length.text) needs the time at which cron starts the job; add for example --at 02:00")
         self.length = length
+        isStartKnown = time != nil
         start = try Self.sinceMidnight(time ?? "00:00")
     }
 
@@ -52,8 +56,21 @@ struct CronPeriod: Sendable, Hashable {
     /// How long the period lasts that contains a time since 1970-01-01 00:00 UTC. An hour that summer time skips does not count.
     func remainder(at time: Duration, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)) -> Duration {
         let onWallClock = remainder(atLocalTime: time + utcOffset(time))
-        let skipped = max(utcOffset(time + onWallClock) - utcOffset(time), .zero)
-        return max(onWallClock - skipped, .zero)
+        let laterOffset = utcOffset(time + onWallClock)
+        guard laterOffset > utcOffset(time) else { return onWallClock }
+        return min(onWallClock, remainder(atLocalTime: time + laterOffset))
+    }
+
+    /// The period and the next start for a run that begins at a time since 1970-01-01 00:00 UTC.
+    func schedule(at time: Duration, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)) -> CronSchedule {
+        let end = time + remainder(atLocalTime: time + utcOffset(time)) + lead
+        let usualStart = isStartKnown ? end : max(end, time + length)
+        let clockChange = utcOffset(usualStart) - utcOffset(time)
+        // Crons differ in what they do about a start that summer time skips, so that one gets the length of the gap on top.
+        let isSkipped = utcOffset(usualStart - clockChange) != utcOffset(usualStart)
+        let nextStart = isSkipped ? usualStart + clockChange : usualStart - clockChange
+        let period = JobPeriod(startMs: end.milliseconds - length.milliseconds, endMs: end.milliseconds)
+        return CronSchedule(period: period, nextStartMs: nextStart.milliseconds)
     }
 
     /// How far this machine's time zone is ahead of UTC at a time since 1970.

@@ -18,6 +18,7 @@ final class RunSession: @unchecked Sendable {
     private var machine: RunMachine
     private var acquisition: Task<Void, Never>?
     private var lease: Lease?
+    private var recorder: RunRecorder?
     private var child: ChildCommand?
     private var childGuard: CommandGuard?
     /// How often the timer has been set, so that one that was replaced is ignored when it fires.
@@ -43,6 +44,9 @@ final class RunSession: @unchecked Sendable {
 
     /// Runs the event loop until the command has ended. On return, the lock is released and the terminal is reclaimed.
     func run() -> RunMachine.Outcome {
+        if !request.command.quiet, request.command.resources.contains(where: JobRecord.isRecordName) {
+            RunMessages.log("warning: \(JobRecord.lockNameWarning)")
+        }
         takeLock()
         executor.after(.seconds(5)) { self.explainWait() }
         while outcome == nil { executor.runOnce(take(signal:)) }
@@ -61,6 +65,8 @@ final class RunSession: @unchecked Sendable {
 
     private func releaseAndShutDown() async {
         defer { isOver = true }
+        var recorder = recorder
+        await recorder?.end(exitStatus: outcome?.status ?? ExitStatus.lost)
         if !letsLockExpire, let lease {
             // If the command never ran, another machine can run it at once, so it leaves no cooldown.
             if child == nil {
@@ -76,6 +82,7 @@ final class RunSession: @unchecked Sendable {
                 return
             }
         }
+        await recorder?.finish(within: isLost || child == nil ? .zero : waitToStoreCooldown)
         await redlock.shutdown()
     }
 
@@ -251,6 +258,7 @@ final class RunSession: @unchecked Sendable {
                 session.lease = lease
                 // These are shown despite `--quiet`, because the lock does not protect as its user believes.
                 for fault in await session.redlock.settingsFaults() { RunMessages.log("warning: \(fault)") }
+                session.recorder = try await RunRecorder(beginning: session.request, in: session.redlock)
                 session.handle(.locked(isUsable: lease.isValid && lease.mustStopBy > .now))
             } catch {
                 if case .waiting = session.machine.state { error.messages.forEach(RunMessages.log) }

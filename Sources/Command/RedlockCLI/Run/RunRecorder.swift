@@ -1,0 +1,44 @@
+import CommandOutput
+import Foundation
+import Redlock
+
+/// Records a run with `--once-per` for `redlock jobs`, under the name of each of its locks. Does nothing for other runs.
+struct RunRecorder: Sendable {
+    private var runs: [CronRun] = []
+    private let isQuiet: Bool
+
+    /// Stores that the run begins. Throws if the job is retired.
+    init(beginning request: RunRequest, in redlock: Redlock) async throws(CommandFailure) {
+        let command = request.command
+        isQuiet = command.quiet
+        // A record describes one run at a time, and permits allow several.
+        guard let period = request.period, command.permits == nil else { return }
+        let time = Duration.seconds(Date().timeIntervalSince1970)
+        let schedule = period.schedule(at: time)
+        for name in Set(command.resources).sorted() {
+            // The lock is held, so its name is valid.
+            guard var run = try? CronRun(of: name, on: schedule, machineTimeMs: time.milliseconds, in: redlock) else { continue }
+            if await run.isRetired() {
+                let message = "\(Escaping.name(name)) is retired, so it does not run; `redlock jobs NAME --resume` ends that"
+                throw CommandFailure(status: command.statusIfHeld, messages: isQuiet ? [] : [message])
+            }
+            runs.append(run)
+        }
+        for index in runs.indices { await runs[index].begin() }
+    }
+
+    /// Stores the outcome. Call this before the release, because a run with neither an outcome nor a lock looks abandoned.
+    mutating func end(exitStatus: Int32) async {
+        for index in runs.indices { await runs[index].end(exitStatus: Int(exitStatus)) }
+    }
+
+    /// Stores what `end` could not, and says so if that fails.
+    mutating func finish(within limit: Duration) async {
+        for index in runs.indices { await runs[index].retry(within: limit) }
+        // If the user may not even read the record, cron would mail the same line after every run.
+        for run in runs where run.hasBegun || !isQuiet {
+            guard let fault = run.fault else { continue }
+            RunMessages.log("the outcome of \(Escaping.name(run.name)) is not stored for `redlock jobs`: \(fault)")
+        }
+    }
+}

@@ -1,0 +1,90 @@
+import RedlockCore
+
+/// Keeps a job's record for one run of `redlock run --once-per`, whose caller holds the job's lock.
+///
+/// The cooldown, which all versions respect, is what prevents a second run. The record only reports, so a job runs even
+/// if the nodes refuse its record.
+package struct CronRun: Sendable {
+    private static let retryInterval = Nanoseconds.milliseconds(250)
+    /// How often the record is tried while a quorum votes. Waiting longer would not bring a missing permission.
+    private static let triesWithQuorum = 3
+
+    package let name: String
+    /// Why the nodes lack the latest news of this run; nil if a quorum has it.
+    package private(set) var fault: String?
+
+    private let redlock: Redlock
+    private let schedule: CronSchedule
+    private let began: (instant: Instant, machineTimeMs: Int64)
+    private var ended: (instant: Instant, exitStatus: Int)?
+    private var store: JobStore
+    private var attempt: JobRecord?
+
+    /// - Parameter machineTimeMs: The time now, by the clock that `schedule` follows.
+    package init(of name: String, on schedule: CronSchedule, machineTimeMs: Int64, in redlock: Redlock) throws(RedlockError) {
+        self.name = name
+        self.redlock = redlock
+        self.schedule = schedule
+        began = (redlock.now, machineTimeMs)
+        store = JobStore(of: try redlock.request(name, ttl: nil, .extending), in: redlock) { _, _ in true }
+    }
+
+    /// Whether the nodes may have been told that this run has begun.
+    package var hasBegun: Bool { attempt != nil }
+
+    /// Reads whether an operator has retired the job. A retired job of `every` does not count: cron may have replaced it.
+    package mutating func isRetired() async -> Bool {
+        try? await store.refresh()
+        return store.record?.isRetired == true && store.record?.cron != nil
+    }
+
+    /// Tries once to store that the run has begun.
+    package mutating func begin() async { await write() }
+
+    /// Tries once to store how the run has ended.
+    package mutating func end(exitStatus: Int) async {
+        ended = (redlock.now, exitStatus)
+        await write()
+    }
+
+    /// Tries again to store the outcome, in an outage until `limit` after the end of the run.
+    package mutating func retry(within limit: Duration) async {
+        guard let ended else { return }
+        let giveUpAt = ended.instant + Nanoseconds(limit)
+        var triesLeft = Self.triesWithQuorum
+        while fault != nil, triesLeft > 0, redlock.now < giveUpAt, !Task.isCancelled, !redlock.isClosed {
+            await redlock.sleep(until: redlock.now + Self.retryInterval)
+            if redlock.outage == nil { triesLeft -= 1 }
+            await write()
+        }
+    }
+
+    private mutating func write() async {
+        do throws(JobStore.NoQuorum) {
+            if !store.knowsTime { try await store.refresh() }
+            attempt = attempt ?? makeAttempt()
+            if let attempt {
+                let outcome = ended.map { schedule.outcome(of: attempt, exitStatus: $0.exitStatus, at: timeMs(at: $0.instant)) }
+                try await store.write(outcome ?? attempt)
+            }
+            fault = nil
+        } catch {
+            fault = error.reason
+        }
+    }
+
+    /// The record of this run's start; nil if the stored record must stay, because it is retired or tells of a later run.
+    private func makeAttempt() -> JobRecord? {
+        let beganAtMs = timeMs(at: began.instant)
+        if let stored = store.record {
+            let isLater = ended != nil && stored.beganAtMs ?? .min > beganAtMs
+            if stored.isRetired || isLater { return nil }
+        }
+        var attempt = schedule.shifted(by: beganAtMs - began.machineTimeMs).attempt(after: store.record, at: beganAtMs)
+        attempt.holder = redlock.configuration.settings.holderName?.text
+        return attempt
+    }
+
+    /// The nodes' time at an instant of the client's clock.
+    private func timeMs(at instant: Instant) -> Int64 { store.timeMs - (redlock.now - instant).wholeMilliseconds }
+}

@@ -1,0 +1,104 @@
+import Redlock
+import RedlockCore
+import Testing
+
+@testable import RedlockCLI
+
+@Suite("What redlock jobs says about a job of cron")
+struct CronRecordTests {
+    private static let day = 24 * 60
+    private static let holder = LockVerdict.held(token: Array("token".utf8), nodes: 3, atLeast: .seconds(20))
+
+    /// A cron line and its stored record. Times are minutes since 2027-01-15 02:00 UTC.
+    private struct Line {
+        let period: CronPeriod
+        var record: JobRecord?
+
+        init(minutes: Int = day, at time: String? = "02:00") throws {
+            period = try #require(try CronPeriod(oncePer: .seconds(minutes * 60), at: time))
+        }
+
+        static func timeMs(_ minute: Int) -> Int64 { 1_799_978_400_000 + Int64(minute) * 60_000 }
+
+        /// Starts a run, and ends it unless `status` is nil.
+        mutating func run(at minute: Int, lasting minutes: Int = 1, status: Int? = 0) {
+            let schedule = period.schedule(at: .milliseconds(Self.timeMs(minute))) { _ in .zero }
+            let endMs = Self.timeMs(minute + minutes)
+            let attempt = schedule.attempt(after: record, at: Self.timeMs(minute))
+            let outcome = status.map { schedule.outcome(of: attempt, exitStatus: $0, at: endMs) }
+            record = JobRecord.merged([record, attempt, outcome].compactMap(\.self), at: endMs).flatMap { JobRecord(text: $0.text) }
+        }
+
+        func row(at minute: Int, lock: LockVerdict = .free) -> JobRow {
+            JobRow(JobSnapshot(name: "job", record: record, lock: lock, timeMs: Self.timeMs(minute)))
+        }
+    }
+
+    @Test(arguments: [[1, 1, 1, 1, 1], [1, 1, 1, 1, 3], [1, 1, 1, 1, 1, 2], [7], [31, 28], [1, 0, 0, 0, 0, 0, 0, 6]])
+    func `no line with 24h raises an alarm between its runs`(daysBetweenRuns: [Int]) throws {
+        var line = try Line()
+        var start = 0
+        for days in daysBetweenRuns + daysBetweenRuns {
+            line.run(at: start)
+            let next = start + days * Self.day
+            let rows = stride(from: start + 1, through: next + 1, by: 60).map { line.row(at: $0) }
+            #expect(rows.allSatisfy { $0.problem == nil && $0.outcome == "completed" && $0.missedPeriods == nil })
+            start = next
+        }
+    }
+
+    @Test func `a night without a run is unknown at first, and overdue after seven in a row`() throws {
+        var line = try Line()
+        for night in 0..<6 { line.run(at: night * Self.day) }
+        let early = line.row(at: 6 * Self.day + 6)
+        #expect(early.state == "unknown" && early.problem == nil && early.advice?.contains("may be overdue") == true)
+        line.run(at: 6 * Self.day + 600)
+        #expect([-30, 1, 6].map { line.row(at: 7 * Self.day + $0).state } == ["waiting", "due", "overdue"])
+        #expect(line.row(at: 7 * Self.day + 6).remedy?.hasPrefix("check its cron line") == true)
+        line.run(at: 9 * Self.day)
+        #expect(line.record?.missedPeriods == 2 && line.record?.dueAtMs == nil)
+    }
+
+    @Test func `a run is running while its lock is held, even for days, and abandoned otherwise`() throws {
+        var line = try Line()
+        line.run(at: 0, status: nil)
+        let running = line.row(at: 2 * Self.day, lock: Self.holder)
+        #expect(running.state == "running" && running.problem == nil)
+        #expect(line.row(at: 5).problem?.contains("without a result") == true)
+    }
+
+    @Test func `a repetition that fails is shown, although its period had a success`() throws {
+        var line = try Line()
+        line.run(at: 0)
+        line.run(at: 60, status: 3)
+        let row = line.row(at: 90)
+        #expect(row.problem == "has failed with exit status 3" && row.attempt == 2 && row.lastSuccessAt != nil)
+    }
+
+    @Test func `an hourly line without --at is expected at the minute of its last start`() throws {
+        var line = try Line(minutes: 60, at: nil)
+        line.run(at: 17)
+        #expect([76, 78, 83].map { line.row(at: $0).state } == ["waiting", "due", "overdue"])
+    }
+
+    @Test func `a start that a long run has blocked is not awaited`() throws {
+        var line = try Line(minutes: 5, at: nil)
+        line.run(at: 0, lasting: 6)
+        #expect([9, 13].map { line.row(at: $0).state } == ["waiting", "overdue"])
+    }
+
+    @Test func `neither an early start nor a wrong clock in the past leaves a record from the future`() throws {
+        var line = try Line()
+        line.run(at: 300 * Self.day)
+        line.run(at: -60)
+        #expect(line.row(at: -50).state == "waiting" && line.record?.beganAtMs == Line.timeMs(-60))
+    }
+
+    @Test func `a later run that has left only a cooldown has an unknown outcome`() throws {
+        var line = try Line(minutes: 60)
+        line.run(at: 0, status: 3)
+        let cooldown = Cooldown(grantedAtMs: Line.timeMs(60), endsAtMs: Line.timeMs(117), holder: nil)
+        let row = line.row(at: 90, lock: .held(token: cooldown.value, nodes: 3, atLeast: .seconds(27 * 60)))
+        #expect(row.state == "cooldown" && row.outcome == "unknown" && row.problem == nil)
+    }
+}
