@@ -38,6 +38,11 @@ struct JobRowTests {
         #expect([completed, running, retired].allSatisfy { $0.problem == nil })
     }
 
+    @Test func `a run that hangs is named by its process`() throws {
+        let hung = try row("started", hoursAgo: 25, dueAfter: 0, lock: Self.holder)
+        #expect(hung.remedy == "if the run hangs, end web-1:4242" && !hung.sentence.contains("redlock inspect"))
+    }
+
     @Test func `each problem names its cause`() throws {
         let foreign = LockVerdict.held(token: Array("data".utf8), nodes: 3, atLeast: nil)
         let causes = try [

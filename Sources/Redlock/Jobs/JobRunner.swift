@@ -24,7 +24,7 @@ struct JobRunner {
     let body: Body
     var store: JobStore
     private let request: LockRequest
-    private let holder: String
+    private let holder: String?
 
     /// The attempt without a result that this process is about to repeat, and how much of the grace is left.
     private var grace: (attempt: JobRecord, remaining: Nanoseconds)?
@@ -42,7 +42,7 @@ struct JobRunner {
         self.request = request
         self.schedule = schedule
         self.body = body
-        holder = (redlock.configuration.settings.holderName ?? .process()).text
+        holder = redlock.configuration.settings.holderName?.text
         store = JobStore(of: request, in: redlock) { schedule.isPlausible($0, at: $1) }
         reporter = JobReporter(of: request, schedule, in: redlock)
     }

@@ -112,9 +112,10 @@ struct JobRow: Encodable, Sendable {
 
     private func overdueTrouble(in snapshot: JobSnapshot) -> (problem: String?, remedy: String?) {
         let lock = snapshot.lock
-        let inspect = command("inspect")
         if outcome == "running" {
-            return ("is overdue: its run has outlasted its period", "if the run hangs, end its process; \(inspect) names it")
+            return (
+                "is overdue: its run has outlasted its period", "if the run hangs, end \(holderName.map(Escaping.name) ?? "its process")"
+            )
         }
         if lock.cooldown != nil {
             return (
@@ -122,8 +123,10 @@ struct JobRow: Encodable, Sendable {
                 "remove the cron line or `atLeast` with this name, and run \(command("release", "--force"))"
             )
         }
-        if lock.hasHolder { return ("is overdue: another client holds its lock", "\(inspect) names the holder") }
-        if lock.isForeign { return ("is overdue: another program's key has the name of its lock", "rename the job, or delete that key") }
+        if lock.hasHolder, case .held(let value, _, _) = lock {
+            return ("is overdue: another client holds its lock", "if that client hangs, end it: \(Escaping.holderInFull(value))")
+        }
+        if lock.isForeign { return ("is overdue: another program's key has the name of its lock", "rename the job") }
         if let outage = snapshot.outage { return ("is overdue: too few nodes grant locks", outage) }
         let check =
             snapshot.record?.cron == nil
@@ -157,7 +160,8 @@ struct JobRow: Encodable, Sendable {
 
     /// The row as a sentence, for `inspect`.
     var sentence: String {
-        let facts = "a job: \(state); last run \(lastRun), outcome \(outcome); next due \(next)"
+        let place = holderName.map { " on \(Escaping.name($0))" } ?? ""
+        let facts = "a job: \(state); last run \(lastRun)\(place), outcome \(outcome); next due \(next)"
         return facts + (advice.map { ". It \($0)" } ?? "")
     }
 
