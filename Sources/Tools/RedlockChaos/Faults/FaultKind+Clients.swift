@@ -44,7 +44,7 @@ extension FaultKind {
             }
             injection.effect = {
                 _ = await eventually(within: patience, every: .milliseconds(50)) {
-                    shouldEnd() || watch.latest.contains { $0.key == frozen.lock.key && $0 != frozen.lock }
+                    await watch.noteSuccessor(of: frozen) || shouldEnd()
                 }
             }
             return injection

@@ -20,6 +20,7 @@ final class LockWatch: Sendable {
         /// command with its value tells whose it is.
         var requests: [(server: Int, command: MonitoredCommand)] = []
         var monitors: [ServerMonitor] = []
+        var takeovers = 0
     }
 
     private static let requestLimit = 4_000
@@ -40,6 +41,17 @@ final class LockWatch: Sendable {
     var grants: Int { state.withLock { $0.tally.count } }
     var longestTTL: Duration { state.withLock { $0.tally.longestTTL } }
     var latest: [GrantTally.Lock] { state.withLock { $0.tally.latest } }
+
+    /// How many frozen holders have lost their lock to another copy, which is what tests fencing.
+    var takeovers: Int { state.withLock { $0.takeovers } }
+
+    /// Returns whether a frozen holder's lock has been granted again, and counts the takeover.
+    func noteSuccessor(of frozen: Holding) async -> Bool {
+        guard let successor = latest.first(where: { $0.key == frozen.lock.key && $0 != frozen.lock }) else { return false }
+        // SIGSTOP misses a worker that has left the copy's session, as in a container.
+        if await holding(of: successor)?.copy != frozen.copy { state.withLock { $0.takeovers += 1 } }
+        return true
+    }
 
     /// The newest lock that is still held, or nil if none is, or its holder is not known.
     func holding() async -> Holding? {

@@ -84,6 +84,8 @@ final class ServiceCopies: Crew {
     /// Programs differ in the status with which they answer SIGTERM, so only another signal is a crash then.
     private static func crash(of member: Member) -> ChildProcess.Termination? {
         switch member.session?.termination {
+        // A wrapper script reports its program's trap as 128 plus the signal.
+        case .exited(let code) where [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV].contains(code - 128): .exited(code: code)
         case .exited(let code) where code == 0 || member.wasToldToEnd: nil
         case .killed(SIGTERM) where member.wasToldToEnd: nil
         case let end: end

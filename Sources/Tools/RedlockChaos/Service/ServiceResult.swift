@@ -19,7 +19,12 @@ struct ServiceResult: Sendable {
     private let tail: [String]
 
     /// - Parameter passed: the promises that were kept, unless the log has a violation. Nothing is known of the others.
-    init(_ plan: RunPlan, _ log: RunLog, startedAt: Instant, passed: Set<Promise>, grants: Int, longestTTL: Duration, tail: [String]) {
+    init(
+        _ plan: RunPlan, _ log: RunLog, startedAt: Instant, passed: Set<Promise>, grants: Int, takeovers: Int, longestTTL: Duration,
+        tail: [String]
+    ) {
+        let hasMadeFault = log.faults.contains { $0.kind != FaultKind.holderPauseName || !$0.clients.isEmpty }
+        let caveat = takeovers == 0 ? "; no frozen holder lost its lock to another copy, so fencing may be untested" : ""
         let (word, reason): (RunResult.Word, String) =
             if let first = log.violations.first {
                 (.broken, "\(first.checker): \(first.evidence.sentence)")
@@ -31,10 +36,10 @@ struct ServiceResult: Sendable {
                 (.unknown, "a lock's ttl outlasts the faults; keep to REDLOCK_MAX_TTL, or add --max-ttl \(longestTTL.argument)")
             } else if passed != Set(Promise.allCases) {
                 (.unknown, "the run was ended before the check had decided")
-            } else if log.faults.isEmpty, plan.faultText != "none" {
+            } else if !hasMadeFault, plan.faultText != "none" {
                 (.unknown, "no fault was made; raise --duration")
             } else {
-                (.valid, "the check passed, no copy crashed, and locks resumed")
+                (.valid, "the check passed, no copy crashed, and locks resumed\(caveat)")
             }
         for promise in Promise.allCases {
             let evidence = log.violations.filter { $0.checker == promise.rawValue }.map(\.evidence)

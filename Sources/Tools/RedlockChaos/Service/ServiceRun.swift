@@ -46,7 +46,7 @@ struct ServiceRun: Sendable {
         await stage.stopServers()
         if let failure = stage.transcript.failure { log.fail(failure) }
         return ServiceResult(
-            plan, log, startedAt: stage.transcript.startedAt, passed: passed, grants: stage.watch.grants,
+            plan, log, startedAt: stage.transcript.startedAt, passed: passed, grants: stage.watch.grants, takeovers: stage.watch.takeovers,
             longestTTL: stage.watch.longestTTL, tail: stage.transcript.tail)
     }
 
