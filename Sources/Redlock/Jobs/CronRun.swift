@@ -38,6 +38,9 @@ package struct CronRun: Sendable {
         return store.record?.isRetired == true && store.record?.cron != nil
     }
 
+    /// Whether the stored record is retired, so that no run is written to it.
+    package var hasRetiredRecord: Bool { store.record?.isRetired == true }
+
     /// Tries once to store that the run has begun.
     package mutating func begin() async { await write() }
 

@@ -22,6 +22,10 @@ struct RunRecorder: Sendable {
                 let message = "\(Escaping.name(name)) is retired, so it does not run; `redlock jobs NAME --resume` ends that"
                 throw CommandFailure(status: command.statusIfHeld, messages: isQuiet ? [] : [message])
             }
+            if run.hasRetiredRecord {
+                RunMessages.log(
+                    "\(Escaping.name(name)) runs, but `redlock jobs` shows it as retired; `redlock jobs NAME --resume` ends that")
+            }
             runs.append(run)
         }
         for index in runs.indices { await runs[index].begin() }

@@ -139,7 +139,8 @@ final class RunSession: @unchecked Sendable {
     }
 
     private func lose(_ reason: String) {
-        guard !isLost else { return }
+        // A loss after the command has ended must not keep its cooldown from being stored.
+        guard !isLost, outcome == nil else { return }
         isLost = true
         lossExplanation = "the lock on \(request.name) is lost: \(reason)"
         handle(.lost(grace: graceLeft))
