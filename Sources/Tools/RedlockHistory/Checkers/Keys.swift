@@ -28,13 +28,14 @@ extension Checker {
             case .tookBack(let token) where tried.contains(token): owed[token] = operation.at
             case .deleted(let node, let token, _):
                 let key = StoredKey(node: node, token: token)
-                guard let healing, let storedAt = stored[key], let owedAt = owed[token] else { continue }
+                // A key that `atLeast` has kept may be gone before a release for another node gives its token back.
+                let storedAt = stored.removeValue(forKey: key)
+                guard let healing, let storedAt, let owedAt = owed[token] else { continue }
                 let late = operation.at - max(storedAt, owedAt)
                 if late > healing.cleanWithin {
                     search.found(
                         "node \(node) kept the key of token \(token) for \(late.milliseconds) ms after it was given back", in: operation)
                 }
-                stored[key] = nil
             case .left(let node, let token):
                 search.found("the key of token \(token) is still on node \(node), although its release is overdue", in: operation)
             default: break
