@@ -167,6 +167,20 @@ import Testing
         }
     }
 
+    @Test func `a guard gets no echo of a write, and refuses a value that it could not read back`() async throws {
+        try await withRedisServer { server in
+            let shop = try await RedisFencingGuard(server.url)
+            let value = String(repeating: "x", count: 200_000)
+            try await shop.set("stock", to: value, fencingToken: 5)
+            let stats = ServerInfo(try await server.cli("INFO", "stats"))
+            #expect(try #require(stats["total_net_output_bytes"].flatMap { Int($0) }) < value.count)
+            let tooLong = String(repeating: "x", count: RESPValue.longestBulk + 1)
+            let error = await #expect(throws: RedlockError.self) { try await shop.set("stock", to: tooLong, fencingToken: 6) }
+            #expect(error?.code == .invalidConfiguration)
+            #expect(try await shop.get("stock", fencingToken: 5) == value)
+        }
+    }
+
     @Test func `a guard whose largest token is damaged lets nobody write`() async throws {
         try await withRedisServer { server in
             let shop = try await RedisFencingGuard(server.url)

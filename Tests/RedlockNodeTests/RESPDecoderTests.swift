@@ -182,4 +182,15 @@ struct RESPDecoderTests {
             _ = try decoder.next()
         }
     }
+
+    @Test("the longest bulk string that a guard writes can be read, and none longer")
+    func longestBulk() throws {
+        func decode(length: Int) throws -> Bool {
+            let decoder = try #require(RESPDecoder())
+            try decoder.feed(ByteBuffer(string: "$\(length)\r\n\(String(repeating: "x", count: length))\r\n"))
+            return try decoder.next()
+        }
+        #expect(try decode(length: RESPValue.longestBulk))
+        #expect(throws: NodeFault.self) { try decode(length: RESPValue.longestBulk + 1) }
+    }
 }

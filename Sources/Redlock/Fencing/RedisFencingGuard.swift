@@ -39,9 +39,9 @@ public final class RedisFencingGuard: Sendable {
     /// The Lua script that checks a fencing token, stores it as the largest, and optionally writes the value.
     ///
     /// `KEYS[1]` is the protected key, and `KEYS[2]` the key that stores its largest token. `ARGV[1]` is the token,
-    /// and `ARGV[2]` the new value, if any. The reply is the protected key's value; `{largest token}` if the token
-    /// is stale; or `{}` if the stored token is not a number. Tokens are compared as text, because Lua rounds large
-    /// numbers.
+    /// and `ARGV[2]` the new value, if any. The reply is the protected key's value, or nil after a write;
+    /// `{largest token}` if the token is stale; or `{}` if the stored token is not a number. Tokens are compared as
+    /// text, because Lua rounds large numbers.
     private static let script = """
         local largest, token = redis.call('GET', KEYS[2]), ARGV[1]
         if largest then
@@ -49,7 +49,7 @@ public final class RedisFencingGuard: Sendable {
             if #token < #largest or #token == #largest and token < largest then return {largest} end
         end
         redis.call('SET', KEYS[2], token)
-        if ARGV[2] then redis.call('SET', KEYS[1], ARGV[2]) end
+        if ARGV[2] then redis.call('SET', KEYS[1], ARGV[2]) return false end
         return redis.call('GET', KEYS[1])
         """
     /// A variant of `script` that does nothing and replies 0 if the fence does not exist.
@@ -89,7 +89,8 @@ public final class RedisFencingGuard: Sendable {
     ///
     /// - Parameters:
     ///   - key: The key to write.
-    ///   - value: The new value.
+    ///   - value: The new value, of at most 8 MiB less 12 bytes. A larger one could not be read back, so it is refused
+    ///     with `invalidConfiguration`.
     ///   - fencingToken: The writer's ``Redlock/Lease/fencingToken``.
     /// - Throws: ``StaleFencingToken`` if a later holder has used the key, or if `fencingToken` is 0. ``RedlockError``
     ///   with `unreachable` if the server reports an error or does not answer within a second; the write may have
@@ -98,6 +99,12 @@ public final class RedisFencingGuard: Sendable {
     ///   also `unreachable` if no primary is found or the key's hash slot is being moved; `invalidConfiguration` if a
     ///   new primary may evict the largest token; and `CancellationError` if the task is cancelled before a retry.
     public func set(_ key: String, to value: String, fencingToken: UInt64) async throws {
+        guard value.utf8.count <= RESPValue.longestBulk else {
+            throw RedlockError(
+                .invalidConfiguration,
+                "\"\(key)\" was not written: its value has \(value.utf8.count) bytes, and at most \(RESPValue.longestBulk) can be read back",
+                resource: key)
+        }
         _ = try await access(key, writing: value, token: fencingToken)
     }
 
@@ -123,8 +130,8 @@ public final class RedisFencingGuard: Sendable {
 
     // MARK: Running the script
 
-    /// Checks the fencing token against the largest one that has accessed `key`, stores `value` if there is one,
-    /// and returns the key's value.
+    /// Checks the fencing token against the largest one that has accessed `key`, and then stores `value` or,
+    /// if there is none, returns the key's value.
     private func access(_ key: String, writing value: String?, token: UInt64) async throws -> RESPValue {
         guard token > 0 else { throw StaleFencingToken(resource: key, token: 0, largest: nil) }
         for prefix in [Self.fencePrefix, Self.clusterFencePrefix] where key.utf8.starts(with: prefix.utf8) {

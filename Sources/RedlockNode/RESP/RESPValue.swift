@@ -16,4 +16,7 @@ package enum RESPValue: Hashable, Sendable {
         default: nil
         }
     }
+
+    /// The length of the longest bulk string that can be read. Its framing counts towards the limit of a reply.
+    package static let longestBulk = ReplyTape.byteLimit - "$\(ReplyTape.byteLimit)\r\n\r\n".utf8.count
 }
