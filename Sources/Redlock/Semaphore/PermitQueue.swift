@@ -1,3 +1,4 @@
+import DequeModule
 import RedlockCore
 import Synchronization
 
@@ -23,9 +24,9 @@ final class PermitQueue: Sendable {
     private struct State {
         var clock: LogicalTime = 0
         /// The calls, oldest first.
-        var entries: [(waiter: PermitWaiter, isRequesting: Bool)] = []
-        /// The calls that are verifying. They are woken whenever the client learns something about the permits.
-        var verifying: [PermitWaiter] = []
+        var entries: Deque<(waiter: PermitWaiter, isRequesting: Bool)> = []
+        /// The calls that are verifying, oldest first. They are woken whenever the client learns something about the permits.
+        var verifying: Deque<PermitWaiter> = []
         /// Permits that are probably free, as a stack: the last one is requested first.
         var free: [Int] = []
         /// The ambiguous permits of the last survey.
@@ -52,8 +53,8 @@ final class PermitQueue: Sendable {
         }
 
         mutating func setRequesting(_ isRequesting: Bool, for waiter: PermitWaiter) {
-            guard let index = entries.firstIndex(where: { $0.waiter === waiter }) else { return }
-            entries[index].isRequesting = isRequesting
+            let place = entries.place(of: waiter) { $0.waiter }
+            if place.isPresent { entries[place.index].isRequesting = isRequesting }
         }
 
         mutating func claim(_ slot: Int) -> Claim {
@@ -126,8 +127,10 @@ final class PermitQueue: Sendable {
     /// Removes a call that has ended, and wakes its successor.
     func leave(_ waiter: PermitWaiter) {
         updateQueue { state in
-            state.entries.removeAll { $0.waiter === waiter }
-            state.verifying.removeAll { $0 === waiter }
+            let entry = state.entries.place(of: waiter) { $0.waiter }
+            if entry.isPresent { state.entries.remove(at: entry.index) }
+            let verification = state.verifying.place(of: waiter) { $0 }
+            if verification.isPresent { state.verifying.remove(at: verification.index) }
         }
     }
 
@@ -140,7 +143,8 @@ final class PermitQueue: Sendable {
     /// Registers a verifying call, which is then woken even if older calls are ahead of it.
     func beginVerifying(_ waiter: PermitWaiter) {
         state.withLock { state in
-            if !state.verifying.contains(where: { $0 === waiter }) { state.verifying.append(waiter) }
+            let place = state.verifying.place(of: waiter) { $0 }
+            if !place.isPresent { state.verifying.insert(waiter, at: place.index) }
         }
     }
 
@@ -326,5 +330,19 @@ final class PermitQueue: Sendable {
             return state.entries.map(\.waiter)
         }
         for waiter in waiters { waiter.wake() }
+    }
+}
+
+extension Deque {
+    /// Where a call is or belongs among calls that are ordered by age. A binary search, because thousands may wait.
+    fileprivate func place(of waiter: PermitWaiter, by waiterOf: (Element) -> PermitWaiter) -> (index: Int, isPresent: Bool) {
+        var range = indices
+        while !range.isEmpty {
+            let middle = range.lowerBound + range.count / 2
+            let other = waiterOf(self[middle])
+            if other === waiter { return (middle, true) }
+            range = other.joinedAt < waiter.joinedAt ? middle + 1..<range.upperBound : range.lowerBound..<middle
+        }
+        return (range.lowerBound, false)
     }
 }

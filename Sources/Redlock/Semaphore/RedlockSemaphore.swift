@@ -140,8 +140,14 @@ public final class RedlockSemaphore: Sendable {
 /// The key under which a client caches a live semaphore, so that calls share one `PermitQueue` even if each of them
 /// calls `Redlock.semaphore(_:permits:)` again.
 struct SemaphoreID: Hashable {
-    let name: String
-    let permits: Int
+    /// The name's bytes. Two spellings of "é" are equal strings, but different keys on the nodes.
+    private let name: [UInt8]
+    private let permits: Int
+
+    init(name: String, permits: Int) {
+        self.name = Array(name.utf8)
+        self.permits = permits
+    }
 }
 
 /// An entry of the client's semaphore cache, which does not keep the semaphore alive.
