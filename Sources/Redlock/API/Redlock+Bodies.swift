@@ -37,8 +37,9 @@ extension Redlock {
         return HeldScope(lease, waitsForRelease: options.waitsForRelease ?? configuration.settings.waitsForRelease)
     }
 
-    /// Throws if the lease is over or its holder was told to stop, because no body may begin under such a lease.
+    /// Throws if any lock of the lease is over or its holder was told to stop, because no body may begin then.
     private func refuseEnded(_ lease: Lease) throws(RedlockError) {
+        for part in lease.parts { try refuseEnded(part) }
         switch lease.record.phase {
         case .held where lease.isValid: return
         case .released:

@@ -1,0 +1,18 @@
+import RedlockTesting
+import Testing
+
+@testable import Redlock
+
+@Suite(.timeLimit(.minutes(5)), .namesSeed) struct EndedPartTests {
+    @Test func `no body begins under several locks if the holder must stop for the last of them`() async throws {
+        try await withVirtualClient { _, redlock in
+            let lasting = try await redlock.acquire("a", ttl: .seconds(30))
+            let ending = try await redlock.acquire("b", ttl: .seconds(1))
+            let lease = Lease([lasting, ending])
+            #expect(await ending.waitForLoss() == .notExtended)
+            #expect(lease.isValid)
+            let error = await #expect(throws: RedlockError.self) { _ = try await redlock.enter(lease, .manual) }
+            #expect(error?.code == .lost && error?.resource == "b")
+        }
+    }
+}
