@@ -92,6 +92,42 @@ struct WarningTests {
         }
     }
 
+    @Test("a holder that an outage stops is logged and counted once, whether or not it returns in time", arguments: [false, true])
+    func stopped(overstays: Bool) async throws {
+        try await inEachOrder { fleet in
+            let log = Log()
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            let result = try? await redlock.withLock("job", ttl: .seconds(2)) { _ in
+                for node in 1...2 { await fleet.kill(node: node) }
+                try? await fleet.clock.sleep(for: .seconds(60))
+                if overstays { await fleet.advance(by: .seconds(1)) }
+                return "partial"
+            }
+            #expect(result == (overstays ? nil : "partial"))
+            #expect(redlock.statistics.lost == 1)
+            try await log.wait(for: "a holder was told to stop", in: fleet)
+            await redlock.shutdown()
+            #expect(log.count("a holder was told to stop") == 1 && log.count("a lease ended before") == 0)
+        }
+    }
+
+    @Test("a leader that an outage stops is logged")
+    func stoppedLeader() async throws {
+        try await inEachOrder { fleet in
+            let log = Log()
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            async let candidacy: Void? = try? redlock.lead("scheduler", ttl: .seconds(2)) { _ in
+                for node in 1...2 { await fleet.kill(node: node) }
+                try await fleet.clock.sleep(for: .seconds(60))
+            }
+            await fleet.advance(by: .seconds(3))
+            #expect(redlock.statistics.lost == 1)
+            try await log.wait(for: "a holder was told to stop", in: fleet)
+            await redlock.shutdown()
+            await candidacy
+        }
+    }
+
     @Test("a lease that is dropped without a release is released, and the warning names it")
     func dropped() async throws {
         try await inEachOrder { fleet in

@@ -7,6 +7,9 @@ extension Redlock {
     ///
     /// The body runs in a task of its own, on the caller's actor. Cancelling the caller cancels the body.
     ///
+    /// A body that stops early must throw, because a result that it returns in time counts as a success. Cancellation
+    /// ends a `for await` loop without an error, so follow such a loop with `try Task.checkCancellation()`.
+    ///
     /// > Important: `lost` can be thrown after the body has done all of its work, if the lease ended before the body
     /// > returned. The error means that the work was not protected, not that it did not happen. Retry only work that is
     /// > safe to repeat.

@@ -63,8 +63,6 @@ extension CoordinatorState {
             tellHolderToStop(record, at: now)
         case .lost:
             if record.phase != .released { record.end(.lost) }
-            // A refused lease was counted as lost when its holder was told to stop.
-            if !record.wasRefusedExtension { noteLoss(of: record) }
         }
     }
 
@@ -96,19 +94,22 @@ extension CoordinatorState {
     private func tellHolderToStop(_ record: LeaseRecord, at now: Instant) {
         if record.phase == .held { record.end(.mustStop) }
         let loss = shutdown.hasBegun ? .shutDown : nodeGroup.errors.loss(of: record, at: now)
-        metrics?.note(.lost(loss))
+        note(loss, of: record, at: now)
         let error = shutdown.hasBegun ? record.shutDownError : nodeGroup.errors.error(.lost, record, at: now).adding("\(loss)")
         record.notifyObservers(of: loss, error: error)
-        if record.wasRefusedExtension { noteLoss(of: record) }
     }
 
-    /// Counts and logs a lost lease. The log may be the only timely sign, because a body that ignores cancellation goes on.
-    private func noteLoss(of record: LeaseRecord) {
+    /// Counts and logs a lost lease. The log may be the only sign: a cancelled body may go on, or return as if it were done.
+    private func note(_ loss: LeaseLoss, of record: LeaseRecord, at now: Instant) {
         coordinator.statistics.withLock { $0.lost += 1 }
-        guard record.phase != .released else { return }
-        logger.log(
-            .warning, "a lease ended before its holder released it; another client may work at the same time",
-            resource: record.resource, reason: "\(record.loss ?? .notExtended)")
+        metrics?.note(.lost(loss))
+        if record.isValid(at: now) {
+            logger.log(.warning, "a holder was told to stop before its lease ends", resource: record.resource, reason: "\(loss)")
+        } else if record.phase != .released {
+            logger.log(
+                .warning, "a lease ended before its holder released it; another client may work at the same time",
+                resource: record.resource, reason: "\(loss)")
+        }
     }
 
     // MARK: Errors

@@ -13,7 +13,8 @@ public struct RedlockStatistics: Sendable, Hashable {
     /// The number of lease extensions that failed. Such a lease stays valid until its previous end, unless the nodes
     /// refused it because the lock was taken away.
     public internal(set) var failedExtensions: UInt64 = 0
-    /// The number of leases that ended before their holder released them.
+    /// The number of leases whose holder was told to stop, for any ``Redlock/Redlock/LeaseLoss``, even if it then released
+    /// the lease in time.
     public internal(set) var lost: UInt64 = 0
 
     init() {}
