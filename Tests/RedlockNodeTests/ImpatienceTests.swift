@@ -198,11 +198,12 @@ struct ImpatienceTests {
         #expect(node.open.isEmpty && !client.isUp)
     }
 
-    @Test("a stall check that runs late is postponed, and a needless replacement doubles the timeout")
+    @Test("a stall check that runs late is postponed, and a needless replacement doubles a holder's timeout")
     func stallChecks() throws {
         let node = SlowNode()
         let client = try node.client()
         node.answer(on: 0)
+        client.setStake(.lease, at: node.now)
         func ping() { client.send(["PING"]) }
         ping()
         #expect(client.checkAt == node.now + .milliseconds(125))
@@ -221,6 +222,56 @@ struct ImpatienceTests {
         node.advance(.seconds(10))
         ping()
         #expect(client.checkAt == node.now + .milliseconds(125))
+        client.close()
+        node.loop.run()
+    }
+
+    @Test(
+        "without a lease, slow replies cause at most two connections in ten seconds",
+        arguments: [Stake.call, .placeInQueue], [200, 1_000, 2_000, 4_500] as [Int64])
+    func bounded(stake: Stake, delayMs: Int64) throws {
+        let node = SlowNode()
+        let client = try node.client()
+        node.answer(on: 0)
+        client.setStake(stake, at: node.now)
+        for _ in 0..<10_000 / delayMs {
+            client.send(["PING"])
+            for _ in 0..<delayMs / 5 {
+                node.advance(.milliseconds(5))
+                client.check(at: node.now)
+            }
+            node.answer(on: 0)
+        }
+        let afterShortSilences = stake == .call ? 1 : 0
+        #expect(node.connections.count - 1 == (delayMs > 1_500 ? 2 : afterShortSilences))
+        client.close()
+        node.loop.run()
+    }
+
+    @Test("a waiter's patience ends when more is at stake, and the silence counts from then", arguments: [Stake.call, .lease])
+    func endOfPatience(stake: Stake) throws {
+        let node = SlowNode()
+        let client = try node.client()
+        node.answer(on: 0)
+        client.setStake(.placeInQueue, at: node.now)
+        client.send(["PING"])
+        #expect(client.checkAt == node.now + .milliseconds(1_625))
+        node.advance(.seconds(1))
+        client.setStake(stake, at: node.now)
+        #expect(client.silentSince == node.now && client.checkAt == node.now + .milliseconds(125))
+        client.close()
+        node.loop.run()
+    }
+
+    @Test("a waiter does not start a slow handshake over until eight connect timeouts have passed")
+    func patientHandshake() throws {
+        let node = SlowNode()
+        let client = try node.client()
+        client.setStake(.placeInQueue, at: node.now)
+        node.advance(.milliseconds(7_900))
+        #expect(node.connections.count == 1)
+        node.advance(.milliseconds(200))
+        #expect(node.connections.count == 2)
         client.close()
         node.loop.run()
     }

@@ -13,11 +13,13 @@ extension CoordinatorState {
         nodeGroup.updateAvailability(at: now)
         var availability = availability ?? nodeGroup.availability
         if let since = availability.outageSince { availability.outageSince = max(since, record.outagesCountFrom) }
+        if case .woke = event { availability.owingReply = record.nodesOwingReply }
         effects.removeAll(keepingCapacity: true)
         record.runtime.apply(event, at: now, availability: availability, into: &effects)
         for index in effects.indices { perform(effects[index], of: record, at: now) }
         if record.runtime.status.isEnded { finish(record, at: now) }
         if let length = leases.settle(record) { metrics?.note(.joinedWaitQueue(length: length)) }
+        leases.updatePatience(of: record, at: now)
     }
 
     /// Answers the calls that still wait for a lease that has ended.

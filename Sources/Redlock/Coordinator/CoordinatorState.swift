@@ -78,6 +78,7 @@ struct CoordinatorState {
         beginPostponedAttempts()
         resumeUnblockedLeases()
         nodeGroup.write()
+        nodeGroup.setStake(leases.stake, at: now)
         nodeGroup.reviewHealth(at: now)
         closeIfDrained(at: now)
         setTimer(at: now)

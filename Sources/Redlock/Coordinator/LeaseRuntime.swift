@@ -24,6 +24,8 @@ struct LeaseRuntime {
     var isInWaitQueue = false
     /// Whether the call has begun to wait for a holder. Stays true after the wait.
     var hasFoundLockTaken = false
+    /// Whether the lease was queued and far from its deadline after its latest event.
+    var isPatient = false
     /// Whether there is a `releaseCall`. Comparing that with nil would copy it for every reply.
     private(set) var isReleaseAwaited = false
     /// When the call began, in milliseconds by the nodes' clocks, which orders the nodes' wait queues; nil until the lease enqueues there.
@@ -126,8 +128,11 @@ extension LeaseRecord {
     /// Whether more than `span` has passed since the lock was granted.
     func isHeld(for span: Nanoseconds, at now: Instant) -> Bool { runtime.heldSince.map { now - $0 > span } ?? false }
 
-    /// Whether the nodes refused an extension because another client may have the lock. The lease is lost from then on.
-    var wasRefusedExtension: Bool { runtime.lastExtensionFailure == .refused }
+    /// The nodes that have yet to answer the lease's queue entry, or the rollback of its latest attempt.
+    var nodesOwingReply: NodeSet {
+        if case .queuedAtNodes(let entry) = runtime.machine.state { return entry.attempt.round.outstanding }
+        return runtime.releases.last.map { $0.owed.subtracting($0.rejectedBy) } ?? .empty
+    }
 
     /// Whether the lease is being acquired or is held.
     var isOpen: Bool { runtime.id != nil && !runtime.status.isEnded }

@@ -1,5 +1,6 @@
 import DequeModule
 import RedlockCore
+import RedlockNode
 
 /// All leases of a coordinator, with their deadlines and the order in which they wait. Knows which lease acts next.
 ///
@@ -12,6 +13,8 @@ struct LeaseSchedule {
     /// How many leases are being acquired or are held.
     private(set) var openCount = 0
     private(set) var heldCount = 0
+    /// How many leases have `LeaseRuntime.isPatient` set.
+    private var patientCount = 0
     private var deadlines: DeadlineWheel
     /// The last result of `takeDue`. Kept so that the array's storage is reused.
     private var due: [UInt32] = []
@@ -40,6 +43,20 @@ struct LeaseSchedule {
     mutating func markHeld(_ record: LeaseRecord, since now: Instant) {
         record.runtime.heldSince = now
         heldCount += 1
+    }
+
+    /// The most that any lease would lose by a dead connection.
+    var stake: Stake {
+        if heldCount > 0 { return .lease }
+        return patientCount > 0 && patientCount == openCount ? .placeInQueue : .call
+    }
+
+    /// Records whether a lease that has just handled an event only waits for its turn.
+    mutating func updatePatience(of record: LeaseRecord, at now: Instant) {
+        let isPatient = record.runtime.hasFoundLockTaken && record.runtime.machine.waitsPatiently(at: now)
+        guard isPatient != record.runtime.isPatient else { return }
+        record.runtime.isPatient = isPatient
+        patientCount += isPatient ? 1 : -1
     }
 
     /// Updates the counts, the lease's deadline and its place in its queue, after the lease has handled an event.

@@ -36,6 +36,8 @@ struct NodeGroup {
     var log: NodeLog
     /// Whether changes are published to `Redlock.outage`. False once the client is shutting down, which `outage` then reports.
     private var publishesOutage = true
+    /// What the links were last told to be at stake.
+    private var stake = Stake.call
     var connectionGate = ConnectionGate()
     /// How often the nodes' clocks are read while a lease is held.
     private(set) var clockReadings = Throttle(interval: .seconds(1))
@@ -208,6 +210,13 @@ struct NodeGroup {
     mutating func shortenReplacementTimeout(to timeout: Nanoseconds) {
         guard let first = health.links.first, timeout < first.replacementTimeout else { return }
         for link in health.links { link.replaceSilentConnection(after: max(timeout, Self.shortestReplacementTimeout)) }
+    }
+
+    /// Tells the links what depends on them, if that has changed.
+    mutating func setStake(_ stake: Stake, at now: Instant) {
+        guard stake != self.stake else { return }
+        self.stake = stake
+        for link in health.links { link.setStake(stake, at: now) }
     }
 
     mutating func readClocks(at now: Instant) {

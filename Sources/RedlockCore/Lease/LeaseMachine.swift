@@ -10,6 +10,7 @@
 /// - `+Rollback`: undoing a failed or cancelled attempt
 /// - `+Retry`, `+Ties`, `+Outage`: what follows a failed attempt
 /// - `+WaitQueue`: waiting at the nodes for a handover
+/// - `+Pacing`: not repeating a request that is only slow
 /// - `+Extend`, `+LostKeys`, `+Release`: the life of a held lease
 package struct LeaseMachine: Hashable, Sendable {
     package internal(set) var parameters: LeaseParameters
@@ -128,6 +129,7 @@ package struct LeaseMachine: Hashable, Sendable {
 
     /// Handles the lease's timer. Does nothing if the deadline of the current state has not come.
     private mutating func wake(_ fresh: LockToken, _ step: inout Step) {
+        if shouldAwaitReplies(step) { return awaitReplies(at: step.now) }
         switch state {
         case .voting(let attempt) where step.now >= attempt.deadline, .raising(let attempt, _) where step.now >= attempt.deadline:
             timeOut(attempt, &step)

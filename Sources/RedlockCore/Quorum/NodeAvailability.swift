@@ -14,6 +14,8 @@ package struct NodeAvailability: Hashable, Sendable {
     package var canEnqueue: NodeSet
     /// The nodes that notify this client by Pub/Sub when they hand it a lock. The other nodes must be polled.
     package var subscribed: NodeSet
+    /// The nodes that have yet to answer the latest request of the lease that is being woken.
+    package var owingReply = NodeSet.empty
     /// When the current outage began, during which too few nodes can vote; nil if there is none.
     package var outageSince: Instant?
     /// Until when that outage will last because of pauses after failovers; nil if it may end at any moment.

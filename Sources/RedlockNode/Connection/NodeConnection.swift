@@ -78,7 +78,7 @@ package final class NodeConnection {
     }
 
     /// Takes `span` off the time for which the server has been silent, because this process did not run.
-    func excuseSilence(of span: Nanoseconds) { pipeline.lastProgress = pipeline.lastProgress + span }
+    func excuseSilence(of span: Nanoseconds) { pipeline.silence.since = pipeline.silence.since + span }
 
     // MARK: The destination
 
@@ -175,7 +175,7 @@ package final class NodeConnection {
         do {
             try decoder.feed(bytes)
             while try decoder.next() {
-                pipeline.lastProgress = now
+                pipeline.silence.since = now
                 hadReplies = true
                 try route(reply, through: reader, at: now)
             }

@@ -208,7 +208,7 @@ package final class NodeLink: @unchecked Sendable {
 
         // A slow node gets more time only once it has accepted the connection. A client that waited for long before
         // that would find out late that the node is back.
-        let factor = connection.isAccepted ? stallMonitor.adaptiveTimeout.factor(at: now) : 1
+        let factor = connection.isAccepted ? stallMonitor.handshakeFactor(at: now) : 1
         if step < Self.connectTimeoutSteps * factor {
             scheduleConnectTimeout(for: connection, startedAt: start, step: step + 1)
         } else {
@@ -252,19 +252,22 @@ package final class NodeLink: @unchecked Sendable {
     /// Changes `replacementTimeout`, which must be shorter than the leases that depend on the link.
     package func replaceSilentConnection(after timeout: Nanoseconds) { stallMonitor.replacementTimeout = timeout }
 
+    /// Says what depends on the link from now on, which decides how soon a silent connection is replaced.
+    package func setStake(_ stake: Stake, at now: Instant) { stallMonitor.setStake(stake, at: now) }
+
     /// How many replies the server owes.
     package var unanswered: Int { connection?.pipeline.count ?? 0 }
 
-    /// The instant since which the server has owed a reply without sending any; nil if it owes none.
+    /// The instant from which the server's silence counts against it, which may lie ahead; nil if it owes no reply.
     package var silentSince: Instant? {
         guard let connection, !connection.pipeline.isEmpty else { return nil }
-        return connection.pipeline.lastProgress
+        return stallMonitor.start(of: connection.pipeline.silence)
     }
 
     /// When `check(at:due:)` must be called unless a reply arrives first; nil if there is no connection to watch.
     package var checkAt: Instant? {
         guard let connection, connection.fault == nil, !connection.pipeline.isEmpty, isUp else { return nil }
-        return stallMonitor.nextCheck(silentSince: connection.pipeline.lastProgress, isReplacing: state.isReplacing)
+        return stallMonitor.nextCheck(in: connection.pipeline.silence, isReplacing: state.isReplacing)
     }
 
     /// Replaces or closes a connection that has been silent for too long. Does nothing before `checkAt`.
@@ -274,7 +277,7 @@ package final class NodeLink: @unchecked Sendable {
         guard let connection, let checkAt, now >= checkAt else { return }
         let due = due ?? checkAt
         let isLate = access.lateness.recordTimer(dueAt: due, at: now)
-        switch stallMonitor.check(silentSince: connection.pipeline.lastProgress, isLate: isLate, at: now) {
+        switch stallMonitor.check(in: connection.pipeline.silence, isLate: isLate, at: now) {
         case .postpone:
             connection.excuseSilence(of: now - due)
         case .replace:

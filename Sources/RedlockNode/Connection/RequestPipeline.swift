@@ -28,16 +28,24 @@ struct RequestPipeline {
         }
     }
 
+    /// A time in which the server owes replies and sends none.
+    struct Silence {
+        /// When the last reply arrived, or when the oldest unanswered request was written if that is later.
+        var since: Instant
+        /// When the first urgent request was written since the pipeline was last empty; `distantFuture` if none was.
+        /// All requests are urgent except the client's routine checks, and those that keep a place in a wait queue.
+        var urgentSince = Instant.distantFuture
+    }
+
     private(set) var requests = Deque<Request>()
     /// How many of `requests` are clock or role checks.
     private(set) var checkCount = 0
-    /// When the last reply arrived, or when the oldest unanswered request was written if that is later. Stall timeouts
-    /// count from this instant.
-    var lastProgress: Instant
+    /// The current silence, which has no meaning while the pipeline is empty.
+    var silence: Silence
     private(set) var throughput = ThroughputSampler()
 
     init(at now: Instant) {
-        lastProgress = now
+        silence = Silence(since: now)
     }
 
     var isEmpty: Bool { requests.isEmpty }
@@ -47,14 +55,17 @@ struct RequestPipeline {
 
     /// Appends lock requests that are written together.
     mutating func append(locks tickets: ArraySlice<NodeTicket>, at now: Instant) {
-        if isEmpty { lastProgress = now }
+        if isEmpty { silence = Silence(since: now) }
+        let isUrgent = tickets.contains { !$0.kind.isEnqueue && $0.kind != .probeHolder }
+        if isUrgent { silence.urgentSince = min(silence.urgentSince, now) }
         throughput.beginSampleIfIdle(unanswered: count + tickets.count, at: now)
         requests.append(contentsOf: tickets.lazy.map { .lock($0) })
     }
 
-    /// Appends one request. `now` is evaluated only if the pipeline is empty.
+    /// Appends one request. `now` is evaluated only if a silence begins or becomes urgent.
     mutating func append(_ request: Request, at now: @autoclosure () -> Instant) {
-        if isEmpty { lastProgress = now() }
+        if isEmpty { silence = Silence(since: now()) }
+        if case .plain = request, silence.urgentSince == .distantFuture { silence.urgentSince = now() }
         if request.isCheck { checkCount += 1 }
         requests.append(request)
     }

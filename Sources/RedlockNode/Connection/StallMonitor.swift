@@ -7,9 +7,24 @@ import RedlockCore
 // The idea: after a short silence, make a second connection, and let the two race. A slow server answers the first
 // connection before it finishes the handshake of the second. Only after a long silence is the first closed outright.
 //
-// An example with the default options: a request is unanswered at 125 ms, so a replacement is opened. If the reply
-// comes first, the replacement is closed and `AdaptiveTimeout` doubles the timeouts. If the handshake ends first, the
-// replacement takes over. If neither happens, the stalled connection is closed at 5 s.
+// The handshakes of a thousand clients would keep a slow server slow. So the silence before a race depends on the
+// client's `Stake`, and on how many recent races were in vain, of which `AdaptiveTimeout` forgets one every ten seconds.
+// With the default options:
+//
+//   races in vain    0         1         2 or more
+//   lease            125 ms    250 ms    500 ms to 4 s
+//   call             125 ms    1.625 s   5 s
+//   placeInQueue     1.625 s   1.625 s   5 s
+
+/// What a client stands to lose if its connection is dead.
+package enum Stake: Sendable {
+    /// A held lease, which must be extended in time.
+    case lease
+    /// The answer to a call, which has only an attempt timeout. An idle client may get such a call at any moment.
+    case call
+    /// Only time: all calls wait for a holder, and are far from their deadlines.
+    case placeInQueue
+}
 
 /// Decides when a connection that leaves requests unanswered is replaced or closed. A pure value.
 struct StallMonitor {
@@ -24,12 +39,20 @@ struct StallMonitor {
         case close(timeout: Nanoseconds)
     }
 
-    /// How long a request may stay unanswered before a replacement is opened, while the node has not been slow.
+    /// How much longer a client waits for a reply if it is in no hurry.
+    private static let patience = Nanoseconds.milliseconds(1_500)
+    /// How many connect timeouts such a client gives a handshake at least. Starting over would repeat the server's work.
+    private static let patientHandshakeFactor: Int64 = 8
+
+    /// How long a silence lasts before a replacement is opened, while the node has not been slow.
     var replacementTimeout: Nanoseconds
     /// Stretches the timeouts of this monitor, and the connect timeout, while the node is slow.
     var adaptiveTimeout = AdaptiveTimeout()
     private let stallTimeout: Nanoseconds
     private let connectTimeout: Nanoseconds
+    private var stake = Stake.call
+    /// Since when more than a `placeInQueue` is at stake; `distantFuture` while it is not.
+    private var hurriesSince = Instant.distantPast
     /// No connection is opened to replace a silent one before this instant, because that was just tried or this
     /// process just ran late.
     private var earliestReplacement = Instant.distantPast
@@ -40,33 +63,60 @@ struct StallMonitor {
         connectTimeout = options.connectTimeout
     }
 
+    mutating func setStake(_ stake: Stake, at now: Instant) {
+        self.stake = stake
+        hurriesSince = stake == .placeInQueue ? .distantFuture : min(hurriesSince, now)
+        // A check that became due in the past would pass for a late timer.
+        earliestReplacement = max(earliestReplacement, now)
+    }
+
+    /// How many connect timeouts a connection may take once the server has accepted it.
+    func handshakeFactor(at now: Instant) -> Int64 {
+        max(adaptiveTimeout.factor(at: now), stake == .placeInQueue ? Self.patientHandshakeFactor : 1)
+    }
+
+    /// The instant from which a silence counts against the node, which may lie ahead.
+    ///
+    /// Replacements and outages are both timed from here, so that patience does not make a dead connection an outage.
+    func start(of silence: RequestPipeline.Silence) -> Instant {
+        let endOfPatience = min(hurriesSince, silence.urgentSince, silence.since + Self.patience)
+        return max(silence.since, endOfPatience)
+    }
+
     /// When `check` is due for a connection that stays silent.
     ///
     /// - Parameter isReplacing: whether a replacement is already being opened.
-    func nextCheck(silentSince: Instant, isReplacing: Bool) -> Instant {
-        let closeAt = silentSince + closeTimeout(silentSince: silentSince)
+    func nextCheck(in silence: RequestPipeline.Silence, isReplacing: Bool) -> Instant {
+        let closeAt = start(of: silence) + closeTimeout(in: silence)
         if isReplacing { return closeAt }
-        let replaceAt = silentSince + replacementTimeout * adaptiveTimeout.factor(at: silentSince)
-        return min(closeAt, max(replaceAt, earliestReplacement))
+        return min(closeAt, max(replaceAt(in: silence), earliestReplacement))
     }
 
     /// Decides whether to replace or close a connection that is still silent when its check is due, or to wait
     /// longer.
     ///
     /// - Parameter isLate: whether the timer of this check was late, by the `LatenessMonitor`.
-    mutating func check(silentSince: Instant, isLate: Bool, at now: Instant) -> Action {
+    mutating func check(in silence: RequestPipeline.Silence, isLate: Bool, at now: Instant) -> Action {
         if isLate {
             earliestReplacement = now + replacementTimeout
             return .postpone
         }
-        let timeout = closeTimeout(silentSince: silentSince)
-        if now - silentSince >= timeout { return .close(timeout: timeout) }
+        let timeout = closeTimeout(in: silence)
+        if now - start(of: silence) >= timeout { return .close(timeout: timeout) }
         earliestReplacement = now + connectTimeout * adaptiveTimeout.factor(at: now)
         return .replace
     }
 
+    /// When a silence calls for a replacement, by the table at the top of this file.
+    private func replaceAt(in silence: RequestPipeline.Silence) -> Instant {
+        let factor = adaptiveTimeout.factor(at: silence.since)
+        if stake == .lease || factor == 1 { return start(of: silence) + replacementTimeout * factor }
+        let timeout = factor == 2 ? min(Self.patience + replacementTimeout, stallTimeout) : stallTimeout
+        return silence.since + timeout
+    }
+
     /// How long a connection may be silent before it is closed.
-    private func closeTimeout(silentSince: Instant) -> Nanoseconds {
-        stallTimeout * adaptiveTimeout.factor(at: silentSince)
+    private func closeTimeout(in silence: RequestPipeline.Silence) -> Nanoseconds {
+        stallTimeout * adaptiveTimeout.factor(at: silence.since)
     }
 }

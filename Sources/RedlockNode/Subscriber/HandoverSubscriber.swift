@@ -25,6 +25,7 @@ package final class HandoverSubscriber: NodeLinkOwner {
         votersLink = voter.link
         self.delegate = delegate
         link = NodeLink(voter.link.access.forSecondLink(), handshake: .listening(to: channelID))
+        link.setStake(.placeInQueue, at: voter.environment.now())
         link.attach(to: self)
     }
 
