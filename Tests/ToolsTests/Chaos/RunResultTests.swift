@@ -64,7 +64,7 @@ struct RunResultTests {
         #expect(
             Set(all.map(\.name)).subtracting(judged) == [
                 "no foreign release", "taken away for good", "nothing left after shutdown", "no body without a lock", "served in order",
-                "nothing lost without a fault", "ties", "told after a flush",
+                "nothing lost without a fault", "ties", "told after a flush", "locks resume after a stall",
             ])
     }
 

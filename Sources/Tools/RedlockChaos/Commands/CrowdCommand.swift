@@ -14,6 +14,10 @@ struct CrowdCommand: AsyncParsableCommand {
             Exit codes: 0 every client got its locks, the one lock took at most \(CrowdResult.highestRatio) times as long as different ones, and each \
             client made at most \(CrowdResult.mostConnections) connections to each node; 2 the harness failed; 3 one of these was not so; \
             64 wrong usage.
+
+            With --stall, the clients run in this process and take one lock again and again, and all servers pause once. The exit \
+            code is then 3 unless the lock is back at half of its rate within 10 s, no client made more than \
+            \(StallResult.allowedConnections) new connections to a node, no lease was lost, and no call failed.
             """)
 
     @Option("How many clients there are", 2...5_000)
@@ -24,6 +28,9 @@ struct CrowdCommand: AsyncParsableCommand {
 
     @Option("How long each client waits for its lock", .upToADay, valueName: "duration")
     var wait = Duration.seconds(180)
+
+    @Option(help: ArgumentHelp("Pause all servers for this long under a busy lock: 1ms to 20s.", valueName: "duration"))
+    var stall: Duration?
 
     @Flag(help: "Run all clients in this process.")
     var oneProcess = false
@@ -44,6 +51,7 @@ struct CrowdCommand: AsyncParsableCommand {
     }
 
     func validate() throws {
+        if let stall { return try validate(stall: stall) }
         if oneProcess, clients * nodes > 450 {
             throw ValidationError("--clients times --nodes must be at most 450 with --one-process, because each connection is an open file")
         }
@@ -53,18 +61,42 @@ struct CrowdCommand: AsyncParsableCommand {
         }
     }
 
+    private func validate(stall: Duration) throws {
+        guard stall >= .milliseconds(1), stall <= .seconds(20) else { throw ValidationError("--stall must be 1ms to 20s") }
+        if command != nil { throw ValidationError("write --stall or --command, not both") }
+        // A client has two connections to each node, and a third while it replaces one.
+        let files = clients * nodes * 3 + 100
+        if files > getdtablesize() { throw ValidationError("so many clients need \(files) open files; run ulimit -n \(files)") }
+    }
+
     func run() async throws {
         let progress = ProgressLine()
-        let result = try await progress.orHarnessFailure {
-            let certificate = tls ? try await CertificateAuthority().certificate() : nil
-            return try await withRedisFleet(nodes, .init(tls: certificate)) { fleet in
-                for server in fleet.servers { try await server.admit() }
-                return CrowdResult(
+        if let stall {
+            let result = try await withServers(progress) { fleet in
+                try await StalledCrowd(clients: clients, on: fleet, waiting: wait).measure(stall: stall, progress)
+            }
+            print(json ? result.json(snakeCase: true) : result.text)
+            if !result.faults.isEmpty { throw ExitCode(3) }
+        } else {
+            let result = try await withServers(progress) { fleet in
+                CrowdResult(
                     clients: clients, differentLocks: try await gather(fleet, together: false, progress),
                     oneLock: try await gather(fleet, together: true, progress))
             }
+            print(json ? result.json(snakeCase: true) : result.text)
+            if !result.faults.isEmpty { throw ExitCode(3) }
         }
-        print(json ? result.json(snakeCase: true) : result.text)
-        if !result.faults.isEmpty { throw ExitCode(3) }
+    }
+
+    private func withServers<Result: Sendable>(
+        _ progress: ProgressLine, _ body: @Sendable (RedisFleet) async throws -> Result
+    ) async throws -> Result {
+        try await progress.orHarnessFailure {
+            let certificate = tls ? try await CertificateAuthority().certificate() : nil
+            return try await withRedisFleet(nodes, .init(tls: certificate)) { fleet in
+                for server in fleet.servers { try await server.admit() }
+                return try await body(fleet)
+            }
+        }
     }
 }

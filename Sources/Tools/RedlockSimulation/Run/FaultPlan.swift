@@ -139,6 +139,7 @@ extension Fault: CustomStringConvertible {
 extension Fault {
     /// The faults of a run. They are decided before it begins, so that they can be printed, stored and reduced.
     static func all(for options: SimulationOptions, drawing random: inout PRNG) -> [Fault] {
+        if options.workload == .crowd { return stall(options, drawing: &random) }
         if options.failsInTurn { return inTurn(options, drawing: &random) }
         if options.hasLongOutages { return longOutages(options, drawing: &random) }
         var faults: [Fault] = []

@@ -21,6 +21,9 @@ struct SimulatedClient: LockUser {
             case .permits: await permitsAtOnce()
             case .queue: await queueUp(draw { $0.pick([3, 12, 20]) }, holdingUpTo: 1_500_000_000)
             case .fastQueue: await queueUp(150, holdingUpTo: 200_000_000)
+            case .crowd:
+                await hold(resource, waiting: .seconds(60), for: 50_000_000, extending: true)
+                continue
             }
             let (ttl, most) = (options.maxTTL, [options.maxTTL / 500, options.maxTTL / 8, options.maxTTL / 8])
             await sleep(draw { $0.between(0, $0.pick(most + [ttl, ttl * 3])) })

@@ -1,3 +1,4 @@
+import DequeModule
 import RedlockCore
 import RedlockNodeModel
 
@@ -15,6 +16,9 @@ final class SimulatedServer {
     var isFrozen = false
     /// The connections whose next request arrived while the server was frozen, in order of arrival.
     var inbox: [SimulatedConnection] = []
+    /// The work that waits for a server with `ServerCosts`, and the true time at which the server can take up the next.
+    var backlog = Deque<() -> Void>()
+    var busyUntil: Int64 = 0
     var node: SimulatedNode {
         _read { yield server.node }
         _modify { yield &server.node }

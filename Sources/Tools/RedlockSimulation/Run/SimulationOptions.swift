@@ -7,8 +7,9 @@ package struct SimulationOptions: Hashable, Sendable {
     package enum Fencing: String, Hashable, Sendable { case never, always, mixed }
 
     /// What clients do again and again: any call, several calls for permits at once, or many calls that wait for one lock. The holders
-    /// of a `fastQueue` are so quick that most waiters get the lock at their first request.
-    package enum Workload: String, Hashable, Sendable { case mixed, permits, queue, fastQueue }
+    /// of a `fastQueue` are so quick that most waiters get the lock at their first request. In a `crowd`, each client asks for
+    /// the lock again as soon as it has had it.
+    package enum Workload: String, Hashable, Sendable { case mixed, permits, queue, fastQueue, crowd }
 
     package var nodes = 3
     package var processes = 2
@@ -87,6 +88,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var admitsFirstTerms = false
     var deployment = Deployment()
     var jobs: Jobs?
+    /// Nil if servers take no time.
+    var costs: ServerCosts?
 
     package init() {}
 

@@ -30,6 +30,7 @@ extension Simulator {
             // A packet that is lost here gets no answer. The client gives up after its timeout.
             if self.isBlocked(.toNode, connection) || self.isBlocked(.toProcess, connection) { return }
             let isUp = connection.server.isUp
+            if isUp { self.serve(on: connection.server) { self.charge(\.connection, to: connection.server) } }
             if isUp { connection.run = connection.server.node.run }
             self.queue.push(at: self.now + self.delay(process.index, node), in: process) {
                 guard isUp else { return connection.client.couldNotConnect(NodeFault(.notConnected, "cannot be reached")) }
@@ -81,7 +82,9 @@ extension Simulator {
 
     // MARK: At the node
 
-    func arriveAtNode(_ connection: SimulatedConnection) {
+    func arriveAtNode(_ connection: SimulatedConnection) { serve(on: connection.server) { self.readRequests(of: connection) } }
+
+    private func readRequests(of connection: SimulatedConnection) {
         let server = connection.server
         if isBlocked(.toNode, connection) {
             connection.heldToNode += 1
@@ -116,6 +119,7 @@ extension Simulator {
 
     private func execute(_ arguments: [[UInt8]], by connection: SimulatedConnection, on server: SimulatedServer) -> [UInt8] {
         statistics.commands += 1
+        charge(\.command, to: server)
         let index = serverIndex(connection.node)
         if let inbox = NodeServer.inbox(subscribedBy: arguments) {
             connection.inbox = inbox

@@ -1,3 +1,4 @@
+import DequeModule
 import Redlock
 import RedlockCore
 import RedlockHistory
@@ -109,6 +110,7 @@ final class Simulator: @unchecked Sendable {
             for index in 0..<options.processes { processes.append(startProcess(index)) }
             for fault in faults { queue.push(at: fault.at) { self.begin(fault) } }
             recordSettings()
+            if options.workload == .crowd { recordStall() }
             if isQuiet { record(.quiet(cleanWithin: Nanoseconds(options.attemptTimeout) + .milliseconds(200))) }
             if sparesMajority { record(.majorityServes) }
             if options.deployment.trouble == .upgrades { record(.failoversAreLossless) }
@@ -138,6 +140,7 @@ final class Simulator: @unchecked Sendable {
 
     /// Whether messages are fast enough for every lease, and clocks steady enough.
     var isQuick: Bool {
+        if options.costs != nil { return false }
         let shortest = min(options.attemptTimeout, options.shortestTTL)
         // With little capacity at the nodes, a burst of requests takes a round trip for each.
         let roundTrips: Int64 = options.inFlightLimit < 40 ? 96 : 16
@@ -245,6 +248,7 @@ final class Simulator: @unchecked Sendable {
             event.body()
         }
         for process in deadProcesses + processes { process.end() }
+        for server in allServers { server.backlog = [] }
         queue = EventQueue()
     }
 }
