@@ -92,7 +92,9 @@ struct WarningTests {
         }
     }
 
-    @Test("a holder that an outage stops is logged and counted once, whether or not it returns in time", arguments: [false, true])
+    @Test(
+        "a holder that an outage stops is logged and counted once, and warned of again only if it outstays its lease",
+        arguments: [false, true])
     func stopped(overstays: Bool) async throws {
         try await inEachOrder { fleet in
             let log = Log()
@@ -106,8 +108,9 @@ struct WarningTests {
             #expect(result == (overstays ? nil : "partial"))
             #expect(redlock.statistics.lost == 1)
             try await log.wait(for: "a holder was told to stop", in: fleet)
+            if overstays { try await log.wait(for: "a lease ended before", in: fleet) }
             await redlock.shutdown()
-            #expect(log.count("a holder was told to stop") == 1 && log.count("a lease ended before") == 0)
+            #expect(log.count("a holder was told to stop") == 1 && log.count("a lease ended before") == (overstays ? 1 : 0))
         }
     }
 

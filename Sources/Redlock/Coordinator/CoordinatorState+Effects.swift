@@ -65,6 +65,8 @@ extension CoordinatorState {
             tellHolderToStop(record, at: now)
         case .lost:
             if record.phase != .released { record.end(.lost) }
+            // A refused lease was logged when its holder was told to stop.
+            if !record.wasRefusedExtension { warnOfOverrun(of: record) }
         }
     }
 
@@ -99,19 +101,22 @@ extension CoordinatorState {
         note(loss, of: record, at: now)
         let error = shutdown.hasBegun ? record.shutDownError : nodeGroup.errors.error(.lost, record, at: now).adding("\(loss)")
         record.notifyObservers(of: loss, error: error)
+        if record.wasRefusedExtension { warnOfOverrun(of: record) }
     }
 
     /// Counts and logs a lost lease. The log may be the only sign: a cancelled body may go on, or return as if it were done.
     private func note(_ loss: LeaseLoss, of record: LeaseRecord, at now: Instant) {
         coordinator.statistics.withLock { $0.lost += 1 }
         metrics?.note(.lost(loss))
-        if record.isValid(at: now) {
-            logger.log(.warning, "a holder was told to stop before its lease ends", resource: record.resource, reason: "\(loss)")
-        } else if record.phase != .released {
-            logger.log(
-                .warning, "a lease ended before its holder released it; another client may work at the same time",
-                resource: record.resource, reason: "\(loss)")
-        }
+        guard record.isValid(at: now), !record.wasRefusedExtension else { return }
+        logger.log(.warning, "a holder was told to stop before its lease ends", resource: record.resource, reason: "\(loss)")
+    }
+
+    private func warnOfOverrun(of record: LeaseRecord) {
+        guard record.phase != .released else { return }
+        logger.log(
+            .warning, "a lease ended before its holder released it; another client may work at the same time",
+            resource: record.resource, reason: "\(record.loss ?? .notExtended)")
     }
 
     // MARK: Errors

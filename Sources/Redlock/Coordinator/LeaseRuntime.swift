@@ -128,6 +128,9 @@ extension LeaseRecord {
     /// Whether more than `span` has passed since the lock was granted.
     func isHeld(for span: Nanoseconds, at now: Instant) -> Bool { runtime.heldSince.map { now - $0 > span } ?? false }
 
+    /// Whether the nodes refused an extension because another client may have the lock. The lease is lost from then on.
+    var wasRefusedExtension: Bool { runtime.lastExtensionFailure == .refused }
+
     /// The nodes that have yet to answer the lease's queue entry, or the rollback of its latest attempt.
     var nodesOwingReply: NodeSet {
         if case .queuedAtNodes(let entry) = runtime.machine.state { return entry.attempt.round.outstanding }
