@@ -49,6 +49,18 @@ extension EndToEnd {
             }
         }
 
+        @Test("a tie that stays is reported even with --quiet, and not with the status of --on-held")
+        func unresolvedTie() async throws {
+            try await withRedisFleet(3) { fleet in
+                for (index, server) in fleet.servers.enumerated() {
+                    _ = try await server.cli("SET", "x", "rival-\(index)", "PX", "600000")
+                }
+                let result = try await Program(trusting: fleet.urls)("run", "x", "--try", "--quiet", "--on-held", "0", "--", "true")
+                #expect(result.status == 75)
+                #expect(result.errors.contains("stayed tied"), "\(result)")
+            }
+        }
+
         @Test("a redlock that was paused for longer than its lease terminates its command as soon as it resumes")
         func suspended() async throws {
             try await withRedisFleet(3) { fleet in

@@ -35,6 +35,8 @@ struct RegressionTests {
             tries += 1
             if case .voting = bench.machine.state, asked + .milliseconds(1) < wakeAt {
                 effects = bench.votes([0, 1], .refused, at: asked + .milliseconds(1))
+            } else if case .probingHolders = bench.machine.state {
+                effects = bench.votes([0, 1], .found(7), at: asked + .milliseconds(2))
             } else {
                 effects = bench.wake(LockToken(high: 1, low: tries), at: wakeAt)
                 asked = wakeAt

@@ -35,7 +35,7 @@ struct TieTests {
         bench.vote(0, .found(7), at: .ms(3))
         bench.vote(1, .found(8), at: .ms(3))
         bench.vote(2, .found(0), at: .ms(3))
-        #expect(bench.vote(3, .found(8), at: .ms(3)).isEmpty)
+        #expect(bench.vote(3, .found(9), at: .ms(3)).isEmpty)
         #expect(bench.machine.status.isBackingOff)
         bench.availability = .everyone
         #expect(bench.wakeOnTime().requests == [.acquire(token: .b, ttl: .seconds(10), fencing: false)])
@@ -137,7 +137,7 @@ struct TieTests {
             bench.votes([0, 1, 2], .found(0), at: now)
         }
         #expect((Instant.ms(1_490)...Instant.ms(1_501)).contains(now))
-        #expect(bench.machine.state == .ended(.notObtained(.contended)))
+        #expect(bench.machine.state == .ended(.notObtained(.tied)))
     }
 
     @Test("A call that does not wait has its time to break a tie even if it has first lost answers, and has that time only once")
@@ -166,7 +166,7 @@ struct TieTests {
             bench.votes([0, 1, 2, 3, 4], .found(0), at: now)
         }
         #expect(now <= .ms(1_001))
-        #expect(bench.machine.state == .ended(.notObtained(.contended)))
+        #expect(bench.machine.state == .ended(.notObtained(.tied)))
     }
 
     @Test("A split attempt waits for a silent node for half of its time, and is then rolled back")

@@ -29,10 +29,11 @@ final class CompositeCall: Sendable {
     /// Changes the budget. A coordinator does that before it answers one of the call's requests.
     func updateBudget(_ change: (inout CallBudget) -> Void) { sharedBudget.withLock { change(&$0) } }
 
-    /// Whether `error` ends the call, however much of its wait for holders is left. A request throws `unreachable`
+    /// Whether `error` ends the call, however much of its wait for holders is left. A request reports an outage
     /// only when it has used up `waitingForNodes`, if that is set, or when a pause outlasts the whole call.
     func isEnded(by error: RedlockError) -> Bool {
-        !error.isRetryable || error.cause == .longPause || (error.code == .unreachable && budget.waitingForNodes != nil)
+        guard error.cause != .tie else { return false }
+        return !error.isRetryable || error.cause == .longPause || (error.code == .unreachable && budget.waitingForNodes != nil)
     }
 
     /// Returns `request` as one of this call's requests, with a `waiting` of its own.

@@ -159,7 +159,7 @@ extension Lease {
     /// - Throws: ``RedlockError`` with one of these codes:
     ///   - `lost` if the lease has ended or was taken away, or if its holder was already told to stop.
     ///   - `contended` if some nodes store another client's value. Worth retrying at once.
-    ///   - `unreachable` if too few nodes answered. Worth retrying at once.
+    ///   - `unreachable` if too few nodes confirmed the extension. Worth retrying at once.
     ///   - `invalidConfiguration` if `ttl` cannot be used.
     ///   - `shutDown` if the client was shut down.
     public func extend(to ttl: Duration? = nil) async throws(RedlockError) {

@@ -104,11 +104,12 @@ struct LockSetAcquisition {
             do throws(RedlockError) {
                 return try await combineHeldLeases()
             } catch {
+                // One lock can run out while the request for another outlasts an outage, as `waitingForNodes` allows.
+                let wasLostInOutage = error.code == .lost && call.budget.timeInOutages > earlierOutages
+                let error = wasLostInOutage ? error : outage(behind: error) ?? error
                 // The grants of each new try end the outage, so the failures are added up against its limit.
                 let outageLimit = error.code == .unreachable ? call.budget.waitingForNodes : nil
                 let hasTime = outageLimit.map { timeFailing < $0 } ?? (waitsForHolders && hasTimeToWait)
-                // One lock can run out while the request for another outlasts an outage, as `waitingForNodes` allows.
-                let wasLostInOutage = error.code == .lost && call.budget.timeInOutages > earlierOutages
                 guard wasLostInOutage || (error.isRetryable && hasTime), !redlock.mustStopWaiting else { throw error }
                 if outageLimit != nil { call.updateBudget { $0.beginOutage(since: startedAt) } }
                 await rollBack(held, awaitingConfirmation: false)
@@ -118,6 +119,14 @@ struct LockSetAcquisition {
                 if outageLimit != nil { timeFailing = timeFailing + (redlock.now - startedAt) }
             }
         }
+    }
+
+    /// The outage that has ended a lease before the call could return it; nil if `error` has another reason, or if the
+    /// call does not wait for nodes.
+    private func outage(behind error: RedlockError) -> RedlockError? {
+        guard error.code == .lost, call.budget.waitingForNodes != nil else { return nil }
+        guard let lost = held.first(where: { $0.record.loss == .unreachable }) else { return nil }
+        return undecidedError(about: lost.resource, "too few nodes answered to keep \(.lockName); `redlock status` shows why")
     }
 
     // MARK: Waiting for holders
@@ -173,7 +182,7 @@ struct LockSetAcquisition {
 
             retries += 1
             let mayRetry = retries == 1 || (retries < Self.maximumTieRounds && redlock.now < tieEndsAt)
-            guard mayRetry else { throw refusal.error }
+            guard mayRetry else { throw undecidedError(about: refusal.request.resource, .tie) }
             if retries > Self.immediateRetries {
                 await backOff(retries, roundTrip: redlock.now - rollbackStartedAt, until: tieEndsAt)
             }
@@ -181,6 +190,11 @@ struct LockSetAcquisition {
             round = try await requestPivotFirst(wanted, pivot: pivot)
         }
         held += round.granted
+    }
+
+    /// The error for a call that has neither got its locks nor found a holder.
+    private func undecidedError(about resource: String?, _ wording: ErrorWording) -> RedlockError {
+        RedlockError(.unreachable, about: resource, wording, elapsed: (redlock.now - call.startedAt).duration)
     }
 
     /// Sleeps for a random time that grows with each retry, so that tied calls do not collide again.

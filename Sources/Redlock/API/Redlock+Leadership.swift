@@ -94,7 +94,7 @@ extension Redlock {
                 guard let lockError = error as? RedlockError, lockError.resource == resource else { throw error }
                 guard lockError.code == .lost || (!isElected && lockError.isRetryable) else { throw error }
 
-                if lockError.code != .unreachable {
+                if lockError.code != .unreachable || lockError.cause == .tie {
                     outageWarning.recordQuorum()
                 } else if outageWarning.recordFailure(at: now) {
                     logWarning("nobody can be elected, because too few servers can vote", about: resource)

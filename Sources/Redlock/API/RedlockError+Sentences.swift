@@ -22,6 +22,12 @@ extension ErrorWording {
         return "\(.lockName) is held by \(name); try again later"
     }
 
+    /// The message for a lock that a call did not get, although it found no holder.
+    static var tie: ErrorWording {
+        let wording: ErrorWording = "the votes for \(.lockName) stayed tied between clients, and no holder was found in time; try again"
+        return wording.blaming(.tie)
+    }
+
     /// The message for a lock whose key belongs to another program.
     static var foreignKey: ErrorWording {
         let wording: ErrorWording =
@@ -35,7 +41,7 @@ extension AcquireFailure {
     var code: RedlockError.Code {
         switch self {
         case .contended: .contended
-        case .unreachable: .unreachable
+        case .unreachable, .tied: .unreachable
         case .expired: .expired
         case .cancelled: .cancelled
         }

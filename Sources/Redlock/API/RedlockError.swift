@@ -56,10 +56,12 @@ public struct RedlockError: Error, Sendable {
         private enum Value: String { case contended, unreachable, expired, lost, nested, cancelled, shutDown, invalidConfiguration }
         private let value: Value
 
-        /// Another client holds the lock, or tried to acquire it at the same time. Worth retrying.
+        /// Another client holds the lock. Worth retrying.
         public static let contended = Code(value: .contended)
         /// Too few nodes can vote, because they are down, silent, quarantined after a restart or paused after a
         /// failover. Worth retrying when they are back.
+        ///
+        /// This is also the code of a tie between clients that was not broken in time, which is worth retrying at once.
         public static let unreachable = Code(value: .unreachable)
         /// The nodes granted the lock so late that its ttl was used up. Worth retrying with a longer ttl.
         public static let expired = Code(value: .expired)
@@ -177,6 +179,8 @@ extension RedlockError {
         case foreignKey
         /// The client had too many unanswered requests to ask for the lock in time.
         case overload
+        /// Clients have split the votes. The code is `unreachable`, although there is no outage.
+        case tie
         /// A pause will outlast the call, which has therefore given up early.
         case longPause
         /// The lock is in the `Cooldown` of the grant at this time.

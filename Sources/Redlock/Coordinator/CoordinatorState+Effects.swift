@@ -14,6 +14,8 @@ extension CoordinatorState {
         var availability = availability ?? nodeGroup.availability
         if let since = availability.outageSince { availability.outageSince = max(since, record.outagesCountFrom) }
         if case .woke = event { availability.owingReply = record.nodesOwingReply }
+        // Finding the arbiter compares strings, which a call for a free lock must not pay for.
+        if record.runtime.status.mayBeTied || event.isRefusal { availability.arbiter = nodeGroup.arbiter }
         effects.removeAll(keepingCapacity: true)
         record.runtime.apply(event, at: now, availability: availability, into: &effects)
         for index in effects.indices { perform(effects[index], of: record, at: now) }
@@ -47,8 +49,9 @@ extension CoordinatorState {
             metrics?.acquired(record, at: now)
             record.answerAcquireCall(with: .success(()))
         case .failed(let failure):
-            metrics?.acquired(record, failure: shutdown.hasBegun ? .shutDown : failure.code, at: now)
-            record.answerAcquireCall(with: .failure(error(failure, record, at: now)))
+            let error = error(failure, record, at: now)
+            metrics?.acquired(record, failure: error.code, at: now)
+            record.answerAcquireCall(with: .failure(error))
         case .extended(let requested):
             coordinator.statistics.withLock { $0.extended += 1 }
             metrics?.note(.extended(left: record.validUntil - now))
@@ -123,13 +126,16 @@ extension CoordinatorState {
 
     private func error(_ failure: AcquireFailure, _ record: LeaseRecord, at now: Instant) -> RedlockError {
         if shutdown.hasBegun { return record.shutDownError }
-        guard failure == .contended else { return nodeGroup.errors.error(failure.code, record, at: now) }
+        guard failure == .contended || failure == .tied else { return nodeGroup.errors.error(failure.code, record, at: now) }
         // A locally queued lease has asked no node, so its error uses what the head of its queue has learned.
         let head = leases.waitQueues.head(of: record.key)?.runtime
         let nodesWithForeignKey = record.runtime.nodesWithForeignKey.union(head?.nodesWithForeignKey ?? .empty)
         let isForeignKey = nodesWithForeignKey.count > configuration.quorum.spare
         let value = record.runtime.blockingValue ?? head?.blockingValue
         if let cooldown = value.flatMap(Cooldown.init(value:)) { return refusal(of: record, by: cooldown, at: now) }
+        // Nodes refuse a reader while a writer waits, even if they have no key for a probe to find.
+        let isBehindWriter = record.isShared && record.runtime.machine.lastTally?.isRefusedByQuorum == true
+        if failure == .tied, !isForeignKey, !isBehindWriter { return nodeGroup.errors.error(failure.code, record, wording: .tie, at: now) }
         let holder = value.flatMap { LockValue($0).name }
         return nodeGroup.errors.error(.contended, record, wording: isForeignKey ? .foreignKey : .held(by: holder), at: now)
     }

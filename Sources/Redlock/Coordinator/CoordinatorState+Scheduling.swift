@@ -76,9 +76,8 @@ extension CoordinatorState {
     /// A head that backs off has no entry in the nodes' queues, so the lock may have been free since its last attempt.
     private func mustAskBeforeGivingUp(_ record: LeaseRecord, at now: Instant) -> Bool {
         guard record.runtime.status.isQueuedLocally, now >= record.waitsUntil, !shutdown.hasBegun else { return false }
-        guard let head = leases.waitQueues.head(of: record.key), head.runtime.status.isBackingOff, !head.runtime.machine.lacksQuorum else {
-            return false
-        }
+        guard let head = leases.waitQueues.head(of: record.key), !head.runtime.machine.lacksQuorum else { return false }
+        guard head.runtime.status.isBackingOff || head.runtime.machine.isGivingWay else { return false }
         return record.runtime.machine.outage == nil && nodeGroup.health.outageSince == nil
     }
 

@@ -94,6 +94,13 @@ struct NodeGroup {
         return offsets.isEmpty ? nil : offsets[offsets.count / 2]
     }
 
+    /// The node whose vote decides which client goes first after a tie: the voter with the smallest run id. Clients agree
+    /// on it even if they list the nodes in different orders, or under different names. A single node cannot tie.
+    var arbiter: NodeID? {
+        guard nodes.count > 1 else { return nil }
+        return availability.voters.min { nodes[$0.index].identity?.runID ?? "" < nodes[$1.index].identity?.runID ?? "" }
+    }
+
     /// Sends the collected commands to the nodes, with one write to each node.
     mutating func write() {
         guard !batch.isEmpty else { return }

@@ -1,4 +1,5 @@
 import RedlockCore
+import Synchronization
 
 /// What a call for a permit does during an outage, if it has a `waitingForNodes` limit.
 ///
@@ -11,13 +12,13 @@ extension PermitSearch {
     /// Whether a quorum has just voted on one of this call's requests, which outweighs any other sign of an outage.
     private var hasJustHeardQuorum: Bool { redlock.now < ignoresOutageUntil }
 
-    var isOutageReported: Bool { !hasJustHeardQuorum && redlock.outage != nil }
+    var isOutageReported: Bool { !hasJustHeardQuorum && semaphore.isInOutage }
 
     /// Whether the call must next wait for a quorum.
     var mustWaitOutOutage: Bool {
         let budget = call.budget
         guard budget.waitingForNodes != nil, !redlock.mustStopWaiting, !hasJustHeardQuorum else { return false }
-        return budget.outage != nil || redlock.outage != nil
+        return budget.outage != nil || semaphore.isInOutage
     }
 
     /// Performs the next action of a call that waits for a quorum: it sleeps behind older calls, or requests any permit.
@@ -34,5 +35,21 @@ extension PermitSearch {
         await sleepUnlessShuttingDown(until: min(call.budget.giveUpAt, now + Self.outageCheckInterval))
         if !isOutageReported { call.updateBudget { [redlock] in $0.endOutage(at: redlock.now) } }
         return nil
+    }
+}
+
+extension RedlockSemaphore {
+    /// Whether no permit can be requested, because each coordinator that serves one reports an outage.
+    ///
+    /// `Redlock.outage` is set as soon as one coordinator cannot connect. A call that went by that would suspend its wait
+    /// again after each answer that the others get, and so overrun its limit.
+    fileprivate var isInOutage: Bool {
+        let healthy = redlock.coordinators.count { coordinator in coordinator.outage.withLock { $0 == nil } }
+        if healthy == 0 { return true }
+        if healthy == redlock.coordinators.count { return false }
+        return (0..<permits).allSatisfy { slot in
+            guard let key = try? redlock.configuration.key("\(name)#\(slot)") else { return false }
+            return redlock.coordinator(of: key).outage.withLock { $0 != nil }
+        }
     }
 }

@@ -100,6 +100,8 @@ extension PermitSearch {
                 case .failed(let error):
                     // After `cancelAll`, an error only reports that cancellation.
                     if !group.isCancelled { failure = error }
+                    // A tie concerns only its own permit.
+                    if error.cause == .tie { continue }
                 }
                 group.cancelAll()
             }

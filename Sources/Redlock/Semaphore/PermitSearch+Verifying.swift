@@ -23,7 +23,7 @@ extension PermitSearch {
         // On a slow network, even a few more requests in sequence would take the call far beyond its limit.
         let refusalLimit = redlock.now >= deadline + attemptTimeout ? 1 : Self.maxConsecutiveRefusals
         if isOverdue, refusals >= refusalLimit { return try await requestAllUnverified() }
-        if let claim = queue.claimFreePermit(for: waiter, outOfTurn: isOverdue) { return try await request(claim) }
+        if let claim = queue.claimFreePermit(for: waiter, outOfTurn: isOverdue) { return try await verify(claim) }
         if queue.hasFreePermit {
             // Older calls choose first.
             await sleep(until: deadline)
@@ -32,12 +32,31 @@ extension PermitSearch {
         } else if isOverdue, refusals > 0 {
             return try await requestAllUnverified()
         } else if let claim = queue.claimUnverifiedPermit(for: waiter, startingAt: randomSlot(), evenIfClaimed: isOverdue) {
-            return try await request(claim)
+            return try await verify(claim)
         } else {
             // Other calls of this client are requesting the remaining permits.
             await sleep(until: deadline)
         }
         return nil
+    }
+
+    /// Requests the claimed permit. If its votes stay tied, the call ends with another permit or with that error.
+    private mutating func verify(_ claim: PermitQueue.Claim) async throws(RedlockError) -> Permit? {
+        do {
+            return try await request(claim)
+        } catch  where error.cause == .tie {
+            let others = queue.unverifiedSlots(for: waiter).filter { $0 != claim.slot }
+            guard let permit = try await requestConcurrently(others) else { throw error }
+            return permit
+        }
+    }
+
+    private func requestConcurrently(_ slots: [Int]) async throws(RedlockError) -> Permit? {
+        var branches: [Branch] = []
+        for slot in slots {
+            branches.append { [self] in await attemptAsBranch(slot) }
+        }
+        return try await race(branches)
     }
 
     /// Begins verifying, and returns the `verificationDeadline`.
@@ -52,12 +71,8 @@ extension PermitSearch {
 
     /// Requests all unverified permits concurrently, because in sequence each might take a whole attempt timeout.
     private mutating func requestAllUnverified() async throws(RedlockError) -> Permit? {
-        var branches: [Branch] = []
-        for slot in queue.unverifiedSlots(for: waiter) {
-            branches.append { [self] in await attemptAsBranch(slot) }
-        }
         do throws(RedlockError) {
-            if let permit = try await race(branches) { return permit }
+            if let permit = try await requestConcurrently(queue.unverifiedSlots(for: waiter)) { return permit }
         } catch {
             try recover(from: error)
             return nil

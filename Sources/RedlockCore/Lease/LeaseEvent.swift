@@ -29,6 +29,10 @@ package enum LeaseEvent: Hashable, Sendable {
     case cancelled
     /// The client is shutting down, so it waits for no lock and extends no lease any more.
     case shutDown
+
+    package var isRefusal: Bool {
+        if case .voted(_, .refused, _) = self { true } else { false }
+    }
 }
 
 /// An output of `LeaseMachine`: something that its driver must do, in the order given.
@@ -77,6 +81,8 @@ package enum NodeRequest: Hashable, Sendable {
 package enum AcquireFailure: Hashable, Sendable {
     /// Enough nodes answered, but other clients' keys left no quorum.
     case contended
+    /// Other clients' keys left no quorum, and none of those clients was found to hold the lock.
+    case tied
     /// Too many nodes did not answer or could not vote.
     case unreachable
     /// A quorum granted the lock, but so late that the holder would have had to stop at once.
@@ -91,7 +97,7 @@ package enum ExtensionFailure: Hashable, Sendable {
     /// Some nodes store another client's key, and the others are too few for a quorum. A retry within the validity may
     /// succeed.
     case contended
-    /// Too many nodes did not answer or could not vote. A retry within the validity may succeed.
+    /// Too many nodes did not answer, could not vote, or lacked the key. A retry within the validity may succeed.
     case unreachable
     /// The lease has ended, or its holder has already been told to stop.
     case notHeld

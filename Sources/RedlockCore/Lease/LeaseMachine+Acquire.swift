@@ -13,6 +13,7 @@ extension LeaseMachine {
     /// Begins an attempt: requests the lock with a new token from every node that can vote.
     mutating func attempt(_ token: LockToken, _ step: inout Step) {
         attempts += 1
+        grantingNodes = .empty
         let validUntil = parameters.drift.validUntil(start: step.now, ttl: parameters.ttl)
         let fullTime = min(step.now + parameters.attemptTimeout, validUntil)
         var latestEnd = parameters.latestEnd(ofAttempt: attempts) ?? fullTime
@@ -50,6 +51,8 @@ extension LeaseMachine {
             if attempt.round.isAnswered {
                 attempt.deadline = min(attempt.deadline, deadlineForStragglers(of: attempt, at: step.now))
             }
+            state = .voting(attempt)
+        case .lost where keepsArbiter(in: attempt.round, step):
             state = .voting(attempt)
         case .lost:
             fail(attempt, because: attempt.round.isOutage ? .unreachable : .contended, &step)
@@ -106,7 +109,11 @@ extension LeaseMachine {
         var attempt = attempt
         // Grants that were slow, or delayed after a clock step, must not leave the second round without time.
         if !attempt.isCutShort {
-            let timeForRaise = min(step.now + parameters.attemptTimeout / 2, attempt.validUntil)
+            var timeForRaise = min(step.now + parameters.attemptTimeout / 2, attempt.validUntil)
+            // A tie-break may have used up the call's extra time.
+            if isBreakingTie, let giveUpAt = parameters.giveUpAt {
+                timeForRaise = min(timeForRaise, deadlineForStragglers(at: max(giveUpAt, step.now)))
+            }
             attempt.deadline = max(attempt.deadline, timeForRaise)
         } else if isBreakingTie, step.now >= attempt.deadline {
             // A delayed grant or a late timer has kept the attempt open past its deadline. Other clients may have seen its

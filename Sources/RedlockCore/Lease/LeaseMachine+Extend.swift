@@ -133,7 +133,14 @@ extension LeaseMachine {
             holding.extendAt = mayExtend(holding, at: step.now + wait, under: plan) ? step.now + wait : nil
         }
         state = .held(holding)
-        step.effects.append(.extensionFailed(pending.round.isOutage ? .unreachable : .contended, requested: pending.requested))
+        step.effects.append(.extensionFailed(hasMetRival(pending) ? .contended : .unreachable, requested: pending.requested))
+    }
+
+    /// Whether a round has failed because of another client's key. A node that merely lacks the key refuses a raise too,
+    /// and an extension that cannot restore it.
+    private func hasMetRival(_ pending: Extension) -> Bool {
+        guard parameters.restores, !pending.isRaise else { return false }
+        return !pending.round.refused.isEmpty && !pending.round.isOutage
     }
 
     /// Tells the holder to stop because another client holds the lock, or may have held it in the meantime.

@@ -51,6 +51,8 @@ extension LeaseMachine {
         case .raising(var attempt, let raise) where attempt.round.id == round:
             attempt.round.record(vote, from: node)
             state = .raising(attempt, raise)
+        case .probingHolders, .backingOff, .queuedAtNodes:
+            noteForTieBreak(vote, of: node)
         default:
             break
         }

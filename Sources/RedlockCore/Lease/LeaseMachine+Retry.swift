@@ -15,7 +15,7 @@ extension LeaseMachine {
         case .unreachable:
             let lostAnswers = !(unanswered ?? attempt.round.unknown).isEmpty
             continueWithoutQuorum(after: attempt, lostAnswers: lostAnswers, &step)
-        case .expired, .cancelled:
+        case .expired, .tied, .cancelled:
             if parameters.waits {
                 backOff(orEndWith: failure, &step)
             } else {
@@ -35,14 +35,15 @@ extension LeaseMachine {
 
     /// Decides whether a refused call queues, backs off, or checks that the lock really has a holder.
     private mutating func continueAfterRefusal(of attempt: Attempt, _ step: inout Step) {
-        if parameters.queues, !isHeadOfLocalQueue, let giveUpAt = parameters.giveUpAt, step.now < giveUpAt {
+        if let giveUpAt = parameters.giveUpAt, isWaitTooShort(toRepeat: attempt, step) {
+            state = .backingOff(until: giveUpAt)
+        } else if parameters.queues, !isHeadOfLocalQueue, let giveUpAt = parameters.giveUpAt, step.now < giveUpAt {
             state = .queuedLocally
         } else if parameters.waits {
             backOff(orEndWith: .contended, &step)
         } else {
             // The refusal may come from a tie that nobody has won, so even a call that does not wait needs time to break it.
-            if attempts == 1 { giveUp(notBefore: attempt.deadline) }
-            leaveTimeToBreakTie(at: step.now)
+            if attempts == 1 { giveUp(notBefore: start(of: attempt) + parameters.attemptTimeout) }
             probeHolders(&step)
         }
     }
@@ -73,11 +74,11 @@ extension LeaseMachine {
     }
 
     /// Plans the next attempt after a random backoff, or ends the wait if no attempt fits in before the call's deadline.
-    mutating func backOff(orEndWith failure: AcquireFailure, _ step: inout Step) {
+    mutating func backOff(atLeast shortest: Nanoseconds = .zero, orEndWith failure: AcquireFailure, _ step: inout Step) {
         guard let giveUpAt = parameters.giveUpAt,
             let wait = parameters.retry.delay(afterFailures: attempts, within: giveUpAt - step.now, random: jitter.next())
         else { return endWait(lastFailure ?? failure, &step) }
-        state = .backingOff(until: step.now + wait)
+        state = .backingOff(until: step.now + max(wait, shortest))
     }
 
     /// Begins the next attempt after a backoff, unless the timer was so late that the call's deadline has passed.

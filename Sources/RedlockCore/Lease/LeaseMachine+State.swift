@@ -15,7 +15,7 @@ extension LeaseMachine {
         case raising(Attempt, VotingRound)
         /// The call would give up as `contended`, and first asks the nodes whether any client has a quorum.
         ///
-        /// Next: `backingOff`, `ended`.
+        /// Next: `probingHolders`, `backingOff`, `ended`.
         case probingHolders(HolderProbe)
         /// An attempt has failed and was rolled back. The next one begins at `until`.
         ///
@@ -135,14 +135,16 @@ extension LeaseMachine {
         /// Whether the lease waits to be promoted to the head of its client's queue.
         package var isQueuedLocally = false
         package var isHeld = false
+        /// Whether the lease looks for its lock's holder, or a node has refused its open attempt.
+        package var mayBeTied = false
     }
 
     @inline(__always) package var status: Status {
         switch state {
         case .idle: Status(isIdle: true)
-        case .voting(let attempt): Status(wakeAt: attempt.deadline, openRound: attempt.round.id)
+        case .voting(let attempt): Status(wakeAt: attempt.deadline, openRound: attempt.round.id, mayBeTied: !attempt.round.refused.isEmpty)
         case .raising(let attempt, let round): Status(wakeAt: attempt.deadline, openRound: round.id)
-        case .probingHolders(let probe): Status(wakeAt: probe.deadline, openRound: probe.round)
+        case .probingHolders(let probe): Status(wakeAt: probe.deadline, openRound: probe.round, mayBeTied: true)
         case .backingOff(let until): Status(wakeAt: until, isBackingOff: true)
         case .queuedLocally: Status(wakeAt: wakeAtInLocalQueue, isQueuedLocally: true)
         case .queuedAtNodes(let entry): Status(wakeAt: entry.attempt.deadline, openRound: entry.attempt.round.id)

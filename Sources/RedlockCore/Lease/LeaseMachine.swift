@@ -30,6 +30,8 @@ package struct LeaseMachine: Hashable, Sendable {
     /// The ID of the lease's next round. A later lease with the same lease ID continues from here, so that it never
     /// takes a late reply for its own.
     package private(set) var nextRoundID: RoundID
+    /// The nodes whose latest vote since the start of the last attempt was a grant. They only order the clients of a tie.
+    var grantingNodes = NodeSet.empty
     /// The earliest instant from which a new outage may be counted.
     ///
     /// In `queuedAtNodes`, this is when a quorum last answered, or when the first request was sent. In `queuedLocally`,
@@ -101,9 +103,11 @@ package struct LeaseMachine: Hashable, Sendable {
     mutating func count(_ vote: Vote, of node: NodeID, in id: RoundID, _ step: inout Step) {
         switch state {
         case .voting(var attempt) where attempt.round.id == id:
+            noteForTieBreak(vote, of: node)
             attempt.round.record(vote, from: node)
             decide(attempt, &step)
         case .queuedAtNodes(var entry) where entry.attempt.round.id == id:
+            noteForTieBreak(vote, of: node)
             if entry.roundTrip == nil { entry.roundTrip = step.now - start(of: entry.attempt) }
             entry.attempt.round.record(vote, from: node)
             decide(entry, &step)
@@ -111,7 +115,7 @@ package struct LeaseMachine: Hashable, Sendable {
             round.record(vote, from: node)
             decide(attempt, raising: round, &step)
         case .probingHolders(var probe) where probe.round == id:
-            probe.record(vote, from: node)
+            probe.record(vote, from: node, at: step.now)
             decide(probe, &step)
         case .held(var holding):
             trackKey(after: vote, of: node, in: id, &holding, at: step.now)
@@ -134,7 +138,7 @@ package struct LeaseMachine: Hashable, Sendable {
         case .voting(let attempt) where step.now >= attempt.deadline, .raising(let attempt, _) where step.now >= attempt.deadline:
             timeOut(attempt, &step)
         case .probingHolders(let probe) where step.now >= probe.deadline:
-            backOff(orEndWith: .contended, &step)
+            wake(probe, &step)
         case .backingOff(let until) where step.now >= until:
             retry(fresh, &step)
         case .queuedLocally:

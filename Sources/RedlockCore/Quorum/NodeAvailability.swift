@@ -20,6 +20,8 @@ package struct NodeAvailability: Hashable, Sendable {
     package var outageSince: Instant?
     /// Until when that outage will last because of pauses after failovers; nil if it may end at any moment.
     package var pausedUntil: Instant?
+    /// The node whose vote decides which client goes first after a tie; nil if no client has to give way.
+    package var arbiter: NodeID?
 
     /// Creates an availability in which `nodes` accept every kind of request, and the others none.
     package init(_ nodes: NodeSet) {
