@@ -104,7 +104,7 @@ package struct Judgement: Hashable, Sendable {
         let all: [Checker] = [
             .mutualExclusion, .continuity, .fencing, .foreignRelease, .lossTold(margin: margin), .orphans, .resource, .entry, .removal,
             .flushTold, .steadiness, .ties, .shutdown, .queueOrder, .liveness, .contention, .reachability, .punctuality, .readiness,
-            .jobExclusion(margin: margin), .jobRepetition, .missedPeriods, .jobLiveness, .jobReports, .recovery,
+            .jobExclusion(margin: margin), .jobRepetition, .missedPeriods, .jobLiveness, .jobReports, .recovery, .falseTies,
         ]
         return all.filter { $0.needs.isDisjoint(with: missing) }
     }

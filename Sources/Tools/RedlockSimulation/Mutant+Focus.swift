@@ -27,6 +27,8 @@ extension Mutant {
             // Only a client that did not know the server before goes by its uptime.
             restartsOften(&options, &random)
             options.faults = [.powerCut, .amnesia, .kill, .kill]
+        case .arbiterIsNearest:
+            options.spreadOverRegions(drawing: &random)
         case .clockStopsInSuspend:
             options.nodes = 3
             options.maxTTL = 4_000_000_000

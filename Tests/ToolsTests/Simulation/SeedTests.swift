@@ -52,6 +52,13 @@ struct SeedTests {
         #expect(total.grants > 50, "the runs do too little to mean anything: \(total)")
     }
 
+    @Test("Between regions, a free lock goes to somebody", arguments: 1...6 as ClosedRange<UInt64>)
+    func regions(seed: UInt64) async {
+        let result = await Simulation(seed: seed, focus: .arbiterIsNearest).runAside()
+        #expect(result.judgement.conclusion == .clean, "\(result.simulation.options): \(result.judgement.evidence)")
+        #expect(result.statistics.grants >= 10)
+    }
+
     @Test("Long outages come with 1, 3 and 5 nodes, with every workload, and with and without a limit for nodes")
     func longOutages() {
         let runs = (1...5_000).map { Simulation(seed: $0).options }.filter(\.hasLongOutages)

@@ -50,6 +50,20 @@ extension Checker {
         }
     }
 
+    /// A call does not report a tie if one lease has held its lock all the time, on however few of the living nodes. Calls
+    /// that may not have heard a quorum are not judged.
+    static let falseTies = Checker("a tie has no holder", isLiveness: true) { search in
+        guard let truth = search.truth else { return }
+        for call in truth.calls where call.isJudged && call.outcome == .refused("tied") && call.resources.count == 1 {
+            if truth.availability[call.process].doubts.overlaps(call.interval) { continue }
+            let holder = search.leases.first {
+                $0.resource == call.resources[0] && $0.grantedAt <= call.startedAt && $0.reliedOnUntil >= call.endedAt
+            }
+            guard let holder else { continue }
+            search.found("lease \(call.id) was refused as tied, although lease \(holder.id) had the lock", at: call.endedAt, call.id)
+        }
+    }
+
     /// A call does not give up before its time, and returns within two attempts after it.
     ///
     /// Its time is `waiting`. With `waitingForNodes`, that is the time for `unreachable`, outages do not count as waiting, and the call
@@ -105,7 +119,7 @@ extension Call {
     /// How long the call must have lasted to end as it did.
     fileprivate func shortestDuration(_ settings: RunSettings, _ view: Availability.View) -> Nanoseconds {
         switch outcome {
-        case .refused("contended"):
+        case .refused("contended"), .refused("tied"):
             return waiting ?? .zero
         case .refused("unreachable"):
             let limit = settings.waitingForNodes ?? waiting ?? .zero

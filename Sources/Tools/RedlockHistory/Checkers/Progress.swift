@@ -56,8 +56,8 @@ extension Checker {
         if !serves { search.evidence = [] }
     }
 
-    /// Nobody is told that another client has a lock unless one that asks at that time has it, or gets it. Otherwise, a job that several machines
-    /// start at the same moment runs nowhere.
+    /// A free lock goes to somebody: no call ends as `contended` or tied unless another one that asks at that time has the lock, or
+    /// gets it. Otherwise, a job that several machines start at the same moment runs nowhere.
     ///
     /// Judges only runs that say so with `Operation.What.allAskAtOnce`: all clients ask for the same lock at the same moments and live on, and
     /// a majority of the nodes serves.
@@ -65,18 +65,20 @@ extension Checker {
         guard search.operations.contains(where: { $0.what == .allAskAtOnce }) else { return }
         // How much later the other client may ask.
         let tolerance = Nanoseconds.milliseconds(100)
-        let held = Dictionary(grouping: search.leases, by: \.resource)
+        // A call for a permit names its semaphore, and the permit's lease has a number behind that name.
+        let held = Dictionary(grouping: search.leases) { String($0.resource.prefix { $0 != "#" }) }
         var asked: [Int: (resource: String, at: Instant)] = [:]
         for operation in search.operations {
             if case .acquire(let resource) = operation.what { asked[operation.lease] = (resource, operation.at) }
+            if case .partOf(let call) = operation.what, let start = asked[call]?.at { asked[operation.lease]?.at = start }
         }
-        for operation in search.operations where operation.what == .refused("contended") {
+        for operation in search.operations where [.refused("contended"), .refused("tied")].contains(operation.what) {
             guard let (resource, from) = asked[operation.lease] else { continue }
             let hasHolder = (held[resource] ?? []).contains {
                 (asked[$0.id]?.at ?? $0.grantedAt) <= operation.at + tolerance && $0.reliedOnUntil + tolerance >= from
             }
             if hasHolder { continue }
-            search.found("lease \(operation.lease) was refused because another client had \(resource), and nobody got it", in: operation)
+            search.found("lease \(operation.lease) was refused \(resource) because of other clients, and nobody got it", in: operation)
         }
     }
 

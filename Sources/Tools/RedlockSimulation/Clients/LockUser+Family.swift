@@ -87,7 +87,7 @@ extension LockUser {
     /// Works under one permit of a semaphore.
     ///
     /// - Parameter waiting: nil for a call that only tries.
-    private func permit(of name: String, permits: Int, ttl: Duration, waiting: Duration?, for span: @escaping @Sendable () -> Int64) async {
+    func permit(of name: String, permits: Int, ttl: Duration, waiting: Duration?, for span: @escaping @Sendable () -> Int64) async {
         guard let semaphore = redlock?.semaphore(name, permits: permits) else { return }
         let id = call(for: name, waiting: waiting, permits: permits)
         let body: @Sendable (RedlockSemaphore.Permit) async -> Void = { permit in

@@ -164,7 +164,7 @@ extension LockUser {
                         begin(lease, id).end()
                         await lease.release()
                     } catch let error as RedlockError {
-                        note(.refused("\(error.code)"), id)
+                        note(.refused(error.cause == .tie ? "tied" : "\(error.code)"), id)
                     } catch {}
                 }
             }
@@ -261,9 +261,13 @@ extension LockUser {
     }
 
     /// Records a refusal. It is `busy`, and no node's fault, if requests of the same client took up the whole waiting
-    /// time.
+    /// time. Nor is `tied` an outage.
     func refuse(_ id: Int, because error: RedlockError) {
-        note(.refused(error.cause == .overload ? "busy" : "\(error.code)"), id)
+        switch error.cause {
+        case .overload: note(.refused("busy"), id)
+        case .tie: note(.refused("tied"), id)
+        default: note(.refused("\(error.code)"), id)
+        }
     }
 
     package func begin(_ lease: Lease, _ id: Int, on resource: String? = nil) -> Holding {

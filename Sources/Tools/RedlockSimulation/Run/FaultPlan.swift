@@ -140,6 +140,7 @@ extension Fault {
     /// The faults of a run. They are decided before it begins, so that they can be printed, stored and reduced.
     static func all(for options: SimulationOptions, drawing random: inout PRNG) -> [Fault] {
         if options.workload == .crowd { return stall(options, drawing: &random) }
+        if let regions = options.regions { return regions.outages(lasting: options.hostile) }
         if options.failsInTurn { return inTurn(options, drawing: &random) }
         if options.hasLongOutages { return longOutages(options, drawing: &random) }
         var faults: [Fault] = []

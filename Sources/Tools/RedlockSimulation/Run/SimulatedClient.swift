@@ -52,11 +52,24 @@ struct SimulatedClient: LockUser {
     /// Requests a lock like a job that a timer starts on every machine at once, and holds it until all others have
     /// given up.
     private func askAtOnce() async {
+        if let regions = options.regions { return await askAtOnce(in: regions) }
         let period = options.attemptTimeout * 4
         await sleep(period - now % period + draw { $0.between(0, options.delayMax) })
         // A short wait ends in the middle of a tie.
         let waiting = chance(8) ? Duration.nanoseconds(draw { $0.between(1, options.delayMax * 4) }) : nil
         await hold(resource, waiting: waiting, for: options.attemptTimeout * 2, extending: true)
+    }
+
+    /// Does the same between regions, where a tie takes longer.
+    private func askAtOnce(in regions: SimulationOptions.Regions) async {
+        let period = options.attemptTimeout * 12
+        let span = options.attemptTimeout * 3
+        await sleep(period - now % period + draw { $0.between(0, regions.stagger) })
+        switch regions.prize {
+        case .lock: await hold(resource, waiting: chance(4) ? .milliseconds(draw { $0.between(1, 200) }) : nil, for: span, extending: true)
+        case .severalLocks: await several(waiting: .zero, for: span)
+        case .permit: await permit(of: "permit", permits: 1, ttl: ttl, waiting: nil) { span }
+        }
     }
 
     /// Many tasks wait for one lock, for so long that the wait queue lives through an outage and the time after it.

@@ -53,6 +53,11 @@ package struct Simulation: Hashable, Sendable {
         var jobs = PRNG(seed: ~seed &+ 30086)
         let failsOver = options.failoverNodes > 0
         if mutant == nil, focus == nil, jobs.chance(failsOver ? 4 : 1, in: 16) { options.runJobs(failingOver: failsOver, drawing: &jobs) }
+        // A stream in which no recorded seed draws regions.
+        var regions = PRNG(seed: ~seed &+ 52013)
+        if mutant == nil, focus == nil, !failsOver, options.jobs == nil, regions.chance(1, in: 20) {
+            options.spreadOverRegions(drawing: &regions)
+        }
         (focus ?? mutant)?.focus(&options, drawing: &random)
         // A stream that leaves the recorded seeds as they are.
         var saving = PRNG(seed: ~seed &+ 4)

@@ -87,6 +87,7 @@ package struct SimulationOptions: Hashable, Sendable {
     /// Whether an operator has admitted the nodes that fail over, so that they do not pause at first use.
     package var admitsFirstTerms = false
     var deployment = Deployment()
+    var regions: Regions?
     var jobs: Jobs?
     /// Nil if servers take no time.
     var costs: ServerCosts?
@@ -304,7 +305,7 @@ extension SimulationOptions: CustomStringConvertible {
             + (hasAlias ? ", a server with two names" : "") + (inFlightLimit < 4096 ? ", \(inFlightLimit) in flight" : "")
             + (usesFamily ? ", all kinds of locks" : "") + (hasNoWaitQueue ? ", no line" : "")
             + (scriptless > 0 ? ", \(scriptless) without scripts" : "")
-            + (earlyExpiry ? ", early expiry" : "")
+            + (earlyExpiry ? ", early expiry" : "") + regionsDescription
             + (faultyNodes.map { ", faults on \($0) nodes" } ?? "") + (failsInTurn ? ", nodes fail in turn" : "")
             + (newcomers > 0 ? ", \(newcomers) new nodes" : "")
             + (asksAtOnce ? ", all ask at once" : "") + (clocksJump ? ", clocks jump" : "")

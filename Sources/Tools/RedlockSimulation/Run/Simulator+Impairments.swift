@@ -7,7 +7,9 @@ import RedlockNode
 extension Simulator {
     /// Records the settings, and the impairments that exist from the start.
     func recordSettings() {
-        let roundTrips = isQuick ? options.delayMax * 8 : 0
+        // A call for several locks or for a permit makes several requests in a row, each of which crosses the regions.
+        let distance = options.regions.map { $0.prize == .lock ? 0 : $0.longestRoundTrip * 16 } ?? 0
+        let roundTrips = isQuick ? options.delayMax * 8 + distance : 0
         // Timers follow the corrected clock, and the longest wait is three times `maxTTL`.
         let slewing = options.clocksAreCorrected ? options.maxTTL * 3 / 11 : 0
         // After a clock step, each of a call's last two attempts may wait two seconds for a delayed grant (C4).

@@ -11,7 +11,7 @@ extension Simulator {
     private func delay(_ process: Int, _ node: Int) -> Int64 {
         if isCalm { return network.between(20_000, 1_000_000) }
         if options.spikeEvery > 0, network.chance(1, in: options.spikeEvery) { return network.between(options.delayMin, options.spike) }
-        let delay = network.between(options.delayMin, options.delayMax)
+        let delay = network.between(options.delayMin, options.delayMax) + (options.regions?.delay(process, node) ?? 0)
         return networkFaults.contains { $0.kind == .slow && $0.process == process && $0.node == node } ? delay * 8 : delay
     }
 
@@ -155,6 +155,9 @@ extension Simulator {
             }
             self.say("node \(index) executes \(command.text) of process \(connection.process.index): \(reply.text)")
             return reply
+        }
+        if mutant == .arbiterIsNearest, let regions = options.regions {
+            return regions.favoringOwnNode(reply, of: index, to: connection.process.index)
         }
         return mutant?.alter(reply, to: arguments) ?? reply
     }

@@ -162,7 +162,7 @@ final class Simulator: @unchecked Sendable {
     var orderTolerance: Nanoseconds? {
         // Clients that still connect ask the nodes late. Of several tasks of one client, only the first one is in the wait queue.
         let isOneQueue = options.clients == 1 && !options.hasNoWaitQueue && !options.usesFamily && options.scriptless == 0
-        let isOrderly = isOneQueue && isQuiet && now > 1_000_000_000
+        let isOrderly = isOneQueue && isQuiet && options.regions == nil && now > 1_000_000_000
         // Clients know the nodes' clocks to within a round trip, and their requests need one. An exact reading is kept for long, while the clocks
         // drift apart.
         let drift = Nanoseconds(options.gainMax * 2 * (now / 1_000_000))
