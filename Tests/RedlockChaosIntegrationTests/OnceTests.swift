@@ -18,6 +18,15 @@ struct OnceTests {
         #expect(result.status == 0)
     }
 
+    @Test("Between regions, the job of each round runs exactly once", arguments: ["0", "1"])
+    func regions(dead: String) async throws {
+        let result = try await ChaosProgram.run(
+            "once", "--nodes", "3", "--dead", dead, "--round-trip", "80", "--connected", "--processes", "3", "--rounds", "10", "--json")
+        let line = try #require(result.output.split(separator: "\n").first { $0.hasPrefix("{") }, "\(result.output)")
+        #expect(try JSONDecoder().decode(Case.self, from: Data(line.utf8)).one == 10, "\(result.output)")
+        #expect(result.status == 0)
+    }
+
     @Test("Dead and frozen servers must leave a majority")
     func majority() async throws {
         let result = try await ChaosProgram.run("once", "--nodes", "3", "--dead", "1", "--frozen", "1")

@@ -13,6 +13,9 @@ struct Once: AsyncParsableCommand {
             A frozen server keeps its connections and answers nothing. With three servers, it decides every tie: \
             redlock-chaos once --nodes 3 --dead 0 --frozen 1 --connected
 
+            With --round-trip, each server is in a region of its own, and each process is beside one of them: \
+            redlock-chaos once --nodes 3 --processes 3 --dead 0,1 --round-trip 30,80,150 --connected
+
             Exit codes: 0 that was so in every round; 1 it was not; 2 the harness failed; 3 the time was over before all rounds; \
             64 wrong usage.
             """)
@@ -25,6 +28,9 @@ struct Once: AsyncParsableCommand {
 
     @Option("How many other servers are frozen, for each case", each: 0...4)
     var frozen = [0]
+
+    @Option("How many milliseconds a round trip between two regions takes, for each case", each: 0...2_000)
+    var roundTrip = [0]
 
     @Option("How many servers there are", 1...9)
     var nodes = 5
@@ -49,7 +55,11 @@ struct Once: AsyncParsableCommand {
     }
 
     private var cases: [OnceResult] {
-        dead.flatMap { dead in frozen.flatMap { frozen in processes.map { OnceResult(processes: $0, dead: dead, frozen: frozen) } } }
+        roundTrip.flatMap { roundTrip in
+            dead.flatMap { dead in
+                frozen.flatMap { frozen in processes.map { OnceResult(processes: $0, dead: dead, frozen: frozen, roundTripMs: roundTrip) } }
+            }
+        }
     }
 
     func run() async throws {
@@ -74,21 +84,28 @@ struct Once: AsyncParsableCommand {
         try await withRedisFleet(nodes) { fleet in
             for server in fleet.servers { try await server.admit() }
             for server in fleet.servers.prefix(empty.dead) { await server.kill() }
-            let clients = try OnceClients(empty.processes, (connected ? ["--connected"] : []) + fleet.urls)
-            defer { clients.end() }
-            _ = try clients.play("first")
-            // Pause the servers after the warm-up round, so that long-lived clients already have connections to them.
-            for server in fleet.servers.suffix(empty.frozen) { server.pause() }
-            var result = empty
-            let start = ContinuousClock.now
-            while result.rounds < rounds, .now - start < limit {
-                result.add(try clients.play("round-\(result.rounds)"), after: .now - start)
-                progress.show(
-                    "\(result.circumstances): round \(result.rounds) of \(rounds), \(result.wrong.count) wrong",
-                    atMostEvery: .milliseconds(200))
-            }
-            return result
+            let regions = try await OnceRegions(for: empty, on: fleet)
+            let result = Result { try play(empty, on: fleet, in: regions, progress) }
+            await regions.stop()
+            return try result.get()
         }
+    }
+
+    private func play(_ empty: OnceResult, on fleet: RedisFleet, in regions: OnceRegions, _ progress: ProgressLine) throws -> OnceResult {
+        let clients = try OnceClients(arguments: regions.urls.map { (connected ? ["--connected"] : []) + $0 })
+        defer { clients.end() }
+        _ = try clients.play("first")
+        // Pause the servers after the warm-up round, so that long-lived clients already have connections to them.
+        for server in fleet.servers.suffix(empty.frozen) { server.pause() }
+        var result = empty
+        let start = ContinuousClock.now
+        while result.rounds < rounds, .now - start < limit {
+            result.add(try clients.play("round-\(result.rounds)"), after: .now - start)
+            progress.show(
+                "\(result.circumstances): round \(result.rounds) of \(rounds), \(result.wrong.count) wrong",
+                atMostEvery: .milliseconds(200))
+        }
+        return result
     }
 }
 

@@ -60,8 +60,9 @@ struct OnceClient: AsyncParsableCommand {
 struct OnceClients {
     private let ends: [(input: FileHandle, output: FileHandle)]
 
-    init(_ count: Int, _ arguments: [String]) throws {
-        ends = try (0..<count).map { _ in
+    /// - Parameter arguments: those of each process.
+    init(arguments: [[String]]) throws {
+        ends = try arguments.map { arguments in
             let input = Pipe()
             let output = Pipe()
             _ = try ChildProcess(ClientProcesses.ownPath, ["once-client"] + arguments, input: .pipe(input), output: .pipe(output))

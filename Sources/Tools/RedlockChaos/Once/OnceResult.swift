@@ -5,6 +5,8 @@ struct OnceResult: Encodable {
     let processes, dead: Int
     /// The number of paused servers, which keep their connections open and answer nothing.
     let frozen: Int
+    /// The round trip between two regions; 0 without regions.
+    let roundTripMs: Int
     private(set) var rounds = 0
     /// The numbers of rounds in which exactly one process, no process, and several processes got the lock.
     private(set) var one = 0, nobody = 0, several = 0
@@ -17,7 +19,10 @@ struct OnceResult: Encodable {
     private(set) var wrong: [String] = []
 
     /// The case in words, such as "3 processes, 1 dead".
-    var circumstances: String { "\(processes) processes, \(dead) dead" + (frozen > 0 ? ", \(frozen) frozen" : "") }
+    var circumstances: String {
+        let distance = roundTripMs > 0 ? ", \(roundTripMs) ms apart" : ""
+        return "\(processes) processes, \(dead) dead" + (frozen > 0 ? ", \(frozen) frozen" : "") + distance
+    }
 
     mutating func add(_ answers: [String], after elapsed: Duration) {
         let granted = answers.count { $0 == OnceClient.granted }
@@ -39,11 +44,12 @@ struct OnceResult: Encodable {
 
     static func text(_ results: [OnceResult]) -> String {
         var table = Table(
-            .right("PROCESSES"), .right("DEAD"), .right("FROZEN"), .right("ROUNDS"), .right("PER SECOND"), .right("ONE GOT IT"),
-            .right("NOBODY"), .right("SEVERAL"), .right("CONTENDED FOR NOTHING"), .right("UNREACHABLE"), .right("FAILED"))
+            .right("PROCESSES"), .right("DEAD"), .right("FROZEN"), .right("APART"), .right("ROUNDS"), .right("PER SECOND"),
+            .right("ONE GOT IT"), .right("NOBODY"), .right("SEVERAL"), .right("CONTENDED FOR NOTHING"), .right("UNREACHABLE"),
+            .right("FAILED"))
         for one in results {
             table.add(
-                ["\(one.processes)", "\(one.dead)", "\(one.frozen)", "\(one.rounds)", "\(one.roundsPerSecond)"]
+                ["\(one.processes)", "\(one.dead)", "\(one.frozen)", "\(one.roundTripMs) ms", "\(one.rounds)", "\(one.roundsPerSecond)"]
                     + [one.one, one.nobody, one.several, one.contendedForNothing, one.unreachable, one.failed].map { "\($0)" })
         }
         let wrong = results.flatMap { one in one.wrong.map { "\(one.circumstances), \($0)" } }
