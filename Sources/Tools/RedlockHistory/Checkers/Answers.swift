@@ -68,7 +68,7 @@ extension Checker {
     ///
     /// Its time is `waiting`. With `waitingForNodes`, that is the time for `unreachable`, outages do not count as waiting, and the call
     /// outlasts none of them by more than that time. Pauses of the process never count. `tryAcquire` has no waiting time, except for its
-    /// turn while the nodes are in doubt. A call may give up early as `unreachable` if a pause may outlast it.
+    /// turn while the nodes are in doubt. A call may give up early as `unreachable` if a quarantine or pause may outlast it.
     static let punctuality = Checker("calls keep their time", isLiveness: true) { search in
         guard let truth = search.truth else { return }
         for call in truth.calls where call.isJudged && call.outcome != .unknown {
@@ -124,8 +124,9 @@ extension Call {
         case .refused("unreachable"):
             let limit = settings.waitingForNodes ?? waiting ?? .zero
             let rest = min(endedAt, startedAt + limit)...startedAt + limit
-            let mayBePaused = settings.failoverOverlap != nil && view.doubts.gaps(in: rest).isEmpty
-            return mayBePaused ? .zero : limit
+            // A node that fails over can pause without a restart.
+            let pauses = settings.failoverOverlap == nil ? view.quarantines : view.doubts
+            return pauses.gaps(in: rest).isEmpty ? .zero : limit
         default:
             return .zero
         }

@@ -11,6 +11,8 @@ struct Availability {
         var outages = Intervals()
         /// Too many nodes were impaired, recovering or quarantined, or the process was paused.
         var doubts = Intervals()
+        /// Too many nodes may have been quarantined, whatever the others did.
+        var quarantines = Intervals()
         /// The process was paused or dead, or was catching up after that.
         var pauses = Intervals()
     }
@@ -43,34 +45,38 @@ struct Availability {
             let paused = Intervals(pauses[process] ?? [])
             var down: [Intervals.Interval] = []
             var doubtful: [Intervals.Interval] = []
+            var quarantined: [Intervals.Interval] = []
             for (node, all) in faultsByNode {
                 let own = all.filter { $0.process == process || $0.process == Operation.world }
-                let doubts = Self.doubts(from: own, paused: paused, settings).all
+                let quarantines = Self.quarantines(after: own, paused: paused, settings).all
+                let doubts = Intervals(own.map { $0.interval.extended(by: settings.recovery) } + quarantines).all
+                quarantined += quarantines
                 down += Intervals(own.filter { $0.impairment == .down }.map(\.interval)).all
                 doubtful += doubts
                 unreliable[node, default: []] += doubts.map { $0.extended(by: settings.keyLifetime) }
             }
             views[process] = View(
                 outages: Intervals(Intervals(down, depth: settings.blockingNodes).all.flatMap(paused.gaps)),
-                doubts: Intervals(Intervals(doubtful, depth: settings.blockingNodes).all + paused.all), pauses: paused)
+                doubts: Intervals(Intervals(doubtful, depth: settings.blockingNodes).all + paused.all),
+                quarantines: Intervals(quarantined, depth: settings.blockingNodes), pauses: paused)
         }
         strayKeysOfOutages = Intervals(unreliable.values.flatMap { Intervals($0).all }, depth: settings.blockingNodes)
         let ofTheDead = operations.filter { $0.what == .died }.map { $0.at...$0.at + settings.keyLifetime }
         strayKeys = Intervals(strayKeysOfOutages.all + ofTheDead + pauses.values.joined())
     }
 
-    /// When one node may not have served one process.
+    /// When one node may have been quarantined for one process.
     ///
     /// A client counts a quarantine from when it meets the restarted server. Pauses and further faults can put that off, so the
     /// quarantine follows the whole run of trouble that the restart is a part of.
-    private static func doubts(from faults: [Fault], paused: Intervals, _ settings: RunSettings) -> Intervals {
+    private static func quarantines(after faults: [Fault], paused: Intervals, _ settings: RunSettings) -> Intervals {
         let impaired = faults.map { $0.interval.extended(by: settings.recovery) }
         let trouble = Intervals(impaired + paused.all.map { $0.extended(by: settings.recovery) }).all
         let quarantines = faults.filter { $0.impairment == .restarting }.map { restart in
             let run = trouble[trouble.partitionPoint { $0.upperBound >= restart.interval.upperBound }]
             return restart.interval.lowerBound...run.upperBound + settings.quarantine
         }
-        return Intervals(impaired + quarantines)
+        return Intervals(quarantines)
     }
 
     /// For each process, when it was paused, dead or shutting down, and `grace` after that.
