@@ -14,7 +14,7 @@ extension EndToEnd {
             #expect(paused.status == 69 && paused["nodes.0.primary"] == "127.0.0.1:\(primary.port)", "\(paused)")
             #expect(paused["nodes.0.pause_cause"] == "first_use" && paused["nodes.0.pause_ms"] ?? 0 > 0, "\(paused)")
             let limited = try await program("run", "x", "--wait", "2s", "--", "true")
-            #expect(limited.status == 75 && limited.errors.contains("is paused"), "\(limited)")
+            #expect(limited.status == 75 && limited.errors.contains(/(is|are) paused/), "\(limited)")
 
             let admitted = try await program("admit", "--yes", "--json")
             #expect(admitted.status == 0 && admitted["nodes.0.pause_ms"] as Int? == nil, "\(admitted)")

@@ -35,9 +35,25 @@ extension EndToEnd {
             try await withRedisServer { server in
                 let program = Program(nodes: [server.url])
                 let refused = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")
-                let setting = try #require(refused.errors.firstMatch(of: /throwaway servers, as in CI, set (\S+)/), "\(refused)").1
-                #expect(refused.status == 75 && line.hasPrefix("export \(setting) "))
-                #expect(try await program.shell("\(line)\n'\(Program.path)' run x --try -- true").status == 0)
+                let query = try #require(refused.errors.firstMatch(of: /development server, add (\S+)/), "\(refused)").1
+                #expect(refused.status == 75 && line.contains(query))
+                let export = line.replacing("redis://127.0.0.1:6379", with: server.url)
+                let end = try await program.shell("\(export)\n'\(Program.path)' run x --wait 20s -- true")
+                #expect(end.status == 0 && end.errors.split(separator: "\n").count == 1 && end.errors.contains("throwaway"), "\(end)")
+            }
+        }
+
+        @Test func `a throwaway server in a file votes, and doctor warns of it`() async throws {
+            try await withRedisServer { server in
+                try await withTemporaryFolder { folder in
+                    let file = folder.appending(path: "redlock.yaml")
+                    try "nodes:\n  - \(server.url)?throwaway=true\n".write(to: file, atomically: true, encoding: .utf8)
+                    let program = Program(variables: ["REDLOCK_CONFIG": file.path])
+                    #expect(try await program("status").status == 0)
+                    let doctor = try await program("doctor")
+                    #expect(doctor.output.contains(/warning +persistence +is a throwaway server/), "\(doctor)")
+                    #expect(doctor.output.contains(/ok +quorum/) && doctor.output.contains(/ok +uptime/), "\(doctor)")
+                }
             }
         }
 

@@ -181,7 +181,7 @@ extension EndToEnd {
                 fleet[2].pause()
                 let result = try await Program(trusting: fleet.urls)("run", "x", "--wait", "500ms", "--", "echo", "never")
                 #expect(result.status == 75 && result.output.isEmpty)
-                #expect(result.errors.contains("too few nodes") && result.errors.contains("127.0.0.1:\(fleet[0].port)"), "\(result.errors)")
+                #expect(result.errors.contains("cannot lock") && result.errors.contains("127.0.0.1:\(fleet[0].port)"), "\(result.errors)")
                 #expect(result.errors.split(separator: "\n").allSatisfy { $0.hasPrefix("redlock: ") })
             }
         }

@@ -19,7 +19,9 @@ extension EndToEnd {
 
                 let end = await holder.process.end
                 #expect(end.status == 70)
-                #expect(end.errors.contains("is lost: too few nodes answered") && end.errors.contains("SIGTERM"), "\(end.errors)")
+                #expect(
+                    end.errors.contains(/is lost: the lease was not extended, because .* not answer/) && end.errors.contains("SIGTERM"),
+                    "\(end.errors)")
                 #expect(await waiter.end.status == 0)
 
                 let lines = holder.log.lines

@@ -5,15 +5,20 @@ import Testing
 extension EndToEnd {
     @Suite("What redlock run says while it waits for nodes", .timeLimit(.minutes(2)))
     struct RunWaitTests {
-        @Test func `it names a quarantine before it gives up, except with --quiet`() async throws {
+        @Test(arguments: [[], ["--quiet"]])
+        func `it does not wait for a quarantine that outlasts its limit, and says so once`(options: [String]) async throws {
             try await withRedisServer { server in
-                let program = Program(nodes: [server.url], variables: ["REDLOCK_MAX_TTL": "10m"])
-                let quietRun = try program.start(["run", "x", "--quiet", "--wait", "5s", "--", "true"])
-                let end = try await program("run", "x", "--wait", "5s", "--", "true")
-                let firstLine = end.errors.prefix { $0 != "\n" }
-                #expect(end.status == 75 && firstLine.contains(/waiting at most 5s of .* started a short time ago/), "\(end)")
-                let quiet = await quietRun.end
-                #expect(quiet.status == 75 && quiet.errors.contains("quarantined") && !quiet.errors.contains("waiting"), "\(quiet)")
+                let program = Program(nodes: [server.url], variables: ["REDLOCK_MAX_TTL": "20m"])
+                let end = try await program.start(["run", "x", "--wait", "10m"] + options + ["--", "true"]).end
+                #expect(end.status == 75 && end.errors.ranges(of: "has just started").count == 1, "\(end)")
+                #expect(end.errors.contains(/--wait-for-nodes 2\dm outlasts this pause/), "\(end)")
+            }
+        }
+
+        @Test func `a cron line waits through a quarantine, and gets no advice for developers`() async throws {
+            try await withRedisServer { server in
+                let end = try await Program(nodes: [server.url])("run", "x", "--try", "--quiet", "--max-ttl", "15s", "--", "true")
+                #expect(end.status == 0 && end.errors.contains("has just started") && !end.errors.contains("throwaway"), "\(end)")
             }
         }
 

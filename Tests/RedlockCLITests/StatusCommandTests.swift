@@ -55,7 +55,7 @@ extension EndToEnd {
                 #expect(text.status == 69 && text.output.contains("paused") && text.output.contains("no lock can be taken"))
                 #expect(text.output.split(separator: "\n").allSatisfy { $0.count <= 80 } && !text.output.contains("\u{1B}"))
                 let refused = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")
-                #expect(refused.status == 75 && refused.errors.contains("is quarantined"), "\(refused)")
+                #expect(refused.status == 75 && refused.errors.contains("are paused"), "\(refused)")
             }
         }
 

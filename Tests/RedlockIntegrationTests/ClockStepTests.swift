@@ -72,9 +72,11 @@ import Testing
                 try clock.set([0], milliseconds: 61_000)
                 await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(1)) }
                 #expect(await lease.waitForLoss() == .refused)
-                try await eventually("it knows why") { redlock.outage?.message.contains("quarantined for") == true }
+                try await eventually("it knows why") { redlock.outage?.message.contains("are paused") == true }
                 let message = try #require(redlock.outage?.message)
-                #expect(message.contains("the clocks of 2 of 3 nodes were set forward") && message.hasSuffix("; wait"), "\(message)")
+                #expect(
+                    message.contains("\(fleet.urls[1]) and \(fleet.urls[2]) had their clocks set forward") && message.contains("; wait "),
+                    "\(message)")
             }
         }
     }
@@ -128,7 +130,7 @@ import Testing
                 let lease = try await redlock.acquire("r", ttl: .seconds(30))
                 try await spread(lease, in: fleet)
                 try clock.set([0], milliseconds: 60_000)
-                try await eventually("it knows") { redlock.outage?.message.contains("were set forward") == true }
+                try await eventually("it knows") { redlock.outage?.message.contains("set forward") == true }
                 try clock.set([0])
                 let error = await #expect(throws: RedlockError.self) {
                     try await redlock.acquire("other", ttl: .seconds(5), waiting: .seconds(3))

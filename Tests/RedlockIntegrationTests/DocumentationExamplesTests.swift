@@ -87,18 +87,11 @@ import Configuration
         #expect(rates == [1])
     }
 
-    /// The README names the nodes that `./cluster.sh up` starts. They may not be running, so this is only compiled.
-    private func clientOfReadme() throws -> Redlock {
-        // example: README
-        let redlock = try Redlock(nodes: ["redis://127.0.0.1:7101", "redis://127.0.0.1:7102", "redis://127.0.0.1:7103"])
-        // end
-        return redlock
-    }
-
     /// The first page names a server that the tests did not start, so this is only compiled.
     private func clientOfFirstPage() throws -> Redlock {
-        // example: GettingStarted
-        let redlock = try Redlock(nodes: ["redis://127.0.0.1:6379"])
+        // example: README, GettingStarted
+        // In production: ["rediss://:PASSWORD@lock1", "rediss://:PASSWORD@lock2", "rediss://:PASSWORD@lock3"]
+        let redlock = try Redlock(nodes: ["redis://127.0.0.1:6379?throwaway=true"])
         // end
         return redlock
     }

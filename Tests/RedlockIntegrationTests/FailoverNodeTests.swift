@@ -1,3 +1,4 @@
+import Logging
 import RedisServers
 import Redlock
 import RedlockCore
@@ -10,9 +11,9 @@ import Testing
     @Test(arguments: FailoverDeployment.Kind.allCases)
     func `every kind of lock works, and a holder keeps its lock through a failover`(kind: FailoverDeployment.Kind) async throws {
         try await FailoverDeployment.with(kind, isSecured: true) { node in
-            let log = WarningLog()
+            let log = WarningLog(from: .notice)
             try await withClients([node.url], log: log) { mine, theirs in
-                try await outage(of: mine, says: "redlock admit")
+                try await outage(of: mine, says: "for a new node, see `redlock doctor`")
                 try await node.admit()
                 try await expectAllKindsOfLocks(mine, theirs, on: node)
 
@@ -98,7 +99,7 @@ import Testing
                 await group.sentinels[0].kill()
                 try await mine.withLock("r", ttl: .seconds(8)) { #expect($0.isValid) }
                 await group.sentinels[1].kill()
-                try await outage(of: mine, says: "only 1 of its 3 listed Sentinels")
+                try await outage(of: mine, says: "2 of the 3 Sentinels in the URL")
                 try await group.sentinels[0].restart()
                 try await eventually("the outage is over") { mine.outage == nil }
                 let marker = TermMarker(try await group.servers[0].cli("GET", TermMarker.key(prefix: "")))

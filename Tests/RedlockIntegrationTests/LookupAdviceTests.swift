@@ -16,6 +16,10 @@ import Testing
         }
     }
 
+    private func details(of redlock: Redlock, say text: String) async throws {
+        try await eventually("the outage's details say \(text)") { redlock.outage?.debugDescription.contains(text) == true }
+    }
+
     private func expectLock(from redlock: Redlock, on group: SentinelGroup) async throws {
         try await FailoverDeployment(url: group.url, prefix: "", primary: { group.servers[0] }, failOver: {}, crash: {}).admit()
         try await redlock.withLock("r") { #expect($0.isValid) }
@@ -26,10 +30,11 @@ import Testing
             let replica = group.servers[1]
             try await monitor(port: replica.port, in: group)
             try await withClients([group.url]) { mine, _ in
-                try await outage(of: mine, says: "127.0.0.1:\(replica.port), which is a replica; if that outlasts a failover")
+                try await outage(of: mine, says: "127.0.0.1:\(replica.port) is a replica, as during a failover; run `redlock doctor`")
+                try await details(of: mine, say: "which is a replica; if that outlasts a failover")
                 await replica.kill()
-                try await outage(of: mine, says: "127.0.0.1:\(replica.port), which cannot be reached")
-                try await outage(of: mine, says: "monitor an address that clients can reach")
+                try await outage(of: mine, says: "127.0.0.1:\(replica.port) refuses connections")
+                try await details(of: mine, say: "monitor an address that clients can reach")
                 try await monitor(port: group.servers[0].port, in: group)
                 try await expectLock(from: mine, on: group)
             }

@@ -73,7 +73,7 @@ import Testing
             await fleet.pause(node: 2)
             await fleet.advance(by: .seconds(4))
             try await log.wait(for: "no further server may fail", in: fleet)
-            #expect(log.lines.withLock { $0.count { $0.contains("connected but cannot vote") && $0.contains(fleet.urls[1]) } } == 1)
+            #expect(log.lines.withLock { $0.count { $0.contains("\(fleet.urls[1]) does not answer") } } == 1)
             await redlock.shutdown()
         }
     }

@@ -25,7 +25,7 @@ import Testing
             try await fleet.advance(until: "there is an outage") { redlock.outage != nil }
             let text = redlock.outage?.description ?? ""
             #expect(
-                text.contains("too few nodes can vote") && fleet.urls[0...1].allSatisfy { text.contains($0) }
+                text.contains("cannot lock anything") && fleet.urls[0...1].allSatisfy { text.contains($0) }
                     && !text.contains(fleet.urls[2]))
             try await fleet.restart(node: 1)
             try await fleet.advance(until: "it is over") { redlock.outage == nil }

@@ -22,8 +22,43 @@ import Testing
         }
     }
 
+    @Test(arguments: ["one lock", "several locks", "a permit"])
+    func `a call that a quarantine outlasts gives up at once, and one that outlasts it gets the lock`(kind: String) async throws {
+        try await withVirtualClient(seeds: 0..<2) { fleet, redlock in
+            func lock() async throws {
+                switch kind {
+                case "one lock": try await redlock.withLock("r") {}
+                case "several locks": try await redlock.withLock(["r", "s"]) {}
+                default: try await redlock.semaphore("p", permits: 2).withPermit { _ in }
+                }
+            }
+            try await lock()
+            for node in 1...2 { try await fleet.restartNow(node: node) }
+            await fleet.advance(by: .seconds(1))
+            let askedAt = fleet.elapsed
+            let error = await #expect(throws: RedlockError.self) { try await lock() }
+            #expect(error?.code == .unreachable && fleet.elapsed - askedAt < .seconds(1))
+            await fleet.advance(by: try #require(error?.retryAfter) - .seconds(5))
+            #expect(redlock.outage != nil)
+            try await lock()
+        }
+    }
+
+    @Test func `a call waits if a node that is only silent could complete the quorum`() async throws {
+        try await withVirtualClient { fleet, redlock in
+            try await redlock.withLock("r") {}
+            try await fleet.restartNow(node: 1)
+            await fleet.pause(node: 2)
+            async let isValid = redlock.withLock("r") { $0.isValid }
+            await fleet.advance(by: .seconds(4))
+            await fleet.resume(node: 2)
+            let wasValid = try await isValid
+            #expect(wasValid)
+        }
+    }
+
     @Test
-    func `the error names the nodes and the seconds left, and only a client that has not seen the nodes before is told to admit them`()
+    func `the error names the nodes and the seconds left, and only a client that has not seen the nodes before is told of throwaway`()
         async throws
     {
         try await inEachOrder { fleet in
@@ -35,16 +70,15 @@ import Testing
                 var error: RedlockError?
                 try await fleet.advance(until: "the client knows of the quarantine") {
                     do { try await client.withLockIfAvailable("a") {} } catch let thrown as RedlockError { error = thrown }
-                    return error?.message.contains("quarantined for") == true
+                    return error?.nodes.allSatisfy { $0.reason?.contains("is paused") == true } == true && client.outage?.retryAfter != nil
                 }
                 let text = try #require(error?.description)
-                #expect(text.contains("redlock admit") == isTold, "\(text)")
-                #expect(text.contains("only for throwaway servers, as in CI, set REDLOCK_QUARANTINE=false") == isTold, "\(text)")
+                #expect(text.contains("add ?throwaway=true") == isTold && !text.contains("admit"), "\(text)")
                 let outage = try #require(client.outage)
-                #expect(outage.code == .unreachable && outage.message.contains("to lock anything") && outage.nodes.count == 3)
-                #expect(outage.message.contains("redlock admit") == isTold, "the same words as in the error")
+                #expect(outage.code == .unreachable && outage.message.contains("cannot lock anything") && outage.nodes.count == 3)
+                #expect(outage.message.contains("throwaway") == isTold, "the same words as in the error")
                 #expect(error?.code == .unreachable && error?.nodes.allSatisfy { $0.outcome == .notAsked } == true)
-                #expect(text.firstMatch(of: /^unreachable: quarantined for [56]\d s more: 3 of 3 nodes .* s left/) != nil, "\(text)")
+                #expect(text.contains(/are paused .*; wait [56]\d s/) && fleet.urls.allSatisfy { text.contains($0) }, "\(text)")
                 await client.shutdown()
             }
             #expect(await fleet.nodes(holding: "a") == 0)

@@ -66,11 +66,47 @@ struct WarningTests {
             try await leader.value
             #expect(
                 log.lines.withLock {
-                    $0.contains { $0.contains("no locks can be taken") && $0.contains("to lock anything") && $0.contains(fleet.urls[2]) }
+                    $0.contains { $0.contains("no locks can be taken") && $0.contains("refuse connections") && $0.contains(fleet.urls[2]) }
                 })
             #expect(log.count("warning no further server may fail") == 1)
             #expect(log.count("warning no locks can be taken") == 1)
             #expect(log.count("nobody can be elected") == 1)
+            await redlock.shutdown()
+        }
+    }
+
+    @Test(arguments: [(1, "no locks can be taken"), (3, "no further server may fail"), (5, "a node cannot vote")])
+    func `a restart logs one line when it begins, and one when it is over`(nodes: Int, warning: String) async throws {
+        try await inEachOrder(nodes: nodes, seeds: 0..<1) { fleet in
+            let log = Log()
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            try await redlock.withLock("job") {}
+            try await fleet.restartNow(node: 1)
+            await fleet.advance(by: .seconds(80))
+            try await log.wait(for: "again", in: fleet)
+            let lines = log.lines.withLock { $0 }
+            #expect(lines.count == 2 && lines[0].hasPrefix("warning \(warning)") && lines[0].contains("has restarted"), "\(lines)")
+            await redlock.shutdown()
+        }
+    }
+
+    @Test func `a planned failover that stops locks for three seconds logs no warning`() async throws {
+        try await inEachOrder(nodes: 1) { fleet in
+            let log = Log()
+            let redlock = try Redlock(nodes: [fleet.urls[0] + "?failover=1s"], logger: log.logger)
+            try await redlock.withLock("job") {}
+            await fleet.advance(by: .seconds(5))
+            await fleet.pause(node: 1)
+            async let token = redlock.withLock("job") { $0.fencingToken }
+            await fleet.advance(by: .seconds(3))
+            #expect(redlock.outage != nil)
+            await fleet.resume(node: 1)
+            try await fleet.failOverAsPlanned(node: 1)
+            _ = try await token
+            await fleet.advance(by: .seconds(20))
+            try await log.wait(for: "has all locks", in: fleet)
+            let lines = log.lines.withLock { $0 }
+            #expect(lines.count == 1 && lines[0].hasPrefix("notice"), "\(lines)")
             await redlock.shutdown()
         }
     }
@@ -157,9 +193,9 @@ struct WarningTests {
     func levels() {
         var watch = HealthReporter()
         let quorum = Quorum(nodes: 3)
-        let messages = [3, 2, 2, 1, 0, 2, 3, 3].map { watch.update(voters: $0, of: 3, quorum: quorum)?.0 }
+        let messages = [3, 2, 2, 1, 0, 2, 3, 3].map { watch.update(to: .init(voters: $0, of: 3, quorum: quorum))?.0 }
         #expect(messages == [nil, .warning, nil, .warning, nil, .notice, .notice, nil])
         var single = HealthReporter()
-        #expect(single.update(voters: 1, of: 1, quorum: Quorum(nodes: 1))?.0 == nil, "a single server is a choice")
+        #expect(single.update(to: .init(voters: 1, of: 1, quorum: Quorum(nodes: 1)))?.0 == nil, "a single server is a choice")
     }
 }

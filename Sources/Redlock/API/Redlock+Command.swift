@@ -43,16 +43,12 @@ extension Redlock {
         return (try? await faults.get()) ?? []
     }
 
-    /// The delays of the nodes that vote, or will by waiting alone. No node is asked.
-    package func votingDelays() async -> [VotingDelay] {
+    /// What keeps a quorum from voting, if anything does; nil after a shutdown. No node is asked.
+    package func currentIncident() async -> Incident? {
         let coordinator = coordinators[0]
-        let reading = coordinator.eventLoop.submit { () -> [VotingDelay] in
-            let delays = coordinator.withState { state -> [VotingDelay] in
-                let now = state.environment.now()
-                return state.nodeGroup.health.nodes(where: \.serves, at: now).compactMap { $0.votingDelay(at: now) }
-            }
-            return delays ?? []
+        let reading = coordinator.eventLoop.submit { () -> Incident? in
+            coordinator.withState { state in state.nodeGroup.health.incident(at: state.environment.now()) }
         }
-        return (try? await reading.get()) ?? []
+        return try? await reading.get()
     }
 }

@@ -58,7 +58,7 @@ public struct RedlockError: Error, Sendable {
 
         /// Another client holds the lock. Worth retrying.
         public static let contended = Code(value: .contended)
-        /// Too few nodes can vote, because they are down, silent, quarantined after a restart or paused after a
+        /// Too few nodes can vote, because they are down, silent, or paused after a restart or a
         /// failover. Worth retrying when they are back.
         ///
         /// This is also the code of a tie between clients that was not broken in time, which is worth retrying at once.
@@ -99,6 +99,8 @@ public struct RedlockError: Error, Sendable {
         var underlyingError: (any Error)?
         /// What `message` was made from; nil if it was given as text.
         var wording: ErrorWording?
+        /// Whether `message` says all that matters about the nodes, as the client's own messages do.
+        var isSelfContained = false
     }
 
     /// Keeps the details on the heap, because every suspended call reserves room for each error that it may throw.
@@ -112,7 +114,7 @@ public struct RedlockError: Error, Sendable {
 
     /// The kind of failure, which says whether a retry can help.
     public var code: Code { box.details.code }
-    /// What happened and what to do about it, in one sentence, without the answers of the nodes.
+    /// What happened and what to do about it, in one sentence. ``nodes`` and `debugDescription` have the details.
     public var message: String { box.details.message }
     /// The name of the lock that this error concerns; nil if it concerns no lock, as for an invalid setting.
     public var resource: String? { box.details.resource }
@@ -200,7 +202,7 @@ extension RedlockError {
         self.init(
             Details(
                 code: code, message: wording.text(about: resource), resource: resource, nodes: nodes, attempts: attempts, elapsed: elapsed,
-                retryAfter: retryAfter, wording: wording))
+                retryAfter: retryAfter, wording: wording, isSelfContained: true))
     }
 
     /// Whether this error is worth retrying if the call has time left: true for `contended`, `unreachable` and
@@ -250,14 +252,14 @@ extension RedlockError: Equatable, Hashable {
 
 extension RedlockError: CustomStringConvertible, CustomDebugStringConvertible {
     /// One line with the code, the message, and the nodes that caused the failure.
-    public var description: String { "\(code): \(details)" }
-
-    /// The error's one-line description without the leading code.
-    var details: String {
-        var text = message
-        if attempts > 0 { text += " (\(attempts) \(attempts == 1 ? "attempt" : "attempts") in \(elapsed.milliseconds) ms)" }
+    public var description: String {
+        var text = "\(code): \(message)"
+        let isSelfContained = box.details.isSelfContained
+        if attempts > 0, code == .contended || !isSelfContained {
+            text += " (\(attempts) \(attempts == 1 ? "attempt" : "attempts") in \(elapsed.milliseconds) ms)"
+        }
         // If another client holds the lock, the nodes' reports add nothing to the message.
-        if code != .contended { text += nodeSummaries.map { "; " + $0 }.joined() }
+        if code != .contended, !isSelfContained { text += nodeSummaries.map { "; " + $0 }.joined() }
         // `CancellationError` is not worth mentioning, because every body that obeys its cancellation throws it.
         if let underlyingError, !(underlyingError is CancellationError) {
             text += "; the body then threw \(type(of: underlyingError))"

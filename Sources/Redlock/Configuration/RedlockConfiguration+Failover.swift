@@ -19,6 +19,10 @@ extension RedlockConfiguration {
                 endpoints[index].failover = own ?? NodeEndpoint.Failover(.address)
                 endpoints[index].failover?.delay = delay
             }
+            if endpoints[index].isThrowaway, endpoints[index].failover != nil {
+                throw RedlockError(
+                    .invalidConfiguration, "node \(index + 1) fails over, but throwaway=true is only for a plain server; remove it")
+            }
             if let fault = endpoints[index].failover?.missingLimit {
                 throw RedlockError(.invalidConfiguration, "node \(index + 1) \(fault)")
             }

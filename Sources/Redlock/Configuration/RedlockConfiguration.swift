@@ -81,7 +81,7 @@ public struct RedlockConfiguration: Sendable {
     /// A restarted node may have forgotten a lock that is still held. If its vote counted, two clients could hold that
     /// lock. Turn the quarantine off only if all nodes save every write (`appendfsync always`). To let brand-new nodes
     /// vote at once, run `redlock admit` instead. A node whose clock is stepped forward has its votes delayed or
-    /// ignored in any case.
+    /// ignored in any case. For a development server, add `?throwaway=true` to its URL.
     public var quarantinesRestartedNodes: Bool = true
 
     /// Declares that the nodes' addresses fail over to replicas, as those of managed services do. Nil by default.

@@ -274,6 +274,6 @@ extension RedlockConfiguration {
     package func sharedSettings(of nodes: [NodeEndpoint]) -> SharedSettings {
         SharedSettings(
             maxTTL: Nanoseconds(maxTTL), drift: drift, nodes: nodes, prefix: comparablePrefix(on: nodes),
-            quarantines: quarantinesRestartedNodes)
+            quarantines: quarantinesRestartedNodes && !nodes.contains(where: \.isThrowaway))
     }
 }

@@ -4,18 +4,44 @@ import RedlockNode
 
 /// Decides which changes of the nodes' health are logged, so that operators learn of each one once, before calls fail.
 struct HealthReporter {
-    /// How much redundancy is left: another node may fail (`safe`), none may (`fragile`), or there is no quorum (`down`).
-    enum Level { case safe, fragile, down }
+    /// How much redundancy is left.
+    enum Level {
+        case complete
+        /// A node cannot vote, and another may fail.
+        case reduced
+        /// A node cannot vote, and no other may fail.
+        case fragile
+        /// There is no quorum.
+        case down
 
-    private(set) var level = Level.safe
+        init(voters: Int, of nodes: Int, quorum: Quorum) {
+            switch voters {
+            case nodes: self = .complete
+            case ..<quorum.needed: self = .down
+            case quorum.needed: self = .fragile
+            default: self = .reduced
+            }
+        }
+    }
+
+    /// The level that was logged last.
+    private var level = Level.complete
+    /// Since when the nodes have had another level than was logged; nil if they have not.
+    private(set) var differsSince: Instant?
     /// When changes in the nodes' health are next logged.
     private(set) var dueAt = Instant.distantFuture
     /// Whether the log has warned that the nodes' clocks are too far apart for fencing.
     var areClocksApart = false
-    /// The nodes that were logged as connected but unable to vote.
-    private var failing = NodeSet.empty
     /// For each node, the server process whose unsafe settings were logged, and the logged warnings.
     private var warned: [NodeID: (runID: String, warnings: Set<NodeWarning>)] = [:]
+    /// For each node, the server process whose pause was logged, and when that pause was to end.
+    private var pauses: [NodeID: (runID: String?, end: Instant)] = [:]
+
+    /// Records a node's pause, and returns whether it is news. A restarted primary begins its pause again when its replica returns.
+    mutating func notePause(of node: NodeID, runID: String?, until end: Instant, at now: Instant) -> Bool {
+        guard let logged = pauses.updateValue((runID: runID, end: end), forKey: node) else { return true }
+        return logged.runID != runID || logged.end <= now
+    }
 
     /// Records a warning about a server's settings, and returns whether it is new for that server process.
     mutating func noteWarning(_ warning: NodeWarning, about node: NodeID, runID: String) -> Bool {
@@ -33,36 +59,23 @@ struct HealthReporter {
         return true
     }
 
-    /// Records that a connected node cannot vote, and returns whether that has not been logged yet.
-    mutating func noteFailure(of node: NodeID) -> Bool {
-        defer { failing.insert(node) }
-        return !failing.contains(node)
-    }
+    /// Records a level that is not logged yet, because it may pass in a moment.
+    mutating func observe(_ current: Level, at now: Instant) { differsSince = current != level ? differsSince ?? now : nil }
 
-    /// Records that a node answers and accepts writes. Returns whether it was logged as failing before, so that its
-    /// recovery must be logged too.
-    mutating func noteRecovery(of node: NodeID) -> Bool {
-        defer { failing.remove(node) }
-        return failing.contains(node)
-    }
-
-    /// Records how many nodes can vote, and returns the message to log if the redundancy level has changed.
-    mutating func update(voters: Int, of nodes: Int, quorum: Quorum) -> (Logger.Level, Logger.Message)? {
+    /// Returns the message to log if the level has changed since the last one.
+    mutating func update(to current: Level) -> (Logger.Level, Logger.Message)? {
         let before = level
-        if voters < quorum.needed {
-            level = .down
-        } else if voters == quorum.needed, voters < nodes {
-            level = .fragile
-        } else {
-            level = .safe
-        }
-        switch (before, level) {
-        case (.safe, .safe), (.fragile, .fragile), (.down, .down): return nil
-        case (.safe, .fragile): return (.warning, "no further server may fail, or no locks can be taken")
-        case (_, .down): return (.warning, "no locks can be taken, because too few servers can vote")
+        level = current
+        differsSince = nil
+        guard current != before else { return nil }
+        switch (before, current) {
+        case (_, .down): return (.warning, "no locks can be taken")
         case (.down, .fragile): return (.notice, "locks can be taken again, but no further server may fail")
-        case (.down, .safe): return (.notice, "locks can be taken again")
-        case (.fragile, .safe): return (.notice, "enough servers can vote again, so one may fail")
+        case (.down, _): return (.notice, "locks can be taken again")
+        case (_, .fragile): return (.warning, "no further server may fail, or no locks can be taken")
+        case (.complete, .reduced): return (.warning, "a node cannot vote, but locks go on")
+        case (_, .reduced): return (.notice, "enough servers can vote again, so one may fail")
+        case (_, .complete): return (.notice, "all nodes vote again")
         }
     }
 }

@@ -119,10 +119,9 @@ struct NodeGroup {
     /// Recounts the voters, and updates `Redlock.outage` if they have changed, before any caller can learn of the change
     /// from an error.
     mutating func reviewHealth(at now: Instant) {
-        if now >= health.nextQuarantineEnd { log.planReport(by: now) }
         guard health.review(at: now, isGateOpen: connectionGate.isOpen) else { return }
         publishOutage(at: now)
-        log.planReport(afterChangeAt: now)
+        log.votersChanged(to: health.voters, at: now)
     }
 
     /// Does what is due for the nodes' health when the coordinator's timer fires.
@@ -131,8 +130,7 @@ struct NodeGroup {
         health.detectSilence(at: now)
         reviewHealth(at: now)
         guard now >= log.dueAt else { return }
-        let errors = errors
-        log.reportHealth(errors, at: now)
+        log.reportHealth(health, at: now)
     }
 
     /// Updates `Redlock.outage`, which any thread can read. While the client waits for connections, the previous value stands.

@@ -52,7 +52,7 @@ struct NodeHealth {
     func fault(of node: NodeClient) -> NodeFault? { servingFault(of: node) ?? node.firstConnectionFault ?? node.fault }
 
     /// Why a node that is connected and fit does not serve; nil for every other node.
-    func servingFault(of node: NodeClient) -> NodeFault? {
+    private func servingFault(of node: NodeClient) -> NodeFault? {
         switch service(of: node) {
         case .silent:
             NodeFault(.stalled, "is connected and does not answer: it is frozen, overloaded or cut off; check it with `redlock status`")
@@ -98,15 +98,15 @@ struct NodeHealth {
         return silent
     }
 
-    /// How long it will probably be until a quorum can vote, if only quarantines and pauses stand in the way; otherwise nil.
-    func timeUntilQuorum(at now: Instant) -> Nanoseconds? {
-        let delays = nodes(where: \.serves, at: now).compactMap { $0.votingDelay(at: now)?.remaining }
-        return delays.sorted().dropFirst(configuration.quorum.needed - 1).first.flatMap { $0 > .zero ? $0 : nil }
+    /// How long it will probably be until `voters` nodes can vote, if only quarantines and pauses stand in the way; otherwise nil.
+    func pauseLeft(until voters: Int, at now: Instant) -> Nanoseconds? {
+        let delays = nodes(where: \.serves, at: now).compactMap { $0.votingDelay(at: now) }
+        return delays.sorted().dropFirst(voters - 1).first.flatMap { $0 > .zero ? $0 : nil }
     }
 
-    /// Until when pauses after failovers rule out a quorum, whatever the other nodes do; nil if they do not.
+    /// Until when quarantines and pauses rule out a quorum, whatever the other nodes do; nil if they do not.
     func settledPauseEnd(at now: Instant) -> Instant? {
-        let timesLeft = nodes.filter { $0.failoverStatus?.isPauseSettled == true }.compactMap { $0.expectedQuarantineLeft(at: now) }
+        let timesLeft = nodes.compactMap { $0.settledPauseLeft(at: now) }
         return timesLeft.sorted(by: >).dropFirst(configuration.quorum.spare).first.map { now + $0 }
     }
 

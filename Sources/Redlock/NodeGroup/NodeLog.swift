@@ -6,6 +6,9 @@ import RedlockNode
 ///
 /// All coordinators of a client see the same nodes. So only the first has a `HealthReporter`, and logs what they all see.
 struct NodeLog {
+    /// How long a node that fails over may be out before that is a warning. A planned failover takes less.
+    private static let timeToFailOver = Nanoseconds.seconds(5)
+
     private let nodes: [NodeClient]
     private let configuration: ValidatedConfiguration
     private let logger: LogQueue
@@ -28,28 +31,36 @@ struct NodeLog {
     /// When `reportHealth` is due.
     var dueAt: Instant { reporter?.dueAt ?? .distantFuture }
 
-    mutating func planReport(by instant: Instant) { reporter?.schedule(by: instant) }
-
     /// Plans a report after the connection timeout, so that a quick reconnection is not logged.
-    mutating func planReport(afterChangeAt now: Instant) { planReport(by: now + configuration.client.connectTimeout) }
+    mutating func planReport(afterChangeAt now: Instant) { reporter?.schedule(by: now + configuration.client.connectTimeout) }
 
-    /// Logs how the nodes' health has changed since the last report, if a report is due.
-    mutating func reportHealth(_ errors: NodeErrors, at now: Instant) {
+    /// Plans a report, because other nodes can vote than before.
+    mutating func votersChanged(to voters: NodeSet, at now: Instant) {
+        let level = level(with: voters)
+        reporter?.observe(level, at: now)
+        planReport(afterChangeAt: now)
+    }
+
+    /// Logs how the nodes' health has changed since the last report, if a report is due and the change has lasted. So nodes
+    /// that fail or return together share one line.
+    mutating func reportHealth(_ health: NodeHealth, at now: Instant) {
         guard reporter?.takeIfDue(at: now) == true else { return }
-        let health = errors.health
         warnIfClocksDiverge()
-        for node in nodes {
-            if let fault = health.servingFault(of: node) {
-                guard reporter?.noteFailure(of: node.id) == true else { continue }
-                logger.log(.warning, "a node is connected but cannot vote", node: node.endpoint, reason: fault.detail)
-            } else if health.status(of: node, at: now).serves, reporter?.noteRecovery(of: node.id) == true {
-                logger.log(.notice, "a node serves again", node: node.endpoint)
-            }
+        let missing = nodes.filter { !health.voters.contains($0.id) }
+        let mayBeFailover = missing.contains { $0.endpoint.failover != nil && $0.identity != nil }
+        let patience = max(configuration.client.connectTimeout, mayBeFailover ? Self.timeToFailOver : .zero)
+        if let since = reporter?.differsSince, now < since + patience {
+            reporter?.schedule(by: since + patience)
+            return
         }
-        let voters = health.voters.count
-        guard let (level, message) = reporter?.update(voters: voters, of: nodes.count, quorum: configuration.quorum) else { return }
-        let report = errors.outage(at: now) ?? errors.nodeReport("\(voters) of \(nodes.count) nodes can vote")
-        logger.log(level, message, reason: report.details)
+        let level = level(with: health.voters)
+        guard let (severity, message) = reporter?.update(to: level) else { return }
+        let incident = health.incident(until: level == .down ? nil : nodes.count, at: now)
+        logger.log(severity, message, reason: level == .complete ? nil : incident.description)
+    }
+
+    private func level(with voters: NodeSet) -> HealthReporter.Level {
+        HealthReporter.Level(voters: voters.count, of: nodes.count, quorum: configuration.quorum)
     }
 
     // MARK: Connections and servers
@@ -75,8 +86,13 @@ struct NodeLog {
             logger.log(.warning, "a node's identity is not verified", node: node.endpoint, reason: warning.description)
         }
         for warning in node.serverWarnings where reporter?.noteWarning(warning, about: node.id, runID: server.runID) == true {
-            // An impossible uptime costs time after a restart, but no safety.
-            let message: Logger.Message = warning.topic == .uptime ? "a node's uptime is unknown" : "a node is not safe to lock on"
+            let message: Logger.Message =
+                switch warning.topic {
+                // An impossible uptime costs time after a restart, but no safety.
+                case .uptime: "a node's uptime is unknown"
+                case .throwaway: "a node is for development only"
+                default: "a node is not safe to lock on"
+                }
             logger.log(.warning, message, node: node.endpoint, reason: warning.description)
         }
     }
@@ -87,19 +103,19 @@ struct NodeLog {
         logger.log(.warning, "a node is not safe to lock on", node: nodes[id.index].endpoint, reason: warning)
     }
 
-    func reportFailover(of id: NodeID, _ outcome: FailoverOutcome, at now: Instant) {
+    /// Logs a new primary. That is no warning, because an heir may yet be proved. `reportHealth` warns of a pause that lasts.
+    mutating func reportFailover(of id: NodeID, _ outcome: FailoverOutcome, at now: Instant) {
         let node = nodes[id.index]
-        let primary = "the primary is \(node.failoverStatus?.location.address.text ?? "unknown")"
-        guard case .pause(let obstacle) = outcome else {
-            logger.log(
-                .notice, "a node has failed over to an heir, which has all locks and votes at once", node: node.endpoint, reason: primary)
+        let primary = node.failoverStatus?.location.address.text ?? "the new primary"
+        guard outcome != .heir else {
+            logger.log(.notice, "a node has failed over", node: node.endpoint, reason: "\(primary) has all locks, and votes at once")
             return
         }
         let pause = node.expectedQuarantineLeft(at: now) ?? .zero
-        let cause = obstacle.map { "; it is no heir, because \($0.explanation)" } ?? ""
+        guard reporter?.notePause(of: id, runID: node.identity?.runID, until: now + pause, at: now) == true else { return }
         logger.log(
-            .warning, "a node has failed over, and grants no locks until those of its former primary are over", node: node.endpoint,
-            reason: "\(primary); \(pause.rounded) left\(cause)")
+            .notice, "a node has failed over or restarted", node: node.endpoint,
+            reason: "\(primary) may lack locks, so it is paused for \(pause.rounded)")
     }
 
     /// Logs a warning if other clients of a node have different settings, because two such clients can hold the same lock.

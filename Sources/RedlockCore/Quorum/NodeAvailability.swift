@@ -18,7 +18,7 @@ package struct NodeAvailability: Hashable, Sendable {
     package var owingReply = NodeSet.empty
     /// When the current outage began, during which too few nodes can vote; nil if there is none.
     package var outageSince: Instant?
-    /// Until when that outage will last because of pauses after failovers; nil if it may end at any moment.
+    /// Until when that outage will last because of quarantines and pauses; nil if it may end at any moment.
     package var pausedUntil: Instant?
     /// The node whose vote decides which client goes first after a tie; nil if no client has to give way.
     package var arbiter: NodeID?

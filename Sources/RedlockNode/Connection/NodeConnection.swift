@@ -247,16 +247,23 @@ package final class NodeConnection {
             NodeFault(
                 .tls,
                 "closed the connection during the TLS handshake: it has too many clients (raise maxclients), or "
-                    + NodeFault.mayNotSpeakTLS(spelling), causes: [.noTLSReply])
+                    + NodeFault.mayNotSpeakTLS(spelling), causes: [.noTLSReply], symptoms: [.hangsUp.suggesting(spelling.adviceWithoutTLS)])
         case (.handshaking, nil, .host):
             NodeFault(
                 .notConnected,
-                "closed the connection while it was being set up; if it wants TLS on this port, \(spelling.turnTLSOn)\(proxy)")
+                "closed the connection while it was being set up; if it wants TLS on this port, \(spelling.turnTLSOn)\(proxy)",
+                symptoms: [.hangsUp.suggesting("if the port needs TLS, \(spelling.turnTLSOn)")])
         case (.handshaking, _, _):
-            NodeFault(.notConnected, "closed the connection while it was being set up\(proxy)")
+            NodeFault(.notConnected, "closed the connection while it was being set up\(proxy)", symptoms: [.hangsUp])
         case (.connecting, nil, _), (.accepted, nil, _), (.ready, _, _):
-            NodeFault(.notConnected, "closed the connection")
+            NodeFault.hungUp
         }
+    }
+
+    /// The symptom of a connect timeout.
+    var silence: Symptom {
+        let awaitsTLS = stage == .accepted && link.endpoint.tls != nil
+        return .silent.suggesting(awaitsTLS ? link.endpoint.spelling.adviceWithoutTLS : nil)
     }
 
     /// The end of the error message for a connect timeout: how far the server got. Empty if it accepted no connection.

@@ -226,7 +226,8 @@ package final class NodeLink: @unchecked Sendable {
             connection.end(.slowLookup)
         } else {
             let detail = "did not finish connecting within \(timeout)\(connection.connectTimeoutHint)"
-            connection.end(NodeFault(.notConnected, detail, causes: connection.isAccepted ? [.silence] : []))
+            connection.end(
+                NodeFault(.notConnected, detail, causes: connection.isAccepted ? [.silence] : [], symptoms: [connection.silence]))
         }
         // A connection that was never accepted has no socket whose closing would be reported.
         if !connection.isAccepted { connectionDidEnd(connection, because: connection.fault) }
@@ -239,7 +240,8 @@ package final class NodeLink: @unchecked Sendable {
         guard fault == .notConnectedYet, let connection else { return nil }
         let cause = connection.isAccepted ? connection.connectTimeoutHint : "; its address does not answer"
         let slow = NodeFault(
-            .notConnected, "is not connected yet\(cause); if it is only slow or far away, wait longer for the nodes", causes: [.silence])
+            .notConnected, "is not connected yet\(cause); if it is only slow or far away, wait longer for the nodes", causes: [.silence],
+            symptoms: [connection.silence])
         let fault = HostLookup.isUnderWay(for: connection.target) ? .slowLookup : slow
         return endpoint.fault(fault, ofPrimaryAt: connection.location?.address)
     }
@@ -336,7 +338,7 @@ package final class NodeLink: @unchecked Sendable {
     /// - Parameter connection: nil if the attempt failed before there was a connection, as when credentials are
     ///   missing.
     func connectionDidEnd(_ connection: NodeConnection?, because reason: NodeFault?) {
-        var reason = reason ?? NodeFault(.notConnected, "closed the connection")
+        var reason = reason ?? .hungUp
         switch state {
         case .replacing(let current, let replacement) where replacement === connection:
             state = .up(current)

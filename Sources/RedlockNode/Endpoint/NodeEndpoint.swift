@@ -6,6 +6,7 @@ package import NIOSSL
 /// - `rediss://…` or `valkeys://…` for TLS, with the optional parameters `?ca=…&cert=…&key=…&servername=…&tls=…`
 /// - `redis+sentinel://[[user]:password@]host,host,host/name[/db]` or `redis+cluster://…host,host,host`, also with `rediss`
 /// - `…?failover=20s` for an address whose server can change, and `…?voters=3` for a Cluster that is a quorum by itself
+/// - `…?throwaway=true` for a development server
 /// - `redis+unix://[[user]:password@]/path/to.sock[?db=1]`, also `unix://`
 ///
 /// `URLQuery` has the spellings of other Redis clients.
@@ -21,6 +22,8 @@ package struct NodeEndpoint: Sendable {
     package var failover: Failover?
     /// The warnings about this node whose risk the user has accepted.
     package var acceptedWarnings: Set<AcceptableWarning> = []
+    /// Whether the URL says that its server is for development, so that it votes without a restart quarantine.
+    package var isThrowaway = false
     /// The `spelling` of an endpoint that `server(at:asWitness:)` has derived from the user's; otherwise nil.
     var spellingInGroup: URLSpelling?
 
@@ -136,6 +139,7 @@ extension NodeEndpoint {
         endpoint.login = self.login ?? login
         endpoint.failover = failover
         endpoint.acceptedWarnings = acceptedWarnings
+        endpoint.isThrowaway = isThrowaway
         return endpoint
     }
 }

@@ -92,7 +92,7 @@ package struct NodeEndpointError: Error, Hashable, CustomStringConvertible {
     /// - Parameter label: the parameter's name, or its position if the name could be part of a password.
     package static func unknownParameter(_ label: String) -> Self {
         Self(
-            "parameter \(label) of the query is unknown: remove it, or write one of db, username, password, failover, "
+            "parameter \(label) of the query is unknown: remove it, or write one of db, username, password, throwaway, failover, "
                 + "voters, accept, ca, cert, key, servername, tls and insecure; for Sentinels, write sentinel_ before a login or TLS option"
         )
     }

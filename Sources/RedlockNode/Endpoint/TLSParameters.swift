@@ -20,7 +20,7 @@ struct TLSParameters {
         "key": .key, "ssl_keyfile": .key,
         "servername": .servername, "tls": .version,
     ]
-    private static let booleans = ["true": true, "yes": true, "1": true, "false": false, "no": false, "0": false]
+    static let booleans = ["true": true, "yes": true, "1": true, "false": false, "no": false, "0": false]
 
     private let prefix: String
     private var values: [Option: String] = [:]

@@ -80,6 +80,7 @@ private struct URLParser {
         var endpoint = try NodeEndpoint(addresses[0], database: database(path: path, query), tls: query.tlsOptions(for: scheme))
         endpoint.login = credentials.map { .credentials($0) }
         endpoint.acceptedWarnings = try AcceptableWarning.all(in: query[.accept])
+        endpoint.isThrowaway = try query.isOn(.throwaway)
         let delay = try failoverDelay(query[.failover])
         if discovery != nil || delay != nil { endpoint.failover = NodeEndpoint.Failover(discovery ?? .address, delay: delay) }
         let voterCount = try voterCount(query[.voters])

@@ -9,7 +9,7 @@ struct URLQuery {
         case database = "the database"
         case user = "the user"
         case password = "the password"
-        case failover, voters, accept
+        case failover, voters, accept, throwaway
         case sentinelName = "the name of the primary"
         case sentinelUser = "sentinel_username"
         case sentinelPassword = "sentinel_password"
@@ -20,7 +20,7 @@ struct URLQuery {
         "db": .database, "database": .database,
         "username": .user, "user": .user,
         "password": .password, "pass": .password,
-        "failover": .failover, "voters": .voters, "accept": .accept,
+        "failover": .failover, "voters": .voters, "accept": .accept, "throwaway": .throwaway,
         "sentinelMasterId": .sentinelName, "sentinel_username": .sentinelUser, "sentinel_password": .sentinelPassword,
     ]
 
@@ -64,6 +64,13 @@ struct URLQuery {
 
     /// The decoded value of an option; nil if the query has none.
     subscript(option: Option) -> String? { values[option] }
+
+    /// Whether an option is present and true.
+    func isOn(_ option: Option) throws(NodeEndpointError) -> Bool {
+        guard let word = values[option] else { return false }
+        guard let isOn = TLSParameters.booleans[word.lowercased()] else { throw .value(of: option.rawValue, choices: "true or false") }
+        return isOn
+    }
 
     /// Whether the query has a parameter that only a URL of Sentinels can have.
     var mentionsSentinels: Bool {

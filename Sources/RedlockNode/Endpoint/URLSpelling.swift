@@ -24,6 +24,8 @@ package struct URLSpelling: Hashable, Sendable {
     private(set) var role = Role.host
     /// Whether the client follows the primary if it changes.
     private(set) var failsOver = false
+    /// See `NodeEndpoint.isThrowaway`.
+    private(set) var isThrowaway = false
     // The TLS settings of the servers. A Sentinel's spelling has these too, because it may inherit them.
     private var serversUseTLS = false
     private var serversHaveAuthority = false
@@ -48,6 +50,7 @@ package struct URLSpelling: Hashable, Sendable {
         if case .unixSocket = node.address { role = .unixSocket }
         if node.isCluster { role = .clusterNode }
         failsOver = node.failover != nil
+        isThrowaway = node.isThrowaway
         serversUseTLS = node.tls != nil
         serversHaveAuthority = node.tls?.caFile != nil
         serversHaveClientCertificate = node.tls?.certificateFile != nil

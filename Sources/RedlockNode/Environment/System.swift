@@ -218,4 +218,13 @@ extension IOError {
         default: "\(self)"
         }
     }
+
+    /// The symptom of a failure to connect; nil for a rare error number.
+    var symptom: Symptom? {
+        switch errnoCode {
+        case ECONNREFUSED: .refusesConnections
+        case ETIMEDOUT: .silent
+        default: isHangUp ? .hangsUp : nil
+        }
+    }
 }

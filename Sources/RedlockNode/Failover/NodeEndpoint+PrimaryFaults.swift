@@ -3,7 +3,7 @@ extension NodeEndpoint {
     /// The fault of this node if the server at `address` has `fault`.
     func fault(_ fault: NodeFault, ofPrimaryAt address: Address?) -> NodeFault {
         guard let address, hasWitnesses, fault.kind != .tooBusy, fault.kind != .closed else { return fault }
-        return fault.reworded("has its primary at \(address.text), which \(fault.detail)")
+        return fault.reworded("has its primary at \(address.text), which \(fault.detail)").about(address, as: .primary)
     }
 
     /// The fault of this node if no address of its primary could be used.
@@ -23,7 +23,7 @@ extension NodeEndpoint {
             : "let the Sentinels monitor an address that clients can reach (sentinel monitor, replica-announce-ip and -port)"
         let clauses = others + ["if that server is running, \(remedy)"]
         let detail = clauses.reduce(first.detail) { $0 + ($0.hasSuffix("?") ? " " : "; ") + $1 }
-        return NodeFault(first.kind, detail, causes: Set(faults.flatMap(\.fault.causes)))
+        return NodeFault(first.kind, detail, causes: Set(faults.flatMap(\.fault.causes)), symptoms: first.symptoms)
     }
 
     /// The fault of a server that was found as this node's primary, and is a replica.
@@ -37,6 +37,6 @@ extension NodeEndpoint {
             case .cluster?: "is a replica, because a failover is under way"
             case .address?, nil: "leads to a replica at \(address.text): a failover is under way, or this is the address for readers"
             }
-        return NodeFault(.notServing, detail)
+        return NodeFault(.notServing, detail, symptoms: [.replica])
     }
 }

@@ -48,7 +48,9 @@ final class PrimaryLookup {
         let pending = queries.compactMap(\.pendingFault)
         guard !pending.isEmpty else { return nil }
         let details = pending.map(\.detail).joined(separator: "; ")
-        return NodeFault(.notConnected, "is still looking for its primary (\(details))", causes: Set(pending.flatMap(\.causes)))
+        return NodeFault(
+            .notConnected, "is still looking for its primary (\(details))", causes: Set(pending.flatMap(\.causes)),
+            symptoms: pending.flatMap(\.symptoms))
     }
 
     /// Finds the address to connect to. A primary with only one address is not asked, because the handshake of that

@@ -37,7 +37,7 @@ final class ServerQuery: NodeLinkOwner {
     /// What the attempt to connect is waiting for, beginning with the server's address; nil if that attempt is over.
     var pendingFault: NodeFault? {
         guard completion != nil, let fault = link.firstConnectionFault else { return nil }
-        return fault.reworded("\(link.endpoint.address.text) \(fault.detail)")
+        return fault.reworded("\(link.endpoint.address.text) \(fault.detail)").about(link.endpoint.address, as: .node)
     }
 
     private func timeOut(after timeout: Nanoseconds) {
@@ -45,7 +45,8 @@ final class ServerQuery: NodeLinkOwner {
             finish(.failure(.slowLookup))
         } else {
             let hint = link.connection?.connectTimeoutHint ?? ""
-            finish(.failure(NodeFault(.notConnected, "did not answer within \(timeout)\(hint)", causes: [.silence])))
+            let symptom = link.connection?.silence ?? .silent
+            finish(.failure(NodeFault(.notConnected, "did not answer within \(timeout)\(hint)", causes: [.silence], symptoms: [symptom])))
         }
     }
 
@@ -62,7 +63,7 @@ final class ServerQuery: NodeLinkOwner {
         }
     }
 
-    func linkIsDown() { finish(.failure(link.fault ?? NodeFault(.notConnected, "closed the connection"))) }
+    func linkIsDown() { finish(.failure(link.fault ?? .hungUp)) }
 
     private func receive(_ reply: RESPValue, dnsQueryStartedAt: Instant) {
         replies.append(reply)

@@ -18,6 +18,8 @@ final class TermKeeper {
     private let link: NodeLink
     /// The term of the connected primary. While there is no connection, that of the last one.
     private var tracker: TermTracker?
+    /// The address of the connected primary, or of the last one.
+    private(set) var lastPrimary: NodeEndpoint.Address?
     /// Proves the heirs of this node; nil for an observer.
     private let heirs: HeirWatch?
     private var rivals = RivalWatch()
@@ -147,6 +149,7 @@ final class TermKeeper {
         follower.stopLookingAgain()
         isReadingMarker = false
         let connection = session.connection
+        lastPrimary = connection.location?.address
         if let previous, previous.marker.term.runID != next.marker.term.runID {
             heirs?.beginSuccession(from: previous, to: next.marker.term, over: connection, keeper: self)
         }

@@ -130,7 +130,21 @@ struct WitnessTally {
             [.denied, .tls, .unfit].first { kind in faults.count { $0.kind == kind } > witnesses.count - majority }
             ?? NodeFault.Kind.notConnected
         let causes = Set(faults.flatMap(\.causes)).union([.noKnownPrimary])
-        return NodeFault(kind, "has no known primary: \(cause) (\(details.joined(separator: "; ")))", causes: causes)
+        return NodeFault(kind, "has no known primary: \(cause) (\(details.joined(separator: "; ")))", causes: causes, symptoms: symptoms)
+    }
+
+    /// The symptoms of the witnesses that have failed, or else the disagreement of the others.
+    private var symptoms: [Symptom] {
+        let role = Symptom.Role.witness(noun: failover.witnessNoun, count: witnesses.count)
+        let reporting = answers.filter { $0.report != nil }
+        guard reporting.count < majority else {
+            let disagreement = Symptom("disagrees about the primary", plural: "disagree about the primary")
+            return reporting.map { disagreement.about($0.witness.text, as: role) }
+        }
+        return answers.flatMap { answer -> [Symptom] in
+            guard case .failure(let fault) = answer.result else { return [] }
+            return fault.about(answer.witness, as: role).symptoms
+        }
     }
 }
 

@@ -38,5 +38,8 @@ extension URLSpelling {
         isOneOfSeveral ? nil : "if it is twemproxy or a similar proxy, which cannot serve locks, write the URL of a server behind it"
     }
 
+    /// The advice for a server that does not answer the TLS handshake.
+    var adviceWithoutTLS: String { "if the port has no TLS, \(turnTLSOff)" }
+
     private var sentinelURL: String { "\(scheme("+sentinel"))HOST1,HOST2,HOST3/NAME" }
 }

@@ -13,8 +13,11 @@ extension NodeFault {
         case let fault as NodeFault: self = fault
         case let error as NIOConnectionError: self.init(connection: error)
         case is NIOSSLError, is BoringSSLError, is NIOSSLExtraError: self.init(tls: "\(error)", spelling, certificate)
-        case let error as IOError: self.init(.notConnected, "cannot be reached: \(Self.safe(error.operatorDescription))")
-        case ChannelError.connectTimeout: self.init(.notConnected, "did not accept a connection in time")
+        case let error as IOError:
+            self.init(
+                .notConnected, "cannot be reached: \(Self.safe(error.operatorDescription))",
+                symptoms: error.symptom.map { [$0] })
+        case ChannelError.connectTimeout: self.init(.notConnected, "did not accept a connection in time", symptoms: [.silent])
         default: self.init(.notConnected, "cannot be reached: \(Self.safe("\(error)"))")
         }
     }
@@ -22,11 +25,13 @@ extension NodeFault {
     private init(connection error: NIOConnectionError) {
         let lookupFailed = error.dnsAError != nil || error.dnsAAAAError != nil
         if lookupFailed, error.connectionErrors.isEmpty {
-            self.init(.notConnected, "has a name that cannot be resolved (\(error.host)); check its spelling and the DNS")
+            let symptom = Symptom("is not found in the DNS", plural: "are not found in the DNS", setupAdvice: "check the spelling")
+            self.init(
+                .notConnected, "has a name that cannot be resolved (\(error.host)); check its spelling and the DNS", symptoms: [symptom])
         } else if let first = error.connectionErrors.first?.error {
             self.init(connecting: first)
         } else {
-            self.init(.notConnected, "did not accept a connection in time")
+            self.init(.notConnected, "did not accept a connection in time", symptoms: [.silent])
         }
     }
 
@@ -59,7 +64,9 @@ extension NodeFault {
             } else {
                 Self.reason(inBoringSSL: text)
             }
-        self.init(.tls, "cannot be used over TLS: \(cause)", causes: hasNoTLSReply ? [.noTLSReply] : [])
+        // A server that crashes ends a handshake in the same way as one without TLS.
+        let symptoms = text.contains("EOF during handshake") ? [Symptom.hangsUp.suggesting(spelling.adviceWithoutTLS)] : nil
+        self.init(.tls, "cannot be used over TLS: \(cause)", causes: hasNoTLSReply ? [.noTLSReply] : [], symptoms: symptoms)
     }
 
     /// Extracts the reason code from a BoringSSL message, where it stands between error numbers and a source path.

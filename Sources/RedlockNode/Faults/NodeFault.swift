@@ -5,6 +5,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     package let detail: String
     /// What lies behind the fault, including the faults that `detail` quotes. Code tests these, and never the text.
     package let causes: Set<Cause>
+    /// The short form of `detail`, for errors and the log. There are several if the fault quotes several servers.
+    package let symptoms: [Symptom]
 
     package enum Kind: Hashable, Sendable {
         /// There is no connection: it was refused or timed out, the name cannot be resolved, or no attempt was made
@@ -57,20 +59,30 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case renamedCommand
     }
 
-    package init(_ kind: Kind, _ detail: String, causes: Set<Cause> = []) {
+    /// - Parameter symptoms: nil if the fault is silence, or if `detail` has no shorter form.
+    package init(_ kind: Kind, _ detail: String, causes: Set<Cause> = [], symptoms: [Symptom]? = nil) {
+        let isSilence = kind == .stalled || kind == .timedOut
+        let includesRemedy = [.tls, .denied, .unfit, .quarantined].contains(kind)
         self.kind = kind
         self.detail = detail
-        self.causes = kind == .stalled || kind == .timedOut ? causes.union([.silence]) : causes
+        self.causes = isSilence ? causes.union([.silence]) : causes
+        self.symptoms = symptoms ?? [isSilence ? .silent : Symptom(detail, remedy: includesRemedy ? .included : .diagnose)]
     }
 
-    /// Returns a copy of this fault with a new `detail`, and with the same kind and causes.
-    package func reworded(_ detail: String) -> NodeFault { NodeFault(kind, detail, causes: causes) }
+    /// Returns a copy of this fault with a new `detail`, and with the same kind, causes and symptoms.
+    package func reworded(_ detail: String) -> NodeFault { NodeFault(kind, detail, causes: causes, symptoms: symptoms) }
 
-    /// Leaves out the causes, because the detail says the same in words.
+    /// Returns a copy of this fault whose symptoms concern the server at `address`.
+    func about(_ address: NodeEndpoint.Address, as role: Symptom.Role) -> NodeFault {
+        NodeFault(kind, detail, causes: causes, symptoms: symptoms.map { $0.about(address.text, as: role) })
+    }
+
+    /// Leaves out the causes and symptoms, because the detail says the same in words.
     package static func == (a: NodeFault, b: NodeFault) -> Bool { a.kind == b.kind && a.detail == b.detail }
 
     package func hash(into hasher: inout Hasher) { hasher.combine(detail) }
 
+    static let hungUp = NodeFault(.notConnected, "closed the connection", symptoms: [.hangsUp])
     static let tooBusy = NodeFault(.tooBusy, "is not connected yet, because this machine is too busy")
 
     package var description: String { detail }
@@ -128,10 +140,13 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     package init(errorReply text: String, of spelling: URLSpelling) {
         let shown = Self.safe(text)
         switch Self.code(of: text) {
-        case "LOADING": self.init(.notServing, "is still loading its data (\(shown)); it votes when that is done")
-        case "READONLY": self.init(.notServing, "is a read-only replica (\(shown)); \(spelling.replicaAdvice)")
-        case "MASTERDOWN": self.init(.notServing, "is a replica without its master (\(shown)); \(spelling.replicaAdvice)")
-        case "OOM": self.init(.notServing, "is out of memory (\(shown)); raise maxmemory, with maxmemory-policy noeviction")
+        case "LOADING": self.init(.notServing, "is still loading its data (\(shown)); it votes when that is done", symptoms: [.loading])
+        case "READONLY": self.init(.notServing, "is a read-only replica (\(shown)); \(spelling.replicaAdvice)", symptoms: [.replica])
+        case "MASTERDOWN":
+            self.init(.notServing, "is a replica without its master (\(shown)); \(spelling.replicaAdvice)", symptoms: [.replica])
+        case "OOM":
+            self.init(
+                .notServing, "is out of memory (\(shown)); raise maxmemory, with maxmemory-policy noeviction", symptoms: [.outOfMemory])
         case "MISCONF": self.init(.notServing, "refuses writes because it cannot save (\(shown)); check its disk and its log")
         case "NOREPLICAS" where spelling.failsOver:
             self.init(
@@ -144,7 +159,9 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
                 "refuses writes because too few replicas follow it (\(shown)); CONFIG SET min-replicas-to-write 0, and write the same to redis.conf",
                 causes: [.tooFewReplicas])
         case "BUSY": self.init(.notServing, "is busy running a script (\(shown))")
-        case "NOAUTH": self.init(.denied, "requires a password (\(shown)); \(spelling.addPassword)", causes: [.login])
+        case "NOAUTH":
+            let symptom = Symptom("requires a password", plural: "require a password", remedy: .step(spelling.addPassword))
+            self.init(.denied, "requires a password (\(shown)); \(spelling.addPassword)", causes: [.login], symptoms: [symptom])
         case "WRONGPASS": self.init(refusedLogin: text, of: spelling)
         case "NOPERM":
             self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
@@ -182,7 +199,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "ASK", "TRYAGAIN":
             self.init(.notServing, "is moving the locks' hash slot to another Cluster node (\(shown)); complete the migration")
         case "CLUSTERDOWN":
-            self.init(.notServing, "is in a Cluster that is down (\(shown)); check it with `redis-cli --cluster check`")
+            self.init(
+                .notServing, "is in a Cluster that is down (\(shown)); check it with `redis-cli --cluster check`", symptoms: [.clusterDown])
         default: self.init(.notServing, "answered with an error (\(shown))")
         }
     }
@@ -190,16 +208,16 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     /// The fault for an error reply to `AUTH`. It names the setting to change if the URL has more than one login.
     init(refusedLogin text: String, of spelling: URLSpelling) {
         let hasNoPassword = text.contains("without any password configured")
-        let remedy =
-            if hasNoPassword {
-                "; it has no password, so remove \(spelling.login)"
-            } else if spelling.role == .sentinel {
-                "; correct \(spelling.login), and for an ACL user, sentinel_username"
-            } else if spelling.role == .sentinelPrimary {
-                "; correct \(spelling.login)"
-            } else {
-                ""
-            }
-        self.init(.denied, "does not accept this user and password (\(Self.safe(text)))\(remedy)", causes: hasNoPassword ? [] : [.login])
+        let step =
+            spelling.role == .sentinel ? "correct \(spelling.login), and for an ACL user, sentinel_username" : "correct \(spelling.login)"
+        let hasTwoLogins = spelling.role == .sentinel || spelling.role == .sentinelPrimary
+        let remedy = hasNoPassword ? "; it has no password, so remove \(spelling.login)" : hasTwoLogins ? "; \(step)" : ""
+        let symptom =
+            hasNoPassword
+            ? Symptom("has no password", plural: "have no password", remedy: .step("remove \(spelling.login)"))
+            : Symptom("rejects the user or password", plural: "reject the user or password", remedy: .step(step))
+        self.init(
+            .denied, "does not accept this user and password (\(Self.safe(text)))\(remedy)", causes: hasNoPassword ? [] : [.login],
+            symptoms: [symptom])
     }
 }

@@ -220,9 +220,6 @@ struct NodeQuarantine {
         return max(pauseLeft, forwardSteps.quarantineEnd - now)
     }
 
-    /// Whether the server's quarantines begin when the first client finds it, and not when it starts.
-    var beginsWithFirstClient: Bool { termWindow != nil || server?.impossibleUptime != nil }
-
     /// Whether the server has been in quarantine at any time since the latest handshake. If not, its votes count, and
     /// the caller need not read a clock to know that.
     var wasQuarantinedSinceHandshake: Bool { votesFrom > handshakeAt }
@@ -282,28 +279,16 @@ struct NodeQuarantine {
                 "does not vote, because it was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)")
         }
         let secondsLeft = timeLeft.count / 1_000_000_000 + 1
-        let reason = reason(at: now)
-        return NodeFault(.quarantined, "is \(reason.state), \(secondsLeft) s left: \(reason.cause)")
+        let cause = cause(at: now)
+        return NodeFault(.quarantined, "is paused, \(secondsLeft) s left: \(cause.detail)", symptoms: [cause.symptom])
     }
 
-    /// The state, `quarantined` or `paused`, of a server that does not vote at `now` but will by itself, and the cause.
-    func reason(at now: Instant) -> (state: String, cause: String) {
-        guard now < restartQuarantineEnd else {
-            return ("quarantined", "its clock was set forward, so it may have ended locks that are still held")
-        }
-        if termWindow != nil {
-            let cause =
-                isFirstTerm
-                ? "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
-                : "it has failed over or restarted, and may lack locks that are still held"
-            return ("paused", cause)
-        }
-        if now < possiblePromotionQuarantineEnd {
-            return ("quarantined", "its replication id has changed, so it may have been a replica and lost locks that are still held")
-        }
-        if server?.impossibleUptime != nil {
-            return ("quarantined", "its uptime is unknown, so it may have just started and forgotten locks that are still held")
-        }
-        return ("quarantined", "it was started a short time ago and may have forgotten locks that are still held")
+    /// Why a server does not vote at `now`, given that it will by itself.
+    private func cause(at now: Instant) -> PauseCause {
+        guard now < restartQuarantineEnd else { return .clockStep }
+        if termWindow != nil { return isFirstTerm ? .firstTerm : .laterTerm }
+        if now < possiblePromotionQuarantineEnd { return .newReplicationID }
+        if server?.impossibleUptime != nil { return .unknownUptime }
+        return hasRestarted ? .restart : .start
     }
 }

@@ -2,7 +2,7 @@
 package struct NodeWarning: Hashable, Sendable, CustomStringConvertible {
     /// What the warning is about.
     package enum Topic: Hashable, Sendable {
-        case replication, eviction, uptime, persistence, mode, certificate
+        case replication, eviction, uptime, persistence, mode, certificate, throwaway
     }
 
     package let topic: Topic
@@ -25,6 +25,9 @@ package struct NodeWarning: Hashable, Sendable, CustomStringConvertible {
         guard let (risk, remedy) = node.verificationWarning else { return nil }
         self.init(.certificate, risk: risk, remedy: remedy, acceptance: .unverifiedTLS)
     }
+
+    package static let throwaway = NodeWarning(
+        .throwaway, risk: "can give a lock twice if it restarts", remedy: "remove throwaway=true in production")
 
     package var description: String { "\(risk); \(remedy)" }
 }

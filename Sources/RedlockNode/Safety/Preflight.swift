@@ -60,10 +60,11 @@ package enum Preflight {
     package static func warnings(about server: ServerIdentity, isQuarantined: Bool) -> [NodeWarning] {
         // A Sentinel is refused, and has no keys of which it could hide anything.
         guard server.mode != "sentinel" else { return [] }
+        let restartWarning = isQuarantined ? uptimeWarning(about: server) : persistenceWarning(about: server)
         let warnings = [
             evictionWarning(about: server),
             server.failsOver ? failbackWarning(about: server) : replicationWarning(about: server),
-            isQuarantined ? uptimeWarning(about: server) : persistenceWarning(about: server),
+            server.isThrowaway ? NodeWarning.throwaway : restartWarning,
             modeWarning(about: server),
         ]
         return warnings.compactMap(\.self)

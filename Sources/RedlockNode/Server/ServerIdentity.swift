@@ -67,6 +67,9 @@ package struct ServerIdentity: Hashable, Sendable {
     /// Whether an operator has declared that no client can hold a lock from before this process started.
     package var isAdmitted: Bool { mark == .admitted }
 
+    /// Whether the URL that led to the server says that it is for development.
+    package var isThrowaway: Bool { spelling.isThrowaway }
+
     /// Whether the server reports no replication id, or only a placeholder, so that a spell as a replica leaves no trace.
     var hidesReplicationID: Bool {
         guard let replicationID else { return true }

@@ -13,38 +13,31 @@ extension NodeClient {
     /// How much longer the server's quarantine will probably last, for messages; nil if its votes count.
     package func expectedQuarantineLeft(at now: Instant) -> Nanoseconds? { quarantine.expectedTimeLeft(at: now) }
 
-    /// What a caller that needs this node's vote must wait for; nil if waiting does not help, as with a former replica.
-    package func votingDelay(at now: Instant) -> VotingDelay? {
-        guard quarantineEnd(at: now) != .distantFuture else { return nil }
-        if quarantineEnd(at: now) != nil, endlessPauseCause != nil { return nil }
-        var delay = VotingDelay(beginsWithFirstClient: quarantine.beginsWithFirstClient)
-        guard let timeLeft = expectedQuarantineLeft(at: now) else { return delay }
-        let reason = quarantine.reason(at: now)
-        delay.remaining = timeLeft
-        delay.explanation = "\(endpoint) is \(reason.state): \(reason.cause)"
-        return delay
+    /// How long a caller that needs this node's vote will probably wait: zero if it votes, and nil if waiting does not help, as
+    /// with a former replica or a rival.
+    package func votingDelay(at now: Instant) -> Nanoseconds? {
+        guard let end = quarantineEnd(at: now) else { return .zero }
+        return end == .distantFuture || termKeeper?.hasRival == true ? nil : expectedQuarantineLeft(at: now)
+    }
+
+    /// What is left of a quarantine or pause that is expected to run its course; nil if there is none.
+    package func settledPauseLeft(at now: Instant) -> Nanoseconds? {
+        guard isUp, quarantineEnd(at: now) != .distantFuture else { return nil }
+        guard termKeeper == nil || failoverStatus?.isPauseSettled == true else { return nil }
+        return expectedQuarantineLeft(at: now)
     }
 
     /// Why the server's votes do not count, and for how much longer; nil if they count.
     var quarantineFault: NodeFault? {
         guard let fault = quarantine.fault(at: environment.now()) else { return nil }
+        if termKeeper?.hasRival == true { return NodeFault(.quarantined, RivalWatch.warning) }
         guard termKeeper?.suspectsRival == true else { return fault }
         return fault.reworded(
             "\(fault.detail); or another client reaches the same server through another URL, so give all with this prefix the same one")
     }
 
-    /// Why the node's pause will not end by waiting; nil if it will.
-    package var endlessPauseCause: String? { termKeeper?.hasRival == true ? RivalWatch.warning : nil }
-
     /// The connected primary, and when its votes begin to count; nil for a plain node, and while the node is down.
     package var failoverStatus: FailoverStatus? { session.flatMap { termKeeper?.status(in: $0) } }
-
-    /// Whether this client has seen another server process at this address, so the server cannot be a new node.
-    package var hasRestarted: Bool { quarantine.hasRestarted }
-
-    /// Whether the server may have forgotten locks, in a restart or as a replica. If not, only a clock step can have
-    /// put it into quarantine.
-    package func mayHaveForgottenLocks(at now: Instant) -> Bool { now < quarantine.restartQuarantineEnd }
 
     /// How long a grant that arrives at `now` must wait before it counts, because the server's clock was stepped (C4).
     package func grantDelay(at now: Instant) -> Nanoseconds { quarantine.forwardSteps.grantDelay(at: now) }

@@ -46,7 +46,8 @@ package final class NodeClient: @unchecked Sendable {
         self.environment = environment
         link = NodeLink(access, handshake: options.usesScripts ? .full : .withoutScripts(prefix: options.keyPrefix))
         quarantine = NodeQuarantine(
-            quarantine: options.quarantine, longestLock: options.longestLock, drift: options.drift, isOnlyNode: options.isOnlyNode)
+            quarantine: endpoint.isThrowaway ? nil : options.quarantine, longestLock: options.longestLock, drift: options.drift,
+            isOnlyNode: options.isOnlyNode)
         termKeeper = TermKeeper(for: self)
         link.attach(to: self)
     }
@@ -84,6 +85,14 @@ package final class NodeClient: @unchecked Sendable {
     package var firstConnectionFault: NodeFault? {
         guard link.fault == .notConnectedYet else { return nil }
         return link.firstConnectionFault ?? termKeeper?.follower.pendingFault
+    }
+
+    /// Returns a symptom of this node with the name of its server. It keeps its guess about the configuration only if the node
+    /// has never connected, or may be new.
+    package func attributing(_ symptom: Symptom) -> Symptom {
+        let symptom = identity == nil || symptom.remedy == .wait ? symptom : symptom.suggesting(nil)
+        guard endpoint.hasWitnesses, let primary = termKeeper?.lastPrimary else { return symptom.about(endpoint.description, as: .node) }
+        return symptom.about(primary.text, as: .primary)
     }
 
     /// Whether the node answers lock requests with votes, and not with errors.

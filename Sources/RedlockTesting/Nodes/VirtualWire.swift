@@ -22,7 +22,7 @@ extension VirtualThread: NodeTransport {
                 return
             }
             guard node.isUp else {
-                connection.couldNotConnect(NodeFault(.notConnected, "is not running: connection refused"))
+                connection.couldNotConnect(NodeFault(.notConnected, "is not running: connection refused", symptoms: [.refusesConnections]))
                 return
             }
             connection.accepted(over: VirtualWire(from: connection, at: client, to: node, on: loop, shuffler: self.shuffler))

@@ -43,9 +43,8 @@ struct RunCommand: ParsableCommand, Sendable {
             minutes or --wait-for-nodes, and prints a line if that fails. If redlock is killed, the lock \
             stays taken for at most --max-ttl. Nodes that lose their data forget that the job ran.
 
-            A node that fails over is paused at first use and after a failover. If that leaves too \
-            few votes, redlock says so and waits for the end of the pause, also with --try. It also \
-            waits through the quarantine of a server whose uptime is unknown. --wait and \
+            A node is paused at first use, after a restart and after a failover. If that leaves too \
+            few votes, redlock says so and waits for the end of the pause, also with --try. --wait and \
             --wait-for-nodes limit that wait.
 
             The commands inspect, list and watch show the holder of the lock as COMMAND@host:pid, \

@@ -110,11 +110,16 @@ extension Diagnosis {
     }
 
     var persistence: [Finding] {
+        let throwaway = Finding(
+            .persistence, .warning, "is a throwaway server, and \(NodeWarning.throwaway.risk)", NodeWarning.throwaway.remedy)
         guard deployment.quarantine == nil else {
+            let throwaways = nodeFindings { $0.server?.isThrowaway == true ? throwaway : nil }
+            guard throwaways.isEmpty else { return throwaways }
             return [Finding(.persistence, .ok, "restarted nodes wait before they vote, so they need not save locks")]
         }
         return checkEachNode(.persistence, otherwise: "all keep every write (appendfsync always)") { node in
             guard let server = node.server else { return nil }
+            if server.isThrowaway { return throwaway }
             if server.keepsAppendOnlyFile == nil {
                 return Finding(
                     .persistence, .warning, "does not say whether it saves its locks, but votes at once after a restart",

@@ -41,7 +41,7 @@ struct Deployment: Sendable {
 
     /// The remaining restart quarantine of a plain node's server, or nil if its votes count.
     func quarantineLeft(of server: ServerIdentity) -> Duration? {
-        let left = server.trusted(after: quarantine, drift: drift) - server.readAt
+        let left = server.trusted(after: server.isThrowaway ? nil : quarantine, drift: drift) - server.readAt
         return left > .zero ? left.duration : nil
     }
 }

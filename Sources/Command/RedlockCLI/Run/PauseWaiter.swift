@@ -1,18 +1,14 @@
 import CommandOutput
 import Redlock
 import RedlockCore
-import RedlockNode
 import Synchronization
 
-/// Tells the user of `redlock run` which quarantine or pause it waits for, and lets it wait through the pause of nodes
-/// that fail over (Protocol.md#nodes-that-fail-over).
+/// Lets `redlock run` wait through the pause of nodes that have started or failed over, and tells its user so.
 ///
-/// A pause begins when the first client finds a new primary. For a nightly job, that client is the job itself, even
-/// hours after the failover, so the job would fail once after every failover. The quarantine of a server whose uptime is
-/// unknown begins in the same way, and counts as a pause here. Other outages get only the usual wait.
+/// A pause has a known end, and a nightly job has no second chance. On a node that fails over, the job itself may even begin
+/// the pause, hours after the failover. Other outages get only the usual wait.
 final class PauseWaiter: Sendable {
     private let redlock: Redlock
-    private let quorum: Int
     /// How long one call waits while too few nodes vote.
     private let usualWait: Duration
     /// Whether to wait for the end of a pause however long it is.
@@ -20,7 +16,7 @@ final class PauseWaiter: Sendable {
     /// Whether only the wait through a pause is announced, because it alone can exceed the usual wait.
     private let isQuiet: Bool
     private let isAnnounced = Atomic(false)
-    /// Whether a call was repeated although no pause was seen, because one may have ended just after the call.
+    /// Whether a call was repeated although no pause was seen, because one may have ended just before its error.
     private let hasRetriedBlindly = Atomic(false)
 
     private static let pollInterval = Duration.milliseconds(200)
@@ -29,64 +25,52 @@ final class PauseWaiter: Sendable {
 
     init(_ request: RunRequest, for redlock: Redlock) {
         self.redlock = redlock
-        quorum = request.deployment.quorum
         usualWait = request.usualWaitForNodes
         waitsThroughPauses = request.waitsThroughPauses
         isQuiet = request.command.quiet
     }
 
-    /// Whether the user was told of a quarantine or pause, and locks still cannot be taken.
+    /// Whether the user was told of a pause, and locks still cannot be taken.
     var isWaiting: Bool { isAnnounced.load(ordering: .relaxed) && redlock.outage != nil }
 
-    /// Announces a quarantine or pause while the lock's client is in its usual wait. Runs until then, or until it is
+    /// Announces a pause while the lock's client is in its usual wait. Runs until then, or until it is
     /// cancelled.
     func announceEarly() async {
         var interval = Self.pollInterval
         while !isAnnounced.load(ordering: .relaxed), await sleep(for: interval) {
             interval = min(interval * 5 / 4, Self.longestPollInterval)
             guard redlock.outage != nil else { continue }
-            let delays = await redlock.votingDelays()
-            guard !Task.isCancelled, let delay = delayOfQuorum(among: delays), delay.remaining > .zero else { continue }
-            let endsInTime = delay.remaining.duration <= usualWait
-            if let pause = pause(among: delays) {
-                announce(endsInTime ? delay : pause, waitsToEnd: true)
-            } else if !isQuiet {
-                announce(delay, waitsToEnd: endsInTime)
-            }
+            guard let incident = await redlock.currentIncident(), let left = incident.pauseLeft, !Task.isCancelled else { continue }
+            let waitsToEnd = waitsThroughPauses || left.duration <= usualWait
+            // The error of a call that gives up at once says it all.
+            let givesUp = !waitsToEnd && incident.isPauseSettled
+            if waitsThroughPauses || !isQuiet && !givesUp { announce(incident, left: left, waitsToEnd: waitsToEnd) }
         }
     }
 
-    /// Waits for the end of a pause, after a call has failed because too few nodes vote.
+    /// Waits for the end of a pause, after a call has failed with `error`.
     ///
-    /// - Returns: whether to repeat the call. False if the outage has another cause, or the task was cancelled.
-    func outlastPause() async -> Bool {
-        var sawPause = false
-        while let pause = pause(among: await redlock.votingDelays()) {
-            guard pause.remaining > .zero else { return sawPause || !hasRetriedBlindly.exchange(true, ordering: .relaxed) }
-            announce(pause, waitsToEnd: true)
+    /// - Returns: whether to repeat the call. False if the error has another cause, or the task was cancelled.
+    func outlastPause(after error: RedlockError) async -> Bool {
+        guard waitsThroughPauses, error.code == .unreachable else { return false }
+        var sawPause = error.retryAfter != nil
+        while let incident = await redlock.currentIncident(), let left = incident.pauseLeft {
+            announce(incident, left: left, waitsToEnd: true)
             sawPause = true
             guard await sleep(for: Self.pollInterval) else { return false }
         }
-        return sawPause
+        if sawPause { return true }
+        let mayHaveJustEnded = redlock.outage == nil && error.nodes.contains { $0.outcome == .notAsked }
+        return mayHaveJustEnded && !hasRetriedBlindly.exchange(true, ordering: .relaxed)
     }
 
-    /// The delay after which a quorum votes; nil if too few nodes will.
-    private func delayOfQuorum(among delays: [VotingDelay]) -> VotingDelay? {
-        delays.sorted { $0.remaining < $1.remaining }.dropFirst(quorum - 1).first
-    }
-
-    /// The pause to wait through, which may be over; nil if the end of all pauses would bring no quorum, or none is waited
-    /// through.
-    private func pause(among delays: [VotingDelay]) -> VotingDelay? {
-        guard waitsThroughPauses, delays.contains(where: \.beginsWithFirstClient) else { return nil }
-        return delayOfQuorum(among: delays.filter { $0.beginsWithFirstClient || $0.remaining == .zero })
-    }
-
-    private func announce(_ delay: VotingDelay, waitsToEnd: Bool) {
+    private func announce(_ incident: Incident, left: Nanoseconds, waitsToEnd: Bool) {
         guard !isAnnounced.exchange(true, ordering: .relaxed) else { return }
-        let remaining = delay.remaining.duration.countdown
-        let wait = waitsToEnd ? remaining : "at most \(usualWait.text) of \(remaining) (--wait-for-nodes changes that)"
-        RunMessages.log("waiting \(wait), because \(delay.explanation)")
+        let remaining = left.duration.countdown
+        let wait = waitsToEnd ? remaining : "at most \(usualWait.text) of \(remaining)"
+        // A quiet run is cron's, whose servers are not new.
+        let shortcut = isQuiet || !waitsToEnd ? nil : incident.shortcut
+        RunMessages.log("waiting \(wait), because \(incident.cause)\(shortcut.map { "; \($0)" } ?? "")")
     }
 
     /// Returns false if the task was cancelled meanwhile. `Task.sleep` needs another thread, and would block the main

@@ -78,11 +78,12 @@ struct RunRequest: Sendable {
         throw await refusal(nil)
     }
 
-    /// The failure to report when the nodes have not decided who gets the lock, with each node's reason.
+    /// The failure to report when the nodes have not decided who gets the lock.
     private func failure(_ error: RedlockError) -> CommandFailure {
-        let nodes = error.nodes.filter { $0.outcome != .granted && $0.reason != nil }
-        var messages = [error.message] + nodes.map { "  \($0)" }
-        if nodes.contains(where: \.isSilent) {
+        var messages = [error.message]
+        if let pause = error.retryAfter {
+            messages.append("--wait-for-nodes \(pause.components.seconds * 9 / 8 / 60 + 1)m outlasts this pause")
+        } else if error.nodes.contains(where: \.isSilent) {
             messages.append("--wait-for-nodes 1m outlasts a longer stall, and --timeout 3s suits nodes that are far away")
         }
         return CommandFailure(
@@ -95,7 +96,7 @@ struct RunRequest: Sendable {
             do throws(RedlockError) {
                 return try await lease(of: redlock)
             } catch {
-                guard error.code == .unreachable, await pauseWaiter.outlastPause() else { throw error }
+                guard await pauseWaiter.outlastPause(after: error) else { throw error }
             }
         }
     }

@@ -1,0 +1,52 @@
+/// Why a server may lack locks that are still held, so that its votes are ignored until those have expired.
+///
+/// Callers see no difference between a plain node's quarantine and a term's pause, so messages call both a pause.
+enum PauseCause {
+    /// The server is young, and this client has seen no other at its address.
+    case start
+    case restart
+    case unknownUptime
+    case newReplicationID
+    case clockStep
+    /// Nothing shows that a node that fails over was used before.
+    case firstTerm
+    case laterTerm
+
+    var symptom: Symptom {
+        let state = "paused until earlier locks have expired"
+        return Symptom("\(event.one) and is \(state)", plural: "\(event.several) and are \(state)", remedy: .wait, setupAdvice: shortcut)
+    }
+
+    private var event: (one: String, several: String) {
+        switch self {
+        case .start: ("has just started", "have just started")
+        case .restart: ("has restarted", "have restarted")
+        case .unknownUptime: ("may have just started (its uptime is unknown)", "may have just started (their uptime is unknown)")
+        case .newReplicationID: ("may have been a replica", "may have been replicas")
+        case .clockStep: ("had its clock set forward", "had their clocks set forward")
+        case .firstTerm: ("is new or has lost its data,", "are new or have lost their data,")
+        case .laterTerm: ("has failed over or restarted,", "have failed over or restarted,")
+        }
+    }
+
+    /// How a server that may be new can do without the pause. `redlock admit` can do harm, so only `doctor` explains it.
+    private var shortcut: String? {
+        switch self {
+        case .start: "for a development server, add ?throwaway=true to its URL"
+        case .firstTerm: "for a new node, see `redlock doctor`"
+        case .restart, .unknownUptime, .newReplicationID, .clockStep, .laterTerm: nil
+        }
+    }
+
+    /// The cause in a `NodeFault.detail`.
+    var detail: String {
+        switch self {
+        case .start, .restart: "it was started a short time ago and may have forgotten locks that are still held"
+        case .unknownUptime: "its uptime is unknown, so it may have just started and forgotten locks that are still held"
+        case .newReplicationID: "its replication id has changed, so it may have been a replica and lost locks that are still held"
+        case .clockStep: "its clock was set forward, so it may have ended locks that are still held"
+        case .firstTerm: "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
+        case .laterTerm: "it has failed over or restarted, and may lack locks that are still held"
+        }
+    }
+}
