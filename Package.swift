@@ -213,8 +213,8 @@ let package = Package(
         .testTarget(
             name: "RedlockCLITests",
             dependencies: [
-                "CommandOutput", "RedisServers", "Redlock", "RedlockCLI", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport",
-                yams,
+                "CommandOutput", "FaultyLinks", "RedisServers", "Redlock", "RedlockCLI", "RedlockCore", "RedlockNode", "RedlockTesting",
+                "TestSupport", logging, yams,
             ],
             swiftSettings: settings),
         // The example of a service under `redlock-chaos test`.
