@@ -24,7 +24,7 @@ struct QuarantineTests {
                 let fault = try #require(try await node.fault)
                 #expect(fault.kind == .quarantined)
                 let words = fault.detail.split(separator: " ")
-                #expect(words.prefix(2) == ["is", "quarantined,"])
+                #expect(words.prefix(2) == ["is", "paused,"])
                 // Q, the second by which uptime may be wrong, and the drift: 1 % of both, twice, and 2 ms.
                 let left = try #require(Int(words[2]))
                 #expect(left > 50 && left <= 63, "\(fault)")
