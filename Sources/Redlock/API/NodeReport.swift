@@ -60,7 +60,8 @@ extension NodeReport {
     /// - Parameters:
     ///   - fault: What is currently wrong with the node, if anything.
     ///   - round: The votes of the round; nil if no request was sent.
-    init(_ node: NodeClient, fault: NodeFault?, in round: VotingRound?) {
+    ///   - isOutage: Whether known faults rule out a quorum, so that a missing vote is no evidence of silence.
+    init(_ node: NodeClient, fault: NodeFault?, in round: VotingRound?, isOutage: Bool) {
         let url = node.endpoint.description
         let hasSilentFault = fault?.causes.contains(.silence) == true
         let fault = fault?.detail
@@ -80,7 +81,7 @@ extension NodeReport {
         case .some, nil:
             self.init(node: url, outcome: .notAsked, reason: fault)
         }
-        let hasTimedOut = outcome == .unknown && node.isUp
+        let hasTimedOut = outcome == .unknown && node.isUp && !isOutage
         isSilent = reason != nil && (hasSilentFault || hasTimedOut)
     }
 }

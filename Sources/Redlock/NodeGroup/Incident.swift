@@ -47,7 +47,8 @@ extension NodeHealth {
 
     private func symptoms(of node: NodeClient, in round: VotingRound?) -> [Symptom] {
         let lockError = round?.failed.contains(node.id) == true ? node.lastLockError : nil
-        let silence = round?.unknown.contains(node.id) == true ? [Symptom.silent] : []
+        // In an outage, the call's deadline may cut its last attempt short, and healthy nodes are not to blame for that.
+        let silence = outageSince == nil && round?.unknown.contains(node.id) == true ? [Symptom.silent] : []
         let symptoms = (fault(of: node) ?? lockError)?.symptoms ?? silence
         return symptoms.map(node.attributing)
     }

@@ -20,7 +20,8 @@ struct NodeErrors {
         var wording = wording ?? incident.map { message(for: $0, at: now) } ?? code.wording
         if code == .unreachable, record.runtime.machine.parameters.budget?.isAbandoned == true { wording = wording.blaming(.longPause) }
         let listsNodes = attempts > 0 || code == .unreachable
-        let reports = listsNodes ? nodes.map { NodeReport($0, fault: health.fault(of: $0), in: tally) } : []
+        let isOutage = health.outageSince != nil
+        let reports = listsNodes ? nodes.map { NodeReport($0, fault: health.fault(of: $0), in: tally, isOutage: isOutage) } : []
         return RedlockError(
             code, about: record.resource, wording, nodes: reports, attempts: attempts, elapsed: (now - record.startedAt).duration,
             retryAfter: incident?.pauseLeft?.duration)
@@ -30,7 +31,7 @@ struct NodeErrors {
     func outage(at now: Instant) -> RedlockError? {
         guard health.outageSince != nil else { return nil }
         let incident = health.incident(at: now)
-        let reports = nodes.map { NodeReport($0, fault: health.fault(of: $0), in: nil) }
+        let reports = nodes.map { NodeReport($0, fault: health.fault(of: $0), in: nil, isOutage: true) }
         return RedlockError(
             .unreachable, about: nil, message(for: incident, at: now), nodes: reports, retryAfter: incident.pauseLeft?.duration)
     }
