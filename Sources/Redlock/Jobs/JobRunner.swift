@@ -124,6 +124,8 @@ struct JobRunner {
             lease = try await redlock.acquireWithoutWaiting(request)
         } catch  where error.code == .contended {
             return (pollInterval, (obstacle(behind: error), error.message))
+        } catch  where error.cause == .tie {
+            return (outageRetry, nil)
         }
         do {
             // Another process may have run the job since the last read.

@@ -98,6 +98,8 @@ extension PermitSearch {
                 let result = await attemptAsBranch(claim.slot)
                 guard case .refused = result else {
                     queue.withdraw(claim)
+                    // A tie would not end the race, which would go on without a watcher.
+                    if case .failed(let error) = result, error.cause == .tie { return .stop }
                     return result
                 }
                 queue.recordNotGranted(claim, to: waiter, wasRefused: true)

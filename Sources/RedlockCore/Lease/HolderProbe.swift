@@ -27,6 +27,9 @@ package struct HolderProbe: Hashable, Sendable {
     private let quorum: Quorum
     /// How often the call has waited for a rival to go first.
     var timesGivenWay: UInt8 = 0
+    /// Whether the call has just withdrawn its queue entry. The nodes may have handed it the lock without its knowledge, and
+    /// rivals that saw this have given up.
+    var hasLeftQueue = false
 
     init(quorum: Quorum, latestEnd: Instant) {
         self.quorum = quorum
@@ -52,7 +55,7 @@ package struct HolderProbe: Hashable, Sendable {
     }
 
     /// Closes the open round, and updates `suspects` if a quorum has answered it.
-    mutating func endRound(at now: Instant) {
+    mutating func endRound() {
         round = nil
         guard isAnswered else { return }
         suspects = suspects.intersection(nodesWithSuspectValue)
@@ -61,7 +64,7 @@ package struct HolderProbe: Hashable, Sendable {
             suspectedAt = sentAt
             suspectedFor = .zero
         } else {
-            suspectedFor = now - suspectedAt
+            suspectedFor = sentAt - suspectedAt
         }
     }
 
@@ -76,7 +79,7 @@ package struct HolderProbe: Hashable, Sendable {
     }
 
     /// How long to wait before the suspect values are read again. A rival's are gone soon, so the interval begins short.
-    var watchInterval: Nanoseconds { max((suspectedFor - roundTrip * 2) / 4, .milliseconds(1)) }
+    var watchInterval: Nanoseconds { max((suspectedFor - roundTrip) / 4, .milliseconds(1)) }
 
     /// Whether several rounds, over at least `span`, have found the same suspect value.
     func hasSuspect(lasting span: Nanoseconds) -> Bool { !suspects.isEmpty && suspectedFor >= span }

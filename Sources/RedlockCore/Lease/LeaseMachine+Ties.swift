@@ -61,7 +61,9 @@ extension LeaseMachine {
             // A silent node may have used up the time of the attempt.
             giveUp(notBefore: step.now + parameters.attemptTimeout / 2)
         }
-        read(HolderProbe(quorum: parameters.quorum, latestEnd: latestEnd), &step)
+        var probe = HolderProbe(quorum: parameters.quorum, latestEnd: latestEnd)
+        if case .queuedAtNodes = state { probe.hasLeftQueue = true }
+        read(probe, &step)
     }
 
     private mutating func read(_ probe: HolderProbe, _ step: inout Step) {
@@ -95,7 +97,7 @@ extension LeaseMachine {
     /// Decides how a call goes on after a round that has found no value on a quorum.
     private mutating func endRound(of probe: HolderProbe, _ step: inout Step) {
         var probe = probe
-        probe.endRound(at: step.now)
+        probe.endRound()
         if probe.isAnswered, !probe.hasSuspect(lasting: longestStayOfRival) {
             let endOfTieBreak = max(step.now + probe.roundTrip * Self.roundTripsToBreakTie, deadlineForStragglers(at: step.now))
             giveUp(notBefore: min(endOfTieBreak, probe.latestEnd))
@@ -169,7 +171,8 @@ extension LeaseMachine {
 
     /// Retries for a lock that nobody holds, or first gives way to the client that had the arbiter's vote.
     private mutating func takeTurn(after probe: HolderProbe, _ step: inout Step) {
-        let goesFirst = step.availability.arbiter.map(grantingNodes.contains) ?? true
+        let hadArbiter = step.availability.arbiter.map(grantingNodes.contains) ?? true
+        let goesFirst = hadArbiter || probe.hasLeftQueue
         // No delay may take the time of the round that follows it.
         let timeToSpare = max(timeLeft(step) - probe.roundTrip * 5 / 4, .zero)
         // Perhaps nobody goes first, so there must remain time for another tie.
