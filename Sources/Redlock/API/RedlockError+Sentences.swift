@@ -31,7 +31,7 @@ extension ErrorWording {
     /// The message for a lock whose key belongs to another program.
     static var foreignKey: ErrorWording {
         let wording: ErrorWording =
-            "\(.lockName) is the key of another program: it never expires, or is no text; lock another name, or delete that key on every node"
+            "\(.lockName) is the key of another program: it never expires, or is no text; that program may still use it, so lock another name"
         return wording.blaming(.foreignKey)
     }
 }

@@ -10,12 +10,15 @@ package struct Incident: Sendable, CustomStringConvertible {
     package let pauseLeft: Nanoseconds?
     /// Whether calls that the pause will outlast give up at once.
     package let isPauseSettled: Bool
+    /// Whether some node votes, which shows that the deployment is not new.
+    let hasVoter: Bool
 
     /// What has happened to which servers.
     package var cause: String { symptoms.isEmpty ? "too few nodes have answered in time" : symptoms.sentence }
 
     /// How to do without the pause; nil if a paused server is known not to be new.
     package var shortcut: String? {
+        guard !hasVoter else { return nil }
         let advice = symptoms.filter { $0.remedy == .wait }.map(\.setupAdvice)
         return advice.contains(nil) ? nil : advice.first.flatMap(\.self)
     }
@@ -42,7 +45,8 @@ extension NodeHealth {
     func incident(in round: VotingRound? = nil, until voters: Int? = nil, at now: Instant) -> Incident {
         Incident(
             symptoms: nodes.flatMap { symptoms(of: $0, in: round) },
-            pauseLeft: pauseLeft(until: voters ?? configuration.quorum.needed, at: now), isPauseSettled: settledPauseEnd(at: now) != nil)
+            pauseLeft: pauseLeft(until: voters ?? configuration.quorum.needed, at: now), isPauseSettled: settledPauseEnd(at: now) != nil,
+            hasVoter: !self.voters.isEmpty)
     }
 
     private func symptoms(of node: NodeClient, in round: VotingRound?) -> [Symptom] {

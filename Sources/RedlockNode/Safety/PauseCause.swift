@@ -32,7 +32,7 @@ enum PauseCause {
     /// How a server that may be new can do without the pause. `redlock admit` can do harm, so only `doctor` explains it.
     private var shortcut: String? {
         switch self {
-        case .start: "for a development server, add ?throwaway=true to its URL"
+        case .start: "for a development server (never in production), add ?throwaway=true to its URL"
         case .firstTerm: "for a new node, see `redlock doctor`"
         case .restart, .unknownUptime, .newReplicationID, .clockStep, .laterTerm: nil
         }
