@@ -146,7 +146,8 @@ extension EndToEnd {
                 _ = try await server.cli(write[0], "redlock.job:x", write[1])
                 let before = try await server.cli("GET", "redlock.job:x")
                 let end = try await cron([server.url]).start(Self.nightly).end
-                #expect(end.status == 0 && end.output == "ran\n" && end.errors.isEmpty, "\(end)")
+                #expect(end.status == 0 && end.output == "ran\n", "\(end)")
+                #expect(write[0] == "SET" ? end.errors.contains("--resume") : end.errors.isEmpty, "\(end)")
                 #expect(try await server.cli("GET", "redlock.job:x") == before)
                 let clash = try await cron([server.url])("run", "redlock.job:y", "--", "true")
                 #expect(clash.status == 0 && clash.errors.contains("give the lock another name"), "\(clash)")

@@ -35,7 +35,7 @@ extension EndToEnd {
             try await withRedisServer { server in
                 let program = Program(nodes: [server.url])
                 let refused = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")
-                let query = try #require(refused.errors.firstMatch(of: /development server, add (\S+)/), "\(refused)").1
+                let query = try #require(refused.errors.firstMatch(of: /never in production\), add (\S+)/), "\(refused)").1
                 #expect(refused.status == 75 && line.contains(query))
                 let export = line.replacing("redis://127.0.0.1:6379", with: server.url)
                 let end = try await program.shell("\(export)\n'\(Program.path)' run x --wait 20s -- true")
