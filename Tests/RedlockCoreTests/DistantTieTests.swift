@@ -120,6 +120,17 @@ struct DistantTieTests {
         #expect(try #require(bench.machine.wakeAt) > retryAt + .milliseconds(150))
     }
 
+    @Test(arguments: [(60, 1_000), (150, 2_000), (400, 2_000)] as [(Int64, Int64)])
+    func `only distance prolongs a tie, and to four attempt timeouts at most`(distance: Int64, limit: Int64) {
+        var bench = started(arbiter: 1, down: nodes(2))
+        bench.availability.distance = .milliseconds(distance)
+        bench.vote(0, at: .ms(0))
+        bench.vote(1, .refused, at: .ms(150))
+        let end = watch(&bench) { UInt64($0.nanoseconds) }.end
+        #expect(bench.machine.state == .ended(.notObtained(.tied)))
+        #expect(end > .ms(limit - 100) && end <= .ms(limit))
+    }
+
     @Test func `a holder with one of the two living nodes is no tie, and is left alone`() {
         var bench = split(arbiter: 0, down: nodes(2))
         let (requests, end) = watch(&bench) { _ in 7 }

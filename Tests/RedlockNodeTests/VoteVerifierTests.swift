@@ -362,6 +362,16 @@ struct VoteVerifierTests {
         #expect(driver.verifier.wantsChecksBehindRequests)
     }
 
+    @Test("checks follow requests again once a probe has found a lock free")
+    func afterProbe() {
+        var driver = Driver()
+        for _ in 0..<8 { driver.receive(.refused) }
+        driver.receive(.found(7), to: .probeHolder)
+        #expect(!driver.verifier.wantsChecksBehindRequests)
+        driver.receive(.found(0), to: .probeHolder)
+        #expect(driver.verifier.wantsChecksBehindRequests)
+    }
+
     @Test("after skipped checks, the next verification checks the role however recent its proof is")
     func afterSkipping() {
         var driver = Driver()

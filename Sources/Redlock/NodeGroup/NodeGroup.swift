@@ -187,6 +187,7 @@ struct NodeGroup {
         if isSkipped { return false }
         if status.isWorthAsking {
             availability.voters.insert(node.id)
+            if nodes.count > 1 { availability.distance = max(availability.distance, node.shortestRoundTrip ?? .zero) }
             if node.allowsEnqueue(at: now) { availability.canEnqueue.insert(node.id) }
         }
         let limit = node.capacity

@@ -25,7 +25,7 @@ package struct HolderProbe: Hashable, Sendable {
     /// The open round; nil between two rounds.
     private(set) var round: RoundID?
     private let quorum: Quorum
-    /// How often the call has waited for a rival to go first.
+    /// How often the call has waited for a rival to go first, since it last saw one try.
     var timesGivenWay: UInt8 = 0
     /// Whether the call has just withdrawn its queue entry. The nodes may have handed it the lock without its knowledge, and
     /// rivals that saw this have given up.
@@ -49,6 +49,8 @@ package struct HolderProbe: Hashable, Sendable {
         guard case .found(let value) = vote else { return }
         let hash = UInt32(truncatingIfNeeded: value)
         if hash != valueHashes[node.index] { suspects.remove(node) }
+        // A new value shows that a rival is taking its turn.
+        if hash != 0, hash != valueHashes[node.index] { timesGivenWay = 0 }
         valueHashes[node.index] = hash
         answered.insert(node)
         if answered.count == quorum.needed { roundTrip = now - sentAt }

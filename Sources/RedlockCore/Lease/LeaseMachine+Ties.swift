@@ -58,12 +58,20 @@ extension LeaseMachine {
             hasTimeToBreakTie = true
             // The call may take one more attempt timeout, of which the last eighth is for the stragglers of its last attempt.
             latestEnd = latestEnd + parameters.attemptTimeout / 8 * 7
+            latestEnd = latestEnd + allowanceForDistance(step)
             // A silent node may have used up the time of the attempt.
             giveUp(notBefore: step.now + parameters.attemptTimeout / 2)
         }
         var probe = HolderProbe(quorum: parameters.quorum, latestEnd: latestEnd)
         if case .queuedAtNodes = state { probe.hasLeftQueue = true }
         read(probe, &step)
+    }
+
+    /// How much longer than two attempt timeouts a call may take, because they hold too few round trips for a second tie.
+    private func allowanceForDistance(_ step: Step) -> Nanoseconds {
+        let usualLimit = parameters.attemptTimeout * 2
+        let shortfall = step.availability.distance * Self.roundTripsToBreakTie - usualLimit
+        return min(max(shortfall, .zero), usualLimit)
     }
 
     private mutating func read(_ probe: HolderProbe, _ step: inout Step) {
@@ -177,9 +185,11 @@ extension LeaseMachine {
         let timeToSpare = max(timeLeft(step) - probe.roundTrip * 5 / 4, .zero)
         // Perhaps nobody goes first, so there must remain time for another tie.
         let mayGiveWayAgain = probe.timesGivenWay < Self.mostTimesToGiveWay && timeToSpare >= probe.roundTrip * 5
-        if !goesFirst, probe.timesGivenWay == 0 || mayGiveWayAgain {
+        // An attempt that cannot end in time could only spoil a rival's.
+        let isTooLate = timeToSpare == .zero
+        if !goesFirst, probe.timesGivenWay == 0 || mayGiveWayAgain || isTooLate {
             var probe = probe
-            probe.timesGivenWay += 1
+            probe.timesGivenWay = min(probe.timesGivenWay + 1, Self.mostTimesToGiveWay)
             read(probe, in: min(probe.roundTrip, timeToSpare), step)
         } else if goesFirst, attempts <= Self.attemptsInOrder {
             backOff(orEndWith: .contended, &step)

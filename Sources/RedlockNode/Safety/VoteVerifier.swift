@@ -176,6 +176,9 @@ struct VoteVerifier {
             consecutiveRefusals = 0
         } else if answer.ticket.kind.isAcquisitionStep, answer.vote == .refused {
             consecutiveRefusals += 1
+        } else if answer.vote == .found(0) {
+            // The retry after a tie will probably be granted, and has no round trip to spare.
+            consecutiveRefusals = 0
         }
         answers.append(answer)
     }

@@ -29,6 +29,8 @@ package final class NodeClient: @unchecked Sendable {
     @exclusivity(unchecked) package private(set) var writeFault: NodeFault?
     /// The round-trip time of the latest `TIME` command, until `takeRoundTrip` returns it.
     @exclusivity(unchecked) private var roundTrip: Nanoseconds?
+    /// The shortest round trip that was ever measured, which shows how far away the node is.
+    @exclusivity(unchecked) package private(set) var shortestRoundTrip: Nanoseconds?
     /// Whether the server has lately evicted keys, which explains a lost lock.
     package internal(set) var evictions = EvictionCounter()
     /// When this client last wrote the `AdmissionMark`.
@@ -147,6 +149,7 @@ package final class NodeClient: @unchecked Sendable {
     ///   undetected.
     func recordClock(_ time: Nanoseconds?, askedAt: Instant, answeredAt now: Instant) {
         roundTrip = now - askedAt
+        shortestRoundTrip = min(shortestRoundTrip ?? now - askedAt, now - askedAt)
         quarantine.recordAnswer(toRequestSentAt: askedAt)
         guard let time else { return }
         let step = quarantine.readClock(time, askedAt: askedAt, answeredAt: now)

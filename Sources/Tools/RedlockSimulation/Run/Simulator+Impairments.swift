@@ -9,7 +9,10 @@ extension Simulator {
     func recordSettings() {
         // A call for several locks or for a permit makes several requests in a row, each of which crosses the regions.
         let distance = options.regions.map { $0.prize == .lock ? 0 : $0.longestRoundTrip * 16 } ?? 0
-        let roundTrips = isQuick ? options.delayMax * 8 + distance : 0
+        // A tie gets 16 round trips, but at most two more attempt timeouts (Protocol.md#ties).
+        let tieBreak = options.regions.map { ($0.longestRoundTrip + options.delayMax * 2) * 16 } ?? 0
+        let allowance = min(max(tieBreak - options.attemptTimeout * 2, 0), options.attemptTimeout * 2)
+        let roundTrips = isQuick ? options.delayMax * 8 + distance + allowance : 0
         // Timers follow the corrected clock, and the longest wait is three times `maxTTL`.
         let slewing = options.clocksAreCorrected ? options.maxTTL * 3 / 11 : 0
         // After a clock step, each of a call's last two attempts may wait two seconds for a delayed grant (C4).
