@@ -25,7 +25,8 @@ private struct Play {
     let keepsQuorum: Bool
 
     func allIncidents() async throws {
-        transcript.add("What a service logs (log), what its withLock throws (call), and what `redlock run` prints (run).")
+        transcript.add(
+            "What a service logs (log), what its withLock throws (call), and what `redlock run` prints (run). [Brackets] depend on timing.")
         transcript.add("Nodes: \(site.urls.joined(separator: " ").replacing(":\(IncidentSite.password)@", with: ""))")
         try await firstUse()
         try await failedStart("Wrong password", urls: site.urls.map { $0.replacing(IncidentSite.password, with: "wrong") })

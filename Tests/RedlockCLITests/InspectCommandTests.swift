@@ -48,6 +48,16 @@ extension EndToEnd {
             }
         }
 
+        @Test("neither list nor doctor takes a guard's fence for a lock")
+        func fence() async throws {
+            try await withRedisServer { server in
+                _ = try await server.cli("SET", "redlock.guard:stock", "7")
+                let program = Program(trusting: [server.url])
+                #expect(try await program("list", "--json")["counts.locks"] == 0)
+                #expect(try await !program("doctor", "--json").output.contains("redlock.guard"))
+            }
+        }
+
         @Test("counts a server under two names once, as status does, and run warns of it")
         func secondName() async throws {
             try await withRedisFleet(2) { fleet in

@@ -72,7 +72,7 @@ struct HealthReporter {
         case (_, .down): return (.warning, "no locks can be taken")
         case (.down, .fragile): return (.notice, "locks can be taken again, but no further server may fail")
         case (.down, _): return (.notice, "locks can be taken again")
-        case (_, .fragile): return (.warning, "no further server may fail, or no locks can be taken")
+        case (_, .fragile): return (.warning, "locks still work, but no further server may fail")
         case (.complete, .reduced): return (.warning, "a node cannot vote, but locks go on")
         case (_, .reduced): return (.notice, "enough servers can vote again, so one may fail")
         case (_, .complete): return (.notice, "all nodes vote again")

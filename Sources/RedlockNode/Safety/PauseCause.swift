@@ -33,7 +33,7 @@ enum PauseCause {
     private var shortcut: String? {
         switch self {
         case .start: "for a development server (never in production), add ?throwaway=true to its URL"
-        case .firstTerm: "for a new node, see `redlock doctor`"
+        case .firstTerm: "if the node is new, `redlock doctor` says how to skip the wait"
         case .restart, .unknownUptime, .newReplicationID, .clockStep, .laterTerm: nil
         }
     }

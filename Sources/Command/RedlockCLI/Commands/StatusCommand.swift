@@ -162,7 +162,8 @@ struct StatusReport: Report {
         // Voters share their witnesses, so the first speaks for all.
         for (index, survey) in await surveys.enumerated() where index == 0 || !deployment.hasVoters {
             guard let noun = deployment.endpoints[index].failover?.witnessNoun, let shortage = survey.shortage(of: noun) else { continue }
-            nodes[index].warnings = (nodes[index].warnings ?? []) + ["needs `redlock doctor`: \(shortage)"]
+            let verb = deployment.hasVoters ? "and all other voters need" : "needs"
+            nodes[index].warnings = (nodes[index].warnings ?? []) + ["\(verb) `redlock doctor`: \(shortage)"]
         }
     }
 

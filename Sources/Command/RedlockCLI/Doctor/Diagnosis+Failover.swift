@@ -108,7 +108,7 @@ extension Diagnosis {
         guard failover.failsOverAtShutdown else { return nil }
         return Finding(
             .failover, .warning, "shutdown-on-sigterm has failover, and such a failover pauses locks",
-            "run CLUSTER FAILOVER on the replica before you stop a primary, and take failover out of that setting",
+            "run CLUSTER FAILOVER on the replica before you stop a primary, and take failover out of that setting on every server",
             why: "The former primary exits before clients can ask it whether the failover has lost anything.")
     }
 

@@ -145,7 +145,13 @@ extension Diagnosis {
         }
         let own = differences(from: comparison)
         if !own.isEmpty {
-            let remedy = "give it the clients' nodes, prefix and max-ttl, for example in the file for --config"
+            let isThrowaway =
+                own.count == 1 && comparison.majority[deployment.sharedSettings.prefix]?.quarantines == false
+                && deployment.sharedSettings.quarantines
+            let remedy =
+                isThrowaway
+                ? "the clients use throwaway=true or have no quarantine; in production, remove that"
+                : "give it the clients' nodes, prefix and max-ttl, for example in the file for --config"
             problems.append(
                 Finding(
                     .clients, .warning,

@@ -11,6 +11,6 @@ extension Deployment {
         let lists = await Connections(inspecting: brief).queryUnchecked { node, _ in await node.connectedClients(of: self) ?? [] }
         let clients = lists.flatMap { (try? $0.get()) ?? [] }.filter { $0.settings.nodeCount != endpoints.count }
         guard let mismatch = SettingsMismatch(among: Set(clients), from: sharedSettings, nodes: endpoints) else { return }
-        StandardError.log("warning: this command does not see the locks of \(mismatch.reason)")
+        StandardError.log("warning: this command does not see the locks of a client that differs from it. \(mismatch.reason)")
     }
 }

@@ -31,8 +31,13 @@ struct KeyScan: Sendable {
         }
         self.cursor = next == "0" ? nil : next
         if next == "0" { rounds += 1 }
-        let keys = items.compactMap { if case .bulk(let key) = $0, !LockKey.isReserved(key) { key } else { nil } }
+        let keys = items.compactMap { if case .bulk(let key) = $0, !Self.isSkipped(key) { key } else { nil } }
         return node.link.endpoint.voter.map { keys.map($0.translating) } ?? keys
+    }
+
+    /// A `RedisFencingGuard` may keep its fences on the same server. They never expire, and nobody must be told to delete them.
+    private static func isSkipped(_ key: [UInt8]) -> Bool {
+        LockKey.isReserved(key) || key.starts(with: "redlock.guard:".utf8) || key.starts(with: "redlock.guard{".utf8)
     }
 }
 

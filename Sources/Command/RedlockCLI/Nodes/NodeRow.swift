@@ -26,6 +26,9 @@ struct NodeRow: Encodable, Sendable {
     /// What each listed Sentinel or Cluster node says. Only `redlock doctor` asks them all.
     var witnesses: [WitnessRow]?
 
+    private static let unprovedReason =
+        "no client has proved that yet; one that was connected does so within seconds, if the former primary keeps running"
+
     init(_ node: String) { self.node = node }
 
     /// A row with the node's voting state (votes, quarantined, unfit or unreachable) and the reason for it.
@@ -76,7 +79,7 @@ struct NodeRow: Encodable, Sendable {
             let obstacle = failover.marker.obstacle
             lastFailover = "paused"
             noHeirCause = obstacle?.name ?? "untried"
-            noHeirReason = obstacle?.explanation ?? "no client has tried to prove that; keep a client connected through a planned failover"
+            noHeirReason = obstacle?.explanation ?? Self.unprovedReason
         case .first, .reset:
             break
         }

@@ -84,7 +84,7 @@ struct RunRequest: Sendable {
         if let pause = error.retryAfter {
             messages.append("--wait-for-nodes \(pause.components.seconds * 9 / 8 / 60 + 1)m outlasts this pause")
         } else if error.nodes.contains(where: \.isSilent) {
-            messages.append("--wait-for-nodes 1m outlasts a longer stall, and --timeout 3s suits nodes that are far away")
+            messages.append("to wait longer, add --wait-for-nodes 1m; for distant nodes, add --timeout 3s")
         }
         return CommandFailure(
             status: error.code == .invalidConfiguration ? ExitStatus.usage : ExitStatus.notObtained, messages: messages)
