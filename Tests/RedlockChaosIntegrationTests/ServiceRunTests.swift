@@ -49,7 +49,7 @@ struct ServiceRunTests {
             let (status, output) = try await run(
                 Self.freezes + " --seed \(seed)", check: "'\(Self.invoiceCheck)'", Self.invoices, "--unfenced")
             if status == 0 { continue }
-            #expect(status == 1 && output.contains(/broken: check: .* was issued twice/), "\(output)")
+            #expect(status == 1 && output.contains(/broken: the check ended .* was issued twice/), "\(output)")
             return
         }
         Issue.record("no seed found a repeated invoice")
@@ -77,7 +77,7 @@ struct ServiceRunTests {
         let commands = #"MULTI\nSET a x NX PX 100\nPEXPIRE a 600000\nEXEC\n"#
         let script = #"while :; do printf '\#(commands)' | redis-cli -u "$REDLOCK_NODES"; sleep 0.5; done"#
         let (status, output) = try await run(Self.calm + " --max-ttl 100ms --timeout 8s", "sh", "-c", script)
-        #expect(status == 1 && output.contains("broken: locks resume"), "\(output)")
+        #expect(status == 1 && output.contains("broken: no copy took a lock within"), "\(output)")
     }
 
     @Test func `a check that hangs is killed`() async throws {

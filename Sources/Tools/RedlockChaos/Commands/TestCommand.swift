@@ -78,6 +78,9 @@ struct TestCommand: AsyncParsableCommand {
         for name in [program] + (isCheckPath ? [check] : []) where (try? Program(name)) == nil {
             throw ValidationError("\(Escaping.name(name)) was not found, or is not executable; write a program in PATH, or its path")
         }
+        if (try? Program(check)) == nil, (try? Program("./\(check)")) != nil {
+            throw ValidationError("--check is not in PATH; write ./\(Escaping.visible(check))")
+        }
         if kind != nil, nodes != nil { throw ValidationError("--kind decides the nodes; leave out --nodes") }
         if kind != nil, let maxTtl, maxTtl < FailoverPlan.smallestMaxTTL {
             throw ValidationError("with --kind, --max-ttl must be at least \(FailoverPlan.smallestMaxTTL.argument)")

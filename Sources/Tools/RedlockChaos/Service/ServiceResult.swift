@@ -27,7 +27,7 @@ struct ServiceResult: Sendable {
         let caveat = takeovers == 0 ? "; no frozen holder lost its lock to another copy, so fencing may be untested" : ""
         let (word, reason): (RunResult.Word, String) =
             if let first = log.violations.first {
-                (.broken, "\(first.checker): \(first.evidence.sentence)")
+                (.broken, first.evidence.sentence)
             } else if let failure = log.failures.first {
                 (.harnessFailure, failure)
             } else if grants == 0 {
@@ -53,7 +53,7 @@ struct ServiceResult: Sendable {
 
     var summary: String {
         var lines = ["", "the end of \(Transcript.fileName):"] + tail + ["", "\(run.word.rawValue): \(run.reason)"]
-        lines += run.violations.dropFirst().map { "  \($0.checker): \($0.evidence.sentence)" }
+        lines += run.violations.dropFirst().map { "  \($0.evidence.sentence)" }
         let frozenHolders = run.faults.count { $0.kind == FaultKind.holderPauseName && !$0.clients.isEmpty }
         lines += ["locks taken: \(grants), faults: \(run.faults.count), holders frozen: \(frozenHolders)", "again: \(run.plan.command)"]
         return lines.joined(separator: "\n")

@@ -28,6 +28,7 @@ struct ServiceRun: Sendable {
     }
 
     private func run() async -> ServiceResult {
+        let progress = Task { await showProgress() }
         let supervision = Task { await supervise() }
         var passed: Set<ServiceResult.Promise> = []
         do {
@@ -43,6 +44,8 @@ struct ServiceRun: Sendable {
             passed.formUnion([.noCrash, .noHang])
             do { if try await check() { passed.insert(.check) } } catch { log.fail("the check could not be started: \(error)") }
         }
+        progress.cancel()
+        await progress.value
         await stage.stopServers()
         if let failure = stage.transcript.failure { log.fail(failure) }
         return ServiceResult(
@@ -50,11 +53,17 @@ struct ServiceRun: Sendable {
             longestTTL: stage.watch.longestTTL, tail: stage.transcript.tail)
     }
 
-    /// Shows progress, and keeps the copies running.
+    private func showProgress() async {
+        while !Task.isCancelled {
+            screen.show("locks taken: \(stage.watch.grants)", faults: log.faults)
+            try? await Task.sleep(for: .milliseconds(200))
+        }
+    }
+
+    /// Keeps the copies running.
     private func supervise() async {
         while !Task.isCancelled {
             do { try stage.copies.restartFinished() } catch { return log.fail("\(error)") }
-            screen.show("\(stage.watch.grants) locks taken", faults: log.faults)
             try? await Task.sleep(for: .milliseconds(200))
         }
     }
@@ -176,7 +185,7 @@ struct ServiceRun: Sendable {
         switch end {
         case .exited(0): return true
         case let end? where end.isFailureToStart: log.fail("the check could not be run\(lastWords)")
-        case let end?: violate(.check, "it ended with \(end.text)\(lastWords)")
+        case let end?: violate(.check, "the check ended with \(end.text)\(lastWords)")
         case nil where Interruption.hasCome: break
         case nil: log.fail("the check did not end within \(service.timeout.text), and was killed; if it needs longer, raise --timeout")
         }
