@@ -52,7 +52,7 @@ struct WarningTests {
             await fleet.kill(node: 1)
             await fleet.kill(node: 2)
             await fleet.advance(by: .seconds(15))
-            try await log.wait(for: "warning no further server may fail", in: fleet)
+            try await log.wait(for: "warning locks still work, but no further server may fail", in: fleet)
             await fleet.kill(node: 3)
             await fleet.advance(by: .seconds(15))
             try await log.wait(for: "warning no locks can be taken", in: fleet)
@@ -68,14 +68,14 @@ struct WarningTests {
                 log.lines.withLock {
                     $0.contains { $0.contains("no locks can be taken") && $0.contains("refuse connections") && $0.contains(fleet.urls[2]) }
                 })
-            #expect(log.count("warning no further server may fail") == 1)
+            #expect(log.count("warning locks still work, but no further server may fail") == 1)
             #expect(log.count("warning no locks can be taken") == 1)
             #expect(log.count("nobody can be elected") == 1)
             await redlock.shutdown()
         }
     }
 
-    @Test(arguments: [(1, "no locks can be taken"), (3, "no further server may fail"), (5, "a node cannot vote")])
+    @Test(arguments: [(1, "no locks can be taken"), (3, "locks still work, but no further server may fail"), (5, "a node cannot vote")])
     func `a restart logs one line when it begins, and one when it is over`(nodes: Int, warning: String) async throws {
         try await inEachOrder(nodes: nodes, seeds: 0..<1) { fleet in
             let log = Log()
