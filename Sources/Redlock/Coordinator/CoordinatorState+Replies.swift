@@ -72,6 +72,13 @@ extension CoordinatorState {
         else { return }
         switch vote {
         case .failed where ticket.kind.isEnqueue:
+            // The node keeps the previous token. So this is the release to repeat, and not that of the new token, which the
+            // node may reject first.
+            if record.runtime.nodesWithKey.contains(node) {
+                record.runtime.nodesWithKey.remove(node)
+                record.runtime.releases[index].recordRejection(by: node, at: environment.now())
+                leases.reschedule(record)
+            }
             // The enqueue script did not run, but a plain release may.
             addToBatch(record.runtime.releases[index], of: record, to: NodeSet([node]))
         case nil:
