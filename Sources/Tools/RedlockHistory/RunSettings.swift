@@ -14,10 +14,12 @@ package struct RunSettings: Hashable, Sendable {
     package let slack: Nanoseconds
     /// X, by which the pause of a node that fails over is longer than a restart quarantine; nil if all nodes are plain.
     package let failoverOverlap: Nanoseconds?
+    /// The longest round trip to a node without a fault; nil if distance plays no part in the run.
+    package let distance: Nanoseconds?
 
     package init(
         nodes: Int, attemptTimeout: Nanoseconds, maxTTL: Nanoseconds, waiting: Nanoseconds, waitingForNodes: Nanoseconds?,
-        recovery: Nanoseconds, slack: Nanoseconds, failoverOverlap: Nanoseconds? = nil
+        recovery: Nanoseconds, slack: Nanoseconds, failoverOverlap: Nanoseconds? = nil, distance: Nanoseconds? = nil
     ) {
         self.nodes = nodes
         self.attemptTimeout = attemptTimeout
@@ -27,6 +29,7 @@ package struct RunSettings: Hashable, Sendable {
         self.recovery = recovery
         self.slack = slack
         self.failoverOverlap = failoverOverlap
+        self.distance = distance
     }
 
     /// The smallest number of nodes without which there is no quorum.
@@ -35,6 +38,9 @@ package struct RunSettings: Hashable, Sendable {
     /// How long a call may go on after its waiting time. Stricter than Guarantees.md, whose longer limit is needed only if
     /// several rounds of one call each use up their time.
     var overtime: Nanoseconds { attemptTimeout * 2 + slack }
+
+    /// What a tie-break may add to `overtime`, so that it has 16 round trips (Protocol.md#ties).
+    var allowanceForDistance: Nanoseconds { min(max((distance ?? .zero) * 16 - attemptTimeout * 2, .zero), attemptTimeout * 2) }
 
     /// How long a client may need to notice an outage. An idle client probes the nodes every two seconds, and a broken connection has a
     /// second to be made again.

@@ -138,7 +138,7 @@ extension Call {
         // Each of the last requests of such a call may run into its own timeout (Protocol.md#several-locks).
         let hasSlowRequests = (wantsPermit || resources.count > 1) && view.doubts.overlaps(interval)
         let overtime = hasSlowRequests ? settings.attemptTimeout * 17 + settings.slack : settings.overtime
-        let limit = (waiting ?? turn) + overtime
+        let limit = (waiting ?? turn) + overtime + settings.allowanceForDistance
         guard let waitingForNodes = settings.waitingForNodes else { return limit + view.pauses.length(in: interval) }
         // An outage that began before the call may have been noticed already.
         let endsOfPatience = view.outages.parts(in: startedAt - settings.detection...interval.upperBound).compactMap { outage in

@@ -9,10 +9,7 @@ extension Simulator {
     func recordSettings() {
         // A call for several locks or for a permit makes several requests in a row, each of which crosses the regions.
         let distance = options.regions.map { $0.prize == .lock ? 0 : $0.longestRoundTrip * 16 } ?? 0
-        // A tie gets 16 round trips, but at most two more attempt timeouts (Protocol.md#ties).
-        let tieBreak = options.regions.map { ($0.longestRoundTrip + options.delayMax * 2) * 16 } ?? 0
-        let allowance = min(max(tieBreak - options.attemptTimeout * 2, 0), options.attemptTimeout * 2)
-        let roundTrips = isQuick ? options.delayMax * 8 + distance + allowance : 0
+        let roundTrips = isQuick ? options.delayMax * 8 + distance : 0
         // Timers follow the corrected clock, and the longest wait is three times `maxTTL`.
         let slewing = options.clocksAreCorrected ? options.maxTTL * 3 / 11 : 0
         // After a clock step, each of a call's last two attempts may wait two seconds for a delayed grant (C4).
@@ -24,14 +21,16 @@ extension Simulator {
             waiting: Nanoseconds(configuration(of: 0).waiting), waitingForNodes: options.waitingForNodes.map { Nanoseconds($0) },
             recovery: .seconds(3) + Nanoseconds(options.retryCap),
             slack: .milliseconds(5) + Nanoseconds(roundTrips + slewing + delayedGrants),
-            failoverOverlap: options.failoverNodes > 0 ? options.failoverTiming.overlap : nil)
+            failoverOverlap: options.failoverNodes > 0 ? options.failoverTiming.overlap : nil,
+            distance: options.nodes > 1 ? Nanoseconds((options.regions?.longestRoundTrip ?? 0) + options.delayMax * 2) : nil)
         record(.configured(settings))
         // A slow network delays each process in its own way.
         for process in 0..<options.processes where !isQuick {
             impair(servers.indices, .degraded, until: options.hostile + options.spike + options.delayMax * 8, for: process)
         }
         if !options.admitsFirstTerms { impair(0..<options.failoverNodes, .restarting, until: 0) }
-        if options.hasAlias { impair([options.nodes - 1], .degraded, until: .max) }
+        // The second name of a server never votes, and shares the quarantines of the first.
+        if options.hasAlias { impair([options.nodes - 1], .restarting, until: .max) }
         for fault in faults where fault.kind == .arrive { impair([fault.node], .down, until: fault.at) }
     }
 
