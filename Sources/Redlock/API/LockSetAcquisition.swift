@@ -230,11 +230,8 @@ struct LockSetAcquisition {
         let parts = wanted.map { call.part($0, waiting: waiting) }
         let results = await results(ofRequesting: parts)
         var round = Round(granted: results.compactMap { try? $0.get() })
-        let hasHolder = results.contains { if case .failure(let error) = $0 { error.code == .contended } else { false } }
         for (request, result) in zip(wanted, results) {
             guard case .failure(let error) = result else { continue }
-            // A tie for one lock does not matter if another is held.
-            if hasHolder, error.cause == .tie { continue }
             guard error.code == .contended else {
                 await rollBack(round.granted, awaitingConfirmation: error.code != .unreachable)
                 throw error

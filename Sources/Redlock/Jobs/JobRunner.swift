@@ -125,7 +125,7 @@ struct JobRunner {
         } catch  where error.code == .contended {
             return (pollInterval, (obstacle(behind: error), error.message))
         } catch  where error.cause == .tie {
-            return (outageRetry, nil)
+            return (outageRetry, (.held, error.message))
         }
         do {
             // Another process may have run the job since the last read.
