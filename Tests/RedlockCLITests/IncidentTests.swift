@@ -6,7 +6,14 @@ import Testing
 /// Plays the common incidents on each kind of deployment, and compares all that a service and `redlock run` say with
 /// Fixtures/cli/incidents. The kinds run side by side, because they mostly wait for pauses to end.
 @Suite(.timeLimit(.minutes(10))) struct IncidentTests {
-    @Test(arguments: IncidentSite.Kind.allCases) func `incidents read as in their transcript`(kind: IncidentSite.Kind) async throws {
+    /// Not a parameterized test, because `./cluster.sh test` would run its cases one after another.
+    @Test func `incidents read as in their transcript`() async throws {
+        try await withThrowingDiscardingTaskGroup { group in
+            for kind in IncidentSite.Kind.allCases { group.addTask { try await compareTranscript(of: kind) } }
+        }
+    }
+
+    private func compareTranscript(of kind: IncidentSite.Kind) async throws {
         try await IncidentSite.with(kind) { site in
             let play = Play(site: site, transcript: Transcript(hosts: site.hosts), keepsQuorum: kind == .clusterWithVoters)
             do { try await play.allIncidents() } catch { Issue.record(error) }
