@@ -229,8 +229,10 @@ import Testing
             _ = try await fleet[0].cli("CLUSTER", "ADDSLOTSRANGE", "0", "8191")
             _ = try await fleet[1].cli("CLUSTER", "ADDSLOTSRANGE", "8192", "16383")
             _ = try await fleet[0].cli("CLUSTER", "MEET", "127.0.0.1", "\(fleet[1].port)")
-            try await eventually("the Cluster serves", lookingEvery: .milliseconds(100)) {
-                try await fleet[0].cli("CLUSTER", "INFO").contains("cluster_state:ok")
+            for server in fleet.servers {
+                try await eventually("the Cluster serves", lookingEvery: .milliseconds(100)) {
+                    try await server.cli("CLUSTER", "INFO").contains("cluster_state:ok")
+                }
             }
             let shop = try await RedisFencingGuard(fleet[0].url)
             // The key's hash slot is 12182.
