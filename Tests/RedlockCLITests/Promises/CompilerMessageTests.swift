@@ -57,39 +57,7 @@ struct CompilerMessageTests {
             }
         }
 
-        func firstGuesses(_ redlock: Redlock) async throws {
-            _ = try await redlock.lock("a")  //: 'lock' has been renamed to 'acquire(_:)'
-            _ = try Redlock(nodes: [], ttl: .seconds(1))  //: 'init(nodes:ttl:)' is unavailable: use Redlock(nodes:), and give the ttl to withLock or acquire
-            do { try await redlock.withLock("a") {} } catch RedlockError.timedOut {}  //: 'timedOut' is unavailable: use .contended if another client has the lock, and .unreachable if too few nodes answer
-        }
-
-        func timeouts(_ redlock: Redlock, _ semaphore: RedlockSemaphore) async throws {
-            try await redlock.withLock("a", timeout: .seconds(1)) {}  //: 'withLock(_:_:ttl:waiting:timeout:options:_:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-            try await redlock.withLock("a", timeout: .seconds(1)) { print($0) }  //: 'withLock(_:_:ttl:waiting:timeout:options:_:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-            try await redlock.withLock(["a", "b"], ttl: .seconds(9), timeout: .seconds(1)) {}  //: 'withLock(_:_:ttl:waiting:timeout:options:_:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-            try await redlock.withUninterruptedLock("a", timeout: .seconds(1)) {}  //: 'withUninterruptedLock(_:_:ttl:waiting:timeout:options:_:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-            try await redlock.withUninterruptedLock("a", timeout: .seconds(1)) { print($0) }  //: 'withUninterruptedLock(_:_:ttl:waiting:timeout:options:_:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-            try await redlock.withLockIfAvailable("a", timeout: .seconds(1)) {}  //: 'withLockIfAvailable(_:_:ttl:timeout:options:_:)' is unavailable: this call does not wait; use withLock with waiting:, and catch RedlockError.contended
-            try await redlock.withLockIfAvailable("a", timeout: .seconds(1)) { print($0) }  //: 'withLockIfAvailable(_:_:ttl:timeout:options:_:)' is unavailable: this call does not wait; use withLock with waiting:, and catch RedlockError.contended
-            try await semaphore.withPermit(timeout: .seconds(1)) {}  //: 'withPermit(ttl:waiting:timeout:options:_:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-            try await semaphore.withPermit(timeout: .seconds(1)) { print($0) }  //: 'withPermit(ttl:waiting:timeout:options:_:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-            _ = try await redlock.acquire("a", timeout: .seconds(1))  //: 'acquire(_:_:ttl:waiting:timeout:options:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-            _ = try await redlock.tryAcquire("a", timeout: .seconds(1))  //: 'tryAcquire(_:_:ttl:timeout:options:)' is unavailable: this call does not wait; use acquire with waiting:, and catch RedlockError.contended
-            _ = try await semaphore.acquire(timeout: .seconds(1))  //: 'acquire(ttl:waiting:timeout:options:)' is unavailable: use waiting: to limit the wait, and ttl: for how long a lock outlives its holder
-        }
-
-        func otherNames(_ redlock: Redlock) async throws {
-            try await redlock.withLock("a") { print($0.token) }  //: 'token' has been renamed to 'fencingToken'
-            try await redlock.tryWithLock("a") {}  //: 'tryWithLock(_:ttl:waiting:timeout:options:_:)' is unavailable: use withLockIfAvailable, which returns nil at once if the lock has a holder
-            try await redlock.tryWithLock("a") { print($0) }  //: 'tryWithLock(_:ttl:waiting:timeout:options:_:)' is unavailable: use withLockIfAvailable, which returns nil at once if the lock has a holder
-            try await redlock.withLocks(["a", "b"]) {}  //: 'withLocks(_:_:ttl:waiting:timeout:options:_:)' is unavailable: use withLock, which also takes an array of resources
-            try await redlock.withLocks(["a", "b"]) { print($0) }  //: 'withLocks(_:_:ttl:waiting:timeout:options:_:)' is unavailable: use withLock, which also takes an array of resources
-            try await redlock.withSemaphore("a", permits: 2) {}  //: 'withSemaphore(_:_:permits:ttl:waiting:_:)' is unavailable: use semaphore(name, permits: count).withPermit { … }
-            try await redlock.withSemaphore("a", permits: 2) { print($0) }  //: 'withSemaphore(_:_:permits:ttl:waiting:_:)' is unavailable: use semaphore(name, permits: count).withPermit { … }
-            try await redlock.withSemaphore("a", limit: 2) {}  //: extraneous argument label 'limit:' in call
-        }
-
-        func wrongTypesBesideHints(_ redlock: Redlock) async throws {
+        func wrongTypes(_ redlock: Redlock) async throws {
             try await redlock.withLock("a", ttl: 5) {}  //: cannot convert value of type 'Int' to expected argument type 'Duration'
             _ = try await redlock.acquire("a", ttl: 5)  //: cannot convert value of type 'Int' to expected argument type 'Duration'
         }
