@@ -33,8 +33,8 @@ import Testing
                 $0.lanes = 2
                 $0.waitingForNodes = .seconds(10)
             }
-            let serving = redlock.coordinator(of: try redlock.configuration.key("s#0"))
-            for other in redlock.coordinators where other !== serving { other.onLoop { $0.nodeGroup.close() } }
+            let serving = redlock.runtime.coordinator(of: try redlock.runtime.configuration.key("s#0"))
+            for other in redlock.runtime.coordinators where other !== serving { other.onLoop { $0.nodeGroup.close() } }
             try await fleet.advance(until: "the client reports an outage") { redlock.outage != nil }
             await fleet.take("s#0")
             let semaphore = redlock.semaphore("s", permits: 1)

@@ -18,7 +18,7 @@ import Testing
             try #require(others > 1)
             for node in 1...3 { await fleet.pause(node: node) }
             let raising = Task { [leases] in try? await Lease(leases).agreeOnFencingToken() }
-            let coordinator = redlock.coordinators[0]
+            let coordinator = redlock.runtime.coordinators[0]
             await fleet.settle()
             let asking = coordinator.withState { $0.leases.all.count { $0.runtime.status.isExtending } } ?? 0
             #expect(asking >= others, "all ask before the first has an answer")

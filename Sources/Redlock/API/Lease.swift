@@ -46,16 +46,16 @@ extension Redlock {
         /// The state that the lease shares with its quorum coordinator. For a lease on several resources, the state of
         /// the first lock.
         let record: LeaseRecord
-        /// Keeps the client alive as long as the lease, because the client extends and releases it.
-        let client: Redlock
+        /// Keeps the `ClientRuntime` alive as long as the lease, because its coordinator extends and releases it.
+        let acquirer: LockAcquirer
         /// One lease for each resource if this lease came from a call with a list of resources; otherwise empty.
         let parts: [Lease]
         /// How many `withLock` bodies run under this lease: the outermost one, plus reentrant ones.
         let runningBodies = Mutex(1)
 
-        init(_ record: LeaseRecord, of client: Redlock, parts: [Lease] = []) {
+        init(_ record: LeaseRecord, of acquirer: LockAcquirer, parts: [Lease] = []) {
             self.record = record
-            self.client = client
+            self.acquirer = acquirer
             self.parts = parts
         }
 

@@ -1,5 +1,4 @@
 import RedlockCore
-import Synchronization
 
 extension Redlock {
     /// Shuts the client down: refuses new calls, stops the holders of its locks, and closes the connections.
@@ -18,16 +17,10 @@ extension Redlock {
     public func shutdown(grace: Duration = .seconds(5)) async {
         let grace = max(Nanoseconds(grace), .zero)
         // All coordinators begin before any is awaited, so that they shut down concurrently.
-        for coordinator in coordinators { coordinator.submit(.shutDown(grace, nil)) }
-        for semaphore in semaphores.withLock({ $0.values.compactMap(\.value) }) { semaphore.queue.close() }
-        for coordinator in coordinators {
+        for coordinator in runtime.coordinators { coordinator.submit(.shutDown(grace, nil)) }
+        semaphores.closeQueues()
+        for coordinator in runtime.coordinators {
             await coordinator.answer { (call: SuspendedCall<Void>) in .shutDown(grace, call) }
         }
     }
-
-    /// Whether at least one coordinator has completed its shutdown.
-    var isClosed: Bool { coordinators.contains(where: \.mailbox.isClosed) }
-
-    /// Whether the `ServiceGroup` around the calling task is shutting down, so that the call may only take a free lock.
-    var mustStopWaiting: Bool { GracefulShutdown.hasBegun && !configuration.settings.waitsThroughShutdown }
 }

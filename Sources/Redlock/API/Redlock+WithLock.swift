@@ -42,9 +42,9 @@ extension Redlock {
         options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (Lease) async throws -> Result
     ) async throws -> Result {
-        let request = try request(resource, mode, ttl: ttl, waiting: waiting, options)
-        let scope = try await acquireScope(for: request)
-        return try await run(in: scope, body)
+        let request = try acquirer.request(resource, mode, ttl: ttl, waiting: waiting, options)
+        let scope = try await bodies.acquireScope(for: request, from: acquirer)
+        return try await bodies.run(in: scope, body)
     }
 
     /// Runs `body` under an exclusive lock if the lock is free, and returns nil without waiting if it has a holder.
@@ -91,11 +91,11 @@ extension Redlock {
         _ resource: String, _ mode: LockMode, ttl: Duration? = nil, options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (Lease) async throws -> Result
     ) async throws -> Result? {
-        let request = try request(resource, mode, ttl: ttl, options)
-        if let scope = try reentrantScope(for: request) { return try await run(in: scope, body) }
-        guard let lease = try await tryAcquire(request) else { return nil }
-        let scope = try await enter(lease, options)
-        return try await run(in: scope, body)
+        let request = try acquirer.request(resource, mode, ttl: ttl, options)
+        if let scope = try bodies.reentrantScope(for: request) { return try await bodies.run(in: scope, body) }
+        guard let lease = try await acquirer.tryAcquire(request) else { return nil }
+        let scope = try await bodies.enter(lease, options)
+        return try await bodies.run(in: scope, body)
     }
 
     // This is not an overload of `withLock`, because Swift would choose between the two by what the closure captures. A
@@ -132,16 +132,16 @@ extension Redlock {
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending, _ body: (Lease) async throws -> Result
     ) async throws -> Result {
-        let request = try request(resource, mode, ttl: ttl, waiting: waiting, options)
-        let scope = try await acquireScope(for: request)
+        let request = try acquirer.request(resource, mode, ttl: ttl, waiting: waiting, options)
+        let scope = try await bodies.acquireScope(for: request, from: acquirer)
         // The result leaves through a variable, because `scope.run` cannot return a noncopyable value.
         var result: Result?
         do {
             try await scope.run { result = try await body(scope.lease) }
         } catch {
-            throw await closeScope(scope, after: error) ?? error
+            throw await bodies.closeScope(scope, after: error) ?? error
         }
-        if let error = await closeScope(scope) { throw error }
+        if let error = await bodies.closeScope(scope) { throw error }
         guard let result = result.take() else { preconditionFailure("the body returned nothing") }
         return result
     }

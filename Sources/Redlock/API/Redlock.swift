@@ -23,19 +23,11 @@ import Synchronization
 ///
 /// <doc:TakingLocks> says which call to use.
 public final class Redlock: Sendable {
-    /// One quorum coordinator for each of the configured `lanes`. A lock's key determines which one serves it.
-    let coordinators: [QuorumCoordinator]
-    let configuration: ValidatedConfiguration
-    /// The library's threads that this client occupies. Empty if the user or a test supplies the event loops.
-    private let threads: [CoordinatorThread]
-    /// The semaphores of this client that are in use, held weakly, so that all callers of one semaphore share its
-    /// queue of waiting calls.
-    let semaphores = Mutex<[SemaphoreID: WeakSemaphore]>([:])
-    let jobNames = JobNames()
-    #if Services || Tracing
-    /// Creates the spans of lock requests; nil if the client is not traced.
-    let tracer: LeaseTracer?
-    #endif
+    let runtime: ClientRuntime
+    let acquirer: LockAcquirer
+    let semaphores = SemaphoreCache()
+
+    var bodies: BodyRunner { BodyRunner(runtime: runtime) }
 
     /// Creates a client, which connects in the background and does not wait for the nodes.
     ///
@@ -77,39 +69,9 @@ public final class Redlock: Sendable {
         _ configuration: RedlockConfiguration, logger: Logger, on eventLoops: (any EventLoopGroup)?,
         in environment: ClientEnvironment, isObserved: Bool = false
     ) throws(RedlockError) {
-        let validated = try ValidatedConfiguration(configuration)
-        let logQueue = LogQueue(logger, logsInPlace: environment.logsInPlace)
-        #if Services || Metrics
-        let recordMetrics = isObserved ? MetricsRecorder.make(nodes: validated.endpoints)?.record : nil
-        #else
-        let recordMetrics: (@Sendable (MetricsReport) -> Void)? = nil
-        #endif
-
-        let needsOwnThreads = eventLoops == nil && environment.makeEventLoop == nil
-        threads = needsOwnThreads ? (0..<configuration.lanes).map { _ in CoordinatorThread() } : []
-        var coordinators: [QuorumCoordinator] = []
-        for index in 0..<configuration.lanes {
-            let eventLoop = environment.makeEventLoop?() ?? eventLoops?.next() ?? threads[index].eventLoop
-            coordinators.append(try QuorumCoordinator(validated, on: eventLoop, in: environment, logger: logQueue))
-        }
-        self.configuration = validated
-        self.coordinators = coordinators
-        #if Services || Tracing
-        tracer = isObserved ? LeaseTracer(nodes: validated.endpoints) : nil
-        #endif
-
-        for (index, coordinator) in coordinators.enumerated() {
-            let collector = recordMetrics.map { MetricsCollector(nodes: validated.endpoints.count, record: $0) }
-            coordinator.connect(observer: collector, isFirst: index == 0)
-        }
+        runtime = try ClientRuntime(configuration, logger: logger, on: eventLoops, in: environment, isObserved: isObserved)
+        acquirer = LockAcquirer(in: runtime, isTraced: isObserved)
     }
-
-    deinit {
-        for coordinator in coordinators { coordinator.submit(.shutDown(Self.graceAfterDeinit, nil)) }
-    }
-
-    /// The grace period of the shutdown that begins when a client is deallocated.
-    private static let graceAfterDeinit = Nanoseconds.seconds(5)
 
     /// An executor that runs tasks on the client's event loop, for tasks that do little but acquire and release locks.
     ///
@@ -118,14 +80,14 @@ public final class Redlock: Sendable {
     ///
     /// > Warning: Never block this thread. While it is blocked, no lease is extended and no holder is notified of a
     /// > loss.
-    public var executor: any TaskExecutor { coordinators[0].executor }
+    public var executor: any TaskExecutor { runtime.coordinators[0].executor }
 
     /// The event loops of the coordinators, for tests that freeze a client.
-    package var eventLoops: [any EventLoop] { coordinators.map(\.eventLoop) }
+    package var eventLoops: [any EventLoop] { runtime.coordinators.map(\.eventLoop) }
 
     /// Counts of the grants, extensions and losses since this client was created.
     public var statistics: RedlockStatistics {
-        coordinators.reduce(RedlockStatistics()) { sum, coordinator in sum + coordinator.statistics.withLock(\.self) }
+        runtime.coordinators.reduce(RedlockStatistics()) { sum, coordinator in sum + coordinator.statistics.withLock(\.self) }
     }
 
     /// The reason why no lock can be acquired at the moment, or nil if a quorum of the nodes can vote.
@@ -136,12 +98,5 @@ public final class Redlock: Sendable {
     ///
     /// A broken connection counts once reconnecting has failed. Nodes that go silent or refuse writes count as soon as
     /// a call runs into them, and within three seconds if there are no calls.
-    public var outage: RedlockError? {
-        coordinators.lazy.compactMap { coordinator in coordinator.outage.withLock { $0 } }.first
-    }
-
-    /// The coordinator that serves all of this client's requests for `key`.
-    func coordinator(of key: LockKey) -> QuorumCoordinator {
-        coordinators.count == 1 ? coordinators[0] : coordinators[Int(key.hash % UInt64(coordinators.count))]
-    }
+    public var outage: RedlockError? { runtime.outage }
 }

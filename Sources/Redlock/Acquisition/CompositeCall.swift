@@ -17,10 +17,10 @@ final class CompositeCall: Sendable {
     /// Validates the time limits of a call that begins now.
     ///
     /// - Parameter waiting: how long the call waits for holders; nil for the client's setting.
-    convenience init(of redlock: Redlock, waiting: Duration?, options: LeaseOptions) throws(RedlockError) {
-        let waitingForNodes = try redlock.configuration.waitingForNodes(options.waitingForNodes)
-        let startedAt = redlock.now
-        let giveUpAt = startedAt + (try redlock.configuration.waiting(waiting))
+    convenience init(in runtime: ClientRuntime, waiting: Duration?, options: LeaseOptions) throws(RedlockError) {
+        let waitingForNodes = try runtime.configuration.waitingForNodes(options.waitingForNodes)
+        let startedAt = runtime.now
+        let giveUpAt = startedAt + (try runtime.configuration.waiting(waiting))
         self.init(startedAt: startedAt, budget: CallBudget(giveUpAt: giveUpAt, waitingForNodes: waitingForNodes))
     }
 

@@ -13,7 +13,7 @@ package struct CronRun: Sendable {
     /// Why the nodes lack the latest news of this run; nil if a quorum has it.
     package private(set) var fault: String?
 
-    private let redlock: Redlock
+    private let runtime: ClientRuntime
     private let schedule: CronSchedule
     private let began: (instant: Instant, machineTimeMs: Int64)
     private var ended: (instant: Instant, exitStatus: Int)?
@@ -23,10 +23,10 @@ package struct CronRun: Sendable {
     /// - Parameter machineTimeMs: The time now, by the clock that `schedule` follows.
     package init(of name: String, on schedule: CronSchedule, machineTimeMs: Int64, in redlock: Redlock) throws(RedlockError) {
         self.name = name
-        self.redlock = redlock
+        runtime = redlock.runtime
         self.schedule = schedule
-        began = (redlock.now, machineTimeMs)
-        store = JobStore(of: try redlock.request(name, ttl: nil, .extending), in: redlock) { _, _ in true }
+        began = (runtime.now, machineTimeMs)
+        store = JobStore(of: try redlock.acquirer.request(name, ttl: nil, .extending), in: runtime) { _, _ in true }
     }
 
     /// Whether the nodes may have been told that this run has begun.
@@ -46,7 +46,7 @@ package struct CronRun: Sendable {
 
     /// Tries once to store how the run has ended.
     package mutating func end(exitStatus: Int) async {
-        ended = (redlock.now, exitStatus)
+        ended = (runtime.now, exitStatus)
         await write()
     }
 
@@ -55,9 +55,9 @@ package struct CronRun: Sendable {
         guard let ended else { return }
         let giveUpAt = ended.instant + Nanoseconds(limit)
         var triesLeft = Self.triesWithQuorum
-        while fault != nil, triesLeft > 0, redlock.now < giveUpAt, !Task.isCancelled, !redlock.isClosed {
-            await redlock.sleep(until: redlock.now + Self.retryInterval)
-            if redlock.outage == nil { triesLeft -= 1 }
+        while fault != nil, triesLeft > 0, runtime.now < giveUpAt, !Task.isCancelled, !runtime.isClosed {
+            await runtime.sleep(until: runtime.now + Self.retryInterval)
+            if runtime.outage == nil { triesLeft -= 1 }
             await write()
         }
     }
@@ -84,10 +84,10 @@ package struct CronRun: Sendable {
             if stored.isRetired || isLater { return nil }
         }
         var attempt = schedule.shifted(by: beganAtMs - began.machineTimeMs).attempt(after: store.record, at: beganAtMs)
-        attempt.holder = redlock.configuration.settings.holderName?.text
+        attempt.holder = runtime.configuration.settings.holderName?.text
         return attempt
     }
 
     /// The nodes' time at an instant of the client's clock.
-    private func timeMs(at instant: Instant) -> Int64 { store.timeMs - (redlock.now - instant).wholeMilliseconds }
+    private func timeMs(at instant: Instant) -> Int64 { store.timeMs - (runtime.now - instant).wholeMilliseconds }
 }

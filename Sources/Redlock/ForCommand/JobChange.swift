@@ -72,8 +72,8 @@ extension Redlock {
     ///
     /// - Throws: `unreachable` if no quorum has answered within `waiting`, and `cancelled` or `shutDown`.
     package func change(job name: String, _ change: JobChange, waiting: Duration) async throws(RedlockError) -> JobChange.Outcome {
-        var store = JobStore(of: try request(name, ttl: nil, .extending), in: self) { _, _ in true }
-        let giveUpAt = now + Nanoseconds(waiting)
+        var store = JobStore(of: try acquirer.request(name, ttl: nil, .extending), in: runtime) { _, _ in true }
+        let giveUpAt = runtime.now + Nanoseconds(waiting)
         var isChanged = false
         while true {
             do throws(JobStore.NoQuorum) {
@@ -85,13 +85,13 @@ extension Redlock {
                 try await store.write(changed)
                 return .changed(store.record ?? changed)
             } catch {
-                guard !isClosed else { throw RedlockError(.shutDown, about: name) }
+                guard !runtime.isClosed else { throw RedlockError(.shutDown, about: name) }
                 guard !Task.isCancelled, !GracefulShutdown.hasBegun else { throw RedlockError(.cancelled, about: name) }
                 let doubt = isChanged ? "may or may not have been changed" : "was not changed"
                 let message = "the job \"\(NodeFault.safe(name))\" \(doubt): \(error.reason)"
-                guard now < giveUpAt else { throw RedlockError(.unreachable, message, resource: name) }
+                guard runtime.now < giveUpAt else { throw RedlockError(.unreachable, message, resource: name) }
             }
-            await sleep(until: now + Self.jobChangeRetry)
+            await runtime.sleep(until: runtime.now + Self.jobChangeRetry)
         }
     }
 }

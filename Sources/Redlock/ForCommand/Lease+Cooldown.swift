@@ -16,19 +16,19 @@ extension Lease {
 
     /// Makes the cooldown of a lease with `atLeast` end `span` from now instead, and no later.
     package func endCooldown(in span: Duration) {
-        let deadline = client.now + Nanoseconds(span)
+        let deadline = runtime.now + Nanoseconds(span)
         for record in records { record.cooldown?.end(by: deadline) }
     }
 
     /// Whether the lease was released within its `atLeast`, and too few nodes have confirmed the cooldown of one of its locks.
-    package var hasUnconfirmedCooldown: Bool { records.contains { $0.hasUnconfirmedCooldown(at: client.now) } }
+    package var hasUnconfirmedCooldown: Bool { records.contains { $0.hasUnconfirmedCooldown(at: runtime.now) } }
 
     /// Returns when a quorum stores the cooldown of each lock of this released lease, or the cooldown is over.
     ///
     /// - Parameter limit: How long to keep trying while too few nodes vote.
     /// - Throws: `contended` if another client has taken a lock meanwhile, `unreachable` after `limit`, and `cancelled`.
     package func storeCooldown(within limit: Duration) async throws(RedlockError) {
-        let giveUpAt = client.now + Nanoseconds(limit)
+        let giveUpAt = runtime.now + Nanoseconds(limit)
         var firstError: RedlockError?
         for record in records {
             do {
@@ -40,18 +40,19 @@ extension Lease {
         if let firstError { throw firstError }
     }
 
+    private var runtime: ClientRuntime { acquirer.runtime }
     private var records: [LeaseRecord] { parts.isEmpty ? [record] : parts.map(\.record) }
 
     private func storeCooldown(of record: LeaseRecord, by giveUpAt: Instant) async throws(RedlockError) {
         let options = LeaseOptions(extendsItself: false, fencing: false, waitingForNodes: .zero)
-        var request = try client.request(record.resource, ttl: record.ttl.duration, options)
+        var request = try acquirer.request(record.resource, ttl: record.ttl.duration, options)
         request.cooldown = record.cooldown
         var failure = RedlockError(.unreachable, "the nodes grant the lock, but do not confirm its release", resource: record.resource)
-        while record.hasUnconfirmedCooldown(at: client.now) {
+        while record.hasUnconfirmedCooldown(at: runtime.now) {
             // Nodes that have stopped answering with errors would otherwise refuse the lock because of this lease's own token.
             record.coordinator.onLoop { $0.tick { $0.resendRejectedReleases() } }
             do throws(RedlockError) {
-                let successor = try await client.acquireWithoutWaiting(request)
+                let successor = try await acquirer.acquireWithoutWaiting(request)
                 await successor.release()
             } catch {
                 if let grantedAtMs = record.cooldown?.grantedAtMs, error.cause == .cooldown(grantedAtMs: grantedAtMs) {
@@ -63,16 +64,16 @@ extension Lease {
                     failure = error
                 }
             }
-            guard record.hasUnconfirmedCooldown(at: client.now) else { return }
-            guard client.now < giveUpAt else { throw failure }
-            await client.sleep(until: client.now + Self.cooldownRetryInterval)
+            guard record.hasUnconfirmedCooldown(at: runtime.now) else { return }
+            guard runtime.now < giveUpAt else { throw failure }
+            await runtime.sleep(until: runtime.now + Self.cooldownRetryInterval)
         }
     }
 
     /// Whether a quorum stores this cooldown. A refusal shows the value of only one node.
     private func hasQuorum(cooldownGrantedAt grantedAtMs: Int64, of record: LeaseRecord) async -> Bool {
-        let needed = client.configuration.quorum.needed
-        let poll = NodePoll(on: record.coordinator, timeout: client.configuration.attemptTimeout)
+        let needed = runtime.configuration.quorum.needed
+        let poll = NodePoll(on: record.coordinator, timeout: runtime.configuration.attemptTimeout)
         let copies = await poll.ask([[Array("GET".utf8), Array(record.key.name.utf8)]]) { replies -> Cooldown? in
             guard case .bulk(let value)? = replies.first, let cooldown = Cooldown(value: value) else { return nil }
             return cooldown.grantedAtMs == grantedAtMs ? cooldown : nil

@@ -9,13 +9,13 @@ extension Redlock {
     package func acquireWithoutWaiting(
         _ resource: String, _ mode: LockMode, ttl: Duration, options: LeaseOptions
     ) async throws(RedlockError) -> Lease {
-        try await acquireWithoutWaiting(try request(resource, mode, ttl: ttl, options))
+        try await acquirer.acquireWithoutWaiting(try acquirer.request(resource, mode, ttl: ttl, options))
     }
 
     /// Calls `report`, on the client's thread, with each warning about a node that has connected, and with whether that
     /// node has evicted keys. No node is asked.
     package func reportWarnings(to report: @escaping @Sendable (NodeEndpoint, NodeWarning, _ hasEvicted: Bool) -> Void) {
-        coordinators[0].onLoop { state in
+        runtime.coordinators[0].onLoop { state in
             for node in state.nodeGroup.nodes {
                 for warning in node.serverWarnings { report(node.endpoint, warning, node.evictionRisk?.hasEvicted == true) }
             }
@@ -25,8 +25,8 @@ extension Redlock {
     /// What is certainly wrong with this client's settings: a server that is listed twice, or other clients that disagree.
     /// Waits for a `ClientCensus` that is under way.
     package func settingsFaults() async -> [String] {
-        let coordinator = coordinators[0]
-        let configuration = configuration
+        let coordinator = runtime.coordinators[0]
+        let configuration = runtime.configuration
         let faults = coordinator.eventLoop.flatSubmit { () -> EventLoopFuture<[String]> in
             let duplicates = coordinator.withState { $0.nodeGroup.duplicateNodes } ?? []
             guard let census = coordinator.withState({ $0.nodeGroup.census }) ?? nil else {
@@ -45,7 +45,7 @@ extension Redlock {
 
     /// What keeps a quorum from voting, if anything does; nil after a shutdown. No node is asked.
     package func currentIncident() async -> Incident? {
-        let coordinator = coordinators[0]
+        let coordinator = runtime.coordinators[0]
         let reading = coordinator.eventLoop.submit { () -> Incident? in
             coordinator.withState { state in state.nodeGroup.health.incident(at: state.environment.now()) }
         }

@@ -13,7 +13,7 @@ extension Redlock {
     /// The locks that this client believes it holds. Reads the coordinators' state without a hop to their event loops,
     /// so it is only for the simulator, which runs a client on one thread.
     package var heldLocks: [HeldLock] {
-        coordinators.flatMap { coordinator in
+        runtime.coordinators.flatMap { coordinator in
             let records = coordinator.withState { Array($0.leases.all) } ?? []
             return records.compactMap { record -> HeldLock? in
                 guard let holding = record.runtime.machine.holding else { return nil }

@@ -8,9 +8,9 @@ final class JobNames: Sendable {
     private let hasWarnedOfLock = Atomic(false)
 
     /// Counts a call of `every`, and warns if another one has its name.
-    func enter(_ name: String, in redlock: Redlock) {
+    func enter(_ name: String, in runtime: ClientRuntime) {
         guard add(1, to: name) > 1 else { return }
-        redlock.coordinators[0].logger.log(
+        runtime.coordinators[0].logger.log(
             .warning, "two calls of `every` have one name, so only one of them runs in each period; give each job its own name",
             resource: name, reason: nil)
     }
@@ -18,9 +18,9 @@ final class JobNames: Sendable {
     func leave(_ name: String) { _ = add(-1, to: name) }
 
     /// Warns of the first lock whose key is that of a job's record.
-    func check(lock name: String, in redlock: Redlock) {
+    func check(lock name: String, in runtime: ClientRuntime) {
         guard JobRecord.isRecordName(name), !hasWarnedOfLock.exchange(true, ordering: .relaxed) else { return }
-        redlock.coordinators[0].logger.log(.warning, "\(JobRecord.lockNameWarning)", resource: name, reason: nil)
+        runtime.coordinators[0].logger.log(.warning, "\(JobRecord.lockNameWarning)", resource: name, reason: nil)
     }
 
     private func add(_ change: Int, to name: String) -> Int {

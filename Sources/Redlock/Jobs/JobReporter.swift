@@ -57,9 +57,9 @@ final class JobReporter: Sendable {
     /// Whether the warning of `completionIsNotStored` still lacks its all-clear.
     private let hasUnstoredCompletion = Atomic(false)
 
-    init(of request: LockRequest, _ schedule: JobSchedule, in redlock: Redlock) {
+    init(of request: LockRequest, _ schedule: JobSchedule, in runtime: ClientRuntime) {
         name = request.resource
-        coordinator = redlock.coordinator(of: request.key)
+        coordinator = runtime.coordinator(of: request.key)
         self.schedule = schedule
     }
 

@@ -8,15 +8,15 @@ extension JobRunner {
     mutating func perform(_ attempt: JobRecord, in scope: HeldScope) async -> JobRecord {
         // A second scope keeps the lock held after the body's scope has closed, until the outcome is stored.
         let keeper = scope.makeNestedScope()
-        let startedAt = redlock.now
+        let startedAt = runtime.now
         let watcher = watchForLongRun(attempt)
         let failure = await runBody(Redlock.JobRun(attempt, lease: scope.lease), in: scope)
         watcher.cancel()
 
         let outcome = schedule.outcome(of: attempt, isCompleted: failure == nil, at: store.timeMs)
-        reporter.ended(outcome, failure: failure, after: redlock.now - startedAt, isStopping: mustStop)
+        reporter.ended(outcome, failure: failure, after: runtime.now - startedAt, isStopping: mustStop)
         await write(outcome, whileHolding: scope.lease)
-        if let keeper { _ = await redlock.closeScope(keeper) }
+        if let keeper { _ = await bodies.closeScope(keeper) }
         return outcome
     }
 
@@ -24,12 +24,12 @@ extension JobRunner {
     private func watchForLongRun(_ attempt: JobRecord) -> Task<Void, Never> {
         let dueMs = schedule.nextPeriodStart(after: attempt)
         let toleranceMs = JobStatus.toleranceMs(forPeriodOf: schedule.period(containing: dueMs).lengthMs)
-        let overdueAt = redlock.now + .milliseconds(dueMs + toleranceMs - store.timeMs)
-        return Task(executorPreference: redlock.taskExecutor) { [redlock, reporter] in
+        let overdueAt = runtime.now + .milliseconds(dueMs + toleranceMs - store.timeMs)
+        return Task(executorPreference: runtime.taskExecutor) { [runtime, reporter] in
             // A timer can fire early by the client's clock.
-            while redlock.now < overdueAt {
-                await redlock.sleep(until: overdueAt)
-                guard !Task.isCancelled, !GracefulShutdown.hasBegun, !redlock.isClosed else { return }
+            while runtime.now < overdueAt {
+                await runtime.sleep(until: overdueAt)
+                guard !Task.isCancelled, !GracefulShutdown.hasBegun, !runtime.isClosed else { return }
             }
             reporter.overdue(sinceMs: dueMs, because: .longRun, "its previous run, in this process, has not ended")
             reporter.show(attempt, overdueBecause: .longRun)
@@ -42,7 +42,7 @@ extension JobRunner {
     private func runBody(_ run: Redlock.JobRun, in scope: HeldScope) async -> (any Error)? {
         let hasReturned = Flag()
         do {
-            try await redlock.run(in: scope) { [body] _ in
+            try await bodies.run(in: scope) { [body] _ in
                 try await body(run)
                 hasReturned.value.store(true, ordering: .releasing)
             }
@@ -59,14 +59,14 @@ extension JobRunner {
     /// Stores the outcome of an attempt, and keeps the lock while it tries, for up to one ttl. After that, the loop goes on trying.
     private mutating func write(_ outcome: JobRecord, whileHolding lease: Lease) async {
         // The lease could stay valid for ever on nodes that extend it but refuse the record.
-        let giveUpAt = redlock.now + lease.record.ttl
+        let giveUpAt = runtime.now + lease.record.ttl
         let retry = min(outageRetry, readInterval)
         // An unstructured task, so that a cancelled caller still records a run that has completed.
-        let writer = Task(executorPreference: redlock.taskExecutor) { [before = store, redlock] () -> (JobStore, Bool) in
+        let writer = Task(executorPreference: runtime.taskExecutor) { [before = store, runtime] () -> (JobStore, Bool) in
             var store = before
             while (try? await store.write(outcome)) == nil {
-                guard lease.isValid, redlock.now < giveUpAt, !GracefulShutdown.hasBegun, !redlock.isClosed else { return (store, false) }
-                await redlock.sleep(until: redlock.now + retry)
+                guard lease.isValid, runtime.now < giveUpAt, !GracefulShutdown.hasBegun, !runtime.isClosed else { return (store, false) }
+                await runtime.sleep(until: runtime.now + retry)
             }
             return (store, true)
         }

@@ -18,7 +18,9 @@ struct JobRunner {
     /// The longest time between two tries while too few nodes answer.
     private static let longestOutageRetry = Nanoseconds.seconds(1)
 
-    let redlock: Redlock
+    let runtime: ClientRuntime
+    let bodies: BodyRunner
+    private let acquirer: LockAcquirer
     let schedule: JobSchedule
     let reporter: JobReporter
     let body: Body
@@ -37,14 +39,16 @@ struct JobRunner {
     private var lateness = JobLateness()
     private var outageWarning = OutageWarning()
 
-    init(_ request: LockRequest, _ schedule: JobSchedule, in redlock: Redlock, body: @escaping Body) {
-        self.redlock = redlock
+    init(_ request: LockRequest, _ schedule: JobSchedule, acquirer: LockAcquirer, body: @escaping Body) {
+        self.acquirer = acquirer
+        runtime = acquirer.runtime
+        bodies = BodyRunner(runtime: runtime)
         self.request = request
         self.schedule = schedule
         self.body = body
-        holder = redlock.configuration.settings.holderName?.text
-        store = JobStore(of: request, in: redlock) { schedule.isPlausible($0, at: $1) }
-        reporter = JobReporter(of: request, schedule, in: redlock)
+        holder = runtime.configuration.settings.holderName?.text
+        store = JobStore(of: request, in: runtime) { schedule.isPlausible($0, at: $1) }
+        reporter = JobReporter(of: request, schedule, in: runtime)
     }
 
     var mustStop: Bool { Task.isCancelled || GracefulShutdown.hasBegun }
@@ -56,11 +60,11 @@ struct JobRunner {
     private var pollInterval: Nanoseconds { .milliseconds(JobSchedule.pollIntervalMs(in: currentPeriod)) }
 
     /// The longest sleep between two reads. A quarantine or a pause lasts at least `maxTTL`, so each contains several.
-    var readInterval: Nanoseconds { min(max(redlock.configuration.maxTTL / 3, .milliseconds(100)), .seconds(60)) }
+    var readInterval: Nanoseconds { min(max(runtime.configuration.maxTTL / 3, .milliseconds(100)), .seconds(60)) }
 
     /// The grace is at least the time in which a process reconnects, tries again and writes.
     private var wholeGrace: Nanoseconds {
-        let shortest = redlock.configuration.client.reconnect.cap + Self.longestOutageRetry * 2
+        let shortest = runtime.configuration.client.reconnect.cap + Self.longestOutageRetry * 2
         return max(min(.milliseconds(currentPeriod.lengthMs / 4), .seconds(10)), shortest)
     }
 
@@ -72,7 +76,7 @@ struct JobRunner {
     mutating func run() async throws(RedlockError) {
         defer { reporter.show(store.record, overdueBecause: nil) }
         while !mustStop {
-            guard !redlock.isClosed else {
+            guard !runtime.isClosed else {
                 throw RedlockError(.shutDown, about: request.resource)
             }
             var delay = outageRetry
@@ -85,10 +89,10 @@ struct JobRunner {
                 let reason = (error as? JobStore.NoQuorum)?.reason ?? "\(error)"
                 obstacle = (.outage, reason)
                 grace = nil
-                if outageWarning.recordFailure(at: redlock.now), !mustStop { reporter.outage(reason: reason) }
+                if outageWarning.recordFailure(at: runtime.now), !mustStop { reporter.outage(reason: reason) }
             }
             if !mustStop { report(obstacle) }
-            await redlock.sleep(until: redlock.now + min(delay, readInterval))
+            await runtime.sleep(until: runtime.now + min(delay, readInterval))
         }
     }
 
@@ -121,7 +125,7 @@ struct JobRunner {
         guard !mustStop else { return (.zero, nil) }
         let lease: Lease
         do throws(RedlockError) {
-            lease = try await redlock.acquireWithoutWaiting(request)
+            lease = try await acquirer.acquireWithoutWaiting(request)
         } catch  where error.code == .contended {
             return (pollInterval, (obstacle(behind: error), error.message))
         } catch  where error.cause == .tie {
@@ -159,7 +163,7 @@ struct JobRunner {
     /// The grace is counted in short sleeps, and not by the clock, so that neither an outage nor a pause of this process passes for it.
     private mutating func postponement(of attempt: JobRecord) -> Nanoseconds? {
         guard attempt.periodStartMs == store.record?.periodStartMs else { return nil }
-        if attempt.attempt > 1, redlock.now < yieldsUntil { return min(yieldsUntil - redlock.now, pollInterval) }
+        if attempt.attempt > 1, runtime.now < yieldsUntil { return min(yieldsUntil - runtime.now, pollInterval) }
         guard let grace, grace.attempt.isSameAttempt(as: store.record), grace.remaining > .zero else { return nil }
         let delay = min(outageRetry, readInterval)
         self.grace?.remaining = grace.remaining - delay
@@ -185,13 +189,13 @@ struct JobRunner {
 
     /// Runs an attempt that a quorum has stored, and releases the lease.
     private mutating func run(_ attempt: JobRecord, after previous: JobRecord?, holding lease: Lease) async throws(RedlockError) {
-        let scope = try await redlock.enter(lease, request.options)
+        let scope = try await bodies.enter(lease, request.options)
         unusedClaim = nil
         reporter.began(attempt, after: previous)
         reporter.show(attempt, overdueBecause: nil)
         let outcome = await perform(attempt, in: scope)
         guard outcome.state == .failed else { return }
-        yieldsUntil = redlock.now + .milliseconds(outcome.retryAtMs - store.timeMs) + pollInterval * 2
+        yieldsUntil = runtime.now + .milliseconds(outcome.retryAtMs - store.timeMs) + pollInterval * 2
     }
 
     // MARK: Reports
@@ -200,7 +204,7 @@ struct JobRunner {
     private mutating func watchLastAttempt(before untilMs: Int64) async throws {
         guard schedule.limits != Redlock.JobLimits(), let record = store.record, record.state == .started, !record.isRetired else { return }
         guard untilMs == schedule.nextPeriodStart(after: record), !record.isSameAttempt(as: abandoned), !mustStop else { return }
-        guard let lease = try await redlock.tryAcquire(request) else { return }
+        guard let lease = try await acquirer.tryAcquire(request) else { return }
         await lease.releaseUnused()
         try await store.refresh()
         guard record.isSameAttempt(as: store.record) else { return }

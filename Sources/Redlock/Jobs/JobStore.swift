@@ -48,23 +48,23 @@ struct JobStore: Sendable {
     /// The median of the nodes' clock offsets in the latest exchange with a quorum.
     private var clockOffset: Nanoseconds?
 
-    private let redlock: Redlock
+    private let runtime: ClientRuntime
     private let key: [UInt8]
     private let poll: NodePoll
     private let isPlausible: @Sendable (JobRecord, _ timeMs: Int64) -> Bool
 
-    init(of request: LockRequest, in redlock: Redlock, isPlausible: @escaping @Sendable (JobRecord, Int64) -> Bool) {
-        self.redlock = redlock
+    init(of request: LockRequest, in runtime: ClientRuntime, isPlausible: @escaping @Sendable (JobRecord, Int64) -> Bool) {
+        self.runtime = runtime
         self.isPlausible = isPlausible
-        key = Array((redlock.configuration.settings.keyPrefix + JobRecord.namePrefix + request.resource).utf8)
-        poll = NodePoll(on: redlock.coordinator(of: request.key), timeout: max(redlock.configuration.attemptTimeout, .seconds(1)))
+        key = Array((runtime.configuration.settings.keyPrefix + JobRecord.namePrefix + request.resource).utf8)
+        poll = NodePoll(on: runtime.coordinator(of: request.key), timeout: max(runtime.configuration.attemptTimeout, .seconds(1)))
     }
 
     /// Whether a quorum has ever answered. Until then, there is no record, and `timeMs` means nothing.
     var knowsTime: Bool { clockOffset != nil }
 
     /// The nodes' time now, in milliseconds since 1970.
-    var timeMs: Int64 { (redlock.now + (clockOffset ?? .zero) - Instant(nanoseconds: 0)).wholeMilliseconds }
+    var timeMs: Int64 { (runtime.now + (clockOffset ?? .zero) - Instant(nanoseconds: 0)).wholeMilliseconds }
 
     /// Reads all responsive nodes, and writes to those that are behind, even if they are no quorum.
     mutating func refresh() async throws(NoQuorum) {
@@ -85,22 +85,22 @@ struct JobStore: Sendable {
             tally = await exchange(isWriting: true)
             if tally.refusal != nil { break }
         }
-        guard tally.confirmations >= redlock.configuration.quorum.needed else { throw noQuorum(tally.refusal) }
+        guard tally.confirmations >= runtime.configuration.quorum.needed else { throw noQuorum(tally.refusal) }
     }
 
     // MARK: One exchange
 
     /// Sends each node one pipeline, and merges the answers. A read awaits all nodes, so that one that is behind is noticed.
     private mutating func exchange(isWriting: Bool) async -> Tally {
-        let needed = redlock.configuration.quorum.needed
+        let needed = runtime.configuration.quorum.needed
         let written = isWriting ? record : nil
         let nodes = await poll.nodes(where: \.answers)
         let votersBefore = await poll.nodes(where: \.isReadable).map(\.id)
         let requests = nodes.map { (node: $0, commands: commands(for: $0.id, writing: written)) }
 
         var tally = Tally()
-        let answers = await poll.send(requests) { [redlock] node, replies in
-            Self.answer(of: node, replies, at: redlock.now)
+        let answers = await poll.send(requests) { [runtime] node, replies in
+            Self.answer(of: node, replies, at: runtime.now)
         } until: { answers in
             written != nil && answers.count { $0.record == written && votersBefore.contains($0.node) } >= needed
         } onErrorReply: {
@@ -126,7 +126,7 @@ struct JobStore: Sendable {
         guard let record, old.flatMap(JobRecord.init(value:)) != record, !Self.isLock(old) else { return read }
         let new = Array(record.text.utf8)
         values[node] = new
-        return LockScripts.commands(replacing: old, with: new, in: key, usesScripts: redlock.configuration.settings.usesScripts) + read
+        return LockScripts.commands(replacing: old, with: new, in: key, usesScripts: runtime.configuration.settings.usesScripts) + read
     }
 
     /// Whether a lock has the record's key. Overwriting it would take it from its holder.
@@ -155,7 +155,7 @@ struct JobStore: Sendable {
     }
 
     private func noQuorum(_ refusal: NodeFault?) -> NoQuorum {
-        if let outage = redlock.outage { return NoQuorum(reason: "\(outage)") }
+        if let outage = runtime.outage { return NoQuorum(reason: "\(outage)") }
         let name = NodeFault.safe(String(decoding: key, as: UTF8.self))
         if values.values.contains(where: Self.isLock) {
             return NoQuorum(reason: "a lock has the key of the job's record, \"\(name)\"; give that lock another name")

@@ -106,14 +106,14 @@ extension Redlock {
         options.reentrant = false
         // The runner waits for the end of an outage itself, however long that takes.
         options.waitingForNodes = .zero
-        let shortTTL = min(max(period / 4, .seconds(1)), Self.defaultTTL, configuration.maxTTL.duration)
-        let request = try request(name, ttl: ttl ?? shortTTL, options)
+        let shortTTL = min(max(period / 4, .seconds(1)), LockAcquirer.defaultTTL, runtime.configuration.maxTTL.duration)
+        let request = try acquirer.request(name, ttl: ttl ?? shortTTL, options)
         // Unusable options are refused now, and not when the job is first due.
-        _ = try configuration.leaseParameters(request, startedAt: now, giveUpAt: nil)
+        _ = try runtime.configuration.leaseParameters(request, startedAt: runtime.now, giveUpAt: nil)
 
-        jobNames.enter(name, in: self)
-        defer { jobNames.leave(name) }
-        var runner = JobRunner(request, schedule, in: self, body: body)
+        acquirer.jobNames.enter(name, in: runtime)
+        defer { acquirer.jobNames.leave(name) }
+        var runner = JobRunner(request, schedule, acquirer: acquirer, body: body)
         try await runner.run()
     }
 

@@ -9,7 +9,7 @@ extension Lease {
 
     /// Combines one or more leases on distinct resources into one lease.
     convenience init(_ parts: [Lease]) {
-        self.init(parts[0].record, of: parts[0].client, parts: parts)
+        self.init(parts[0].record, of: parts[0].acquirer, parts: parts)
     }
 
     /// The names of all locked resources, without the key prefix, sorted by their UTF-8 bytes.

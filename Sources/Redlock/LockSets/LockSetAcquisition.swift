@@ -28,7 +28,8 @@ struct LockSetAcquisition {
         var refusal: (request: LockRequest, error: RedlockError)?
     }
 
-    private let redlock: Redlock
+    private let acquirer: LockAcquirer
+    private var runtime: ClientRuntime { acquirer.runtime }
     /// One request for each distinct resource, sorted by the bytes of the names.
     private let requests: [LockRequest]
     private let call: CompositeCall
@@ -43,23 +44,23 @@ struct LockSetAcquisition {
     ///   while the client connects or is overloaded.
     init(
         _ resources: [String], _ mode: LockMode, ttl: Duration?, waiting: Duration?, options: LeaseOptions,
-        of redlock: Redlock
+        from acquirer: LockAcquirer
     ) throws(RedlockError) {
         // The first lock must outlast the wait for the last.
         var options = options
         options.extendsItself = true
         var requests: [LockRequest] = []
         for resource in resources.sorted(by: Self.isInLockOrder) {
-            let request = try redlock.request(resource, mode, ttl: ttl, options)
+            let request = try acquirer.request(resource, mode, ttl: ttl, options)
             let isDuplicate = requests.last?.key == request.key
             if !isDuplicate { requests.append(request) }
         }
         guard !requests.isEmpty else {
             throw RedlockError(.invalidConfiguration, "there is no resource to lock; name one or more")
         }
-        self.redlock = redlock
+        self.acquirer = acquirer
         self.requests = requests
-        call = try CompositeCall(of: redlock, waiting: waiting, options: options)
+        call = try CompositeCall(in: acquirer.runtime, waiting: waiting, options: options)
     }
 
     /// The order in which every client waits for locks: by the UTF-8 bytes of their names.
@@ -72,19 +73,19 @@ struct LockSetAcquisition {
     /// - Throws: `contended` if a lock has a holder, and the other errors of `acquire`. Nothing is held after an error.
     mutating func run(waitsForHolders: Bool) async throws(RedlockError) -> Lease {
         if waitsForHolders {
-            for request in requests { try redlock.refuseNesting(request) }
+            for request in requests { try acquirer.nesting.refuseNesting(request) }
         }
         do throws(RedlockError) {
             let lease = try await acquireAndCombine(waitsForHolders: waitsForHolders)
-            redlock.recordEnd(of: call.startedAt, wasTaken: wasRefused)
+            runtime.recordEnd(of: call.startedAt, wasTaken: wasRefused)
             return lease
         } catch {
             await rollBack(held, awaitingConfirmation: error.code != .unreachable)
-            redlock.recordEnd(of: call.startedAt, error, wasTaken: wasRefused || error.code == .contended)
+            runtime.recordEnd(of: call.startedAt, error, wasTaken: wasRefused || error.code == .contended)
             guard waitsForHolders, let request = requests.first(where: { $0.resource == error.resource }) else {
                 throw error
             }
-            throw redlock.explainNesting(error, request)
+            throw acquirer.nesting.explainNesting(error, request)
         }
     }
 
@@ -100,7 +101,7 @@ struct LockSetAcquisition {
             } else {
                 try await acquireWithoutWaiting(requests)
             }
-            let startedAt = redlock.now
+            let startedAt = runtime.now
             do throws(RedlockError) {
                 return try await combineHeldLeases()
             } catch {
@@ -110,13 +111,13 @@ struct LockSetAcquisition {
                 // The grants of each new try end the outage, so the failures are added up against its limit.
                 let outageLimit = error.code == .unreachable ? call.budget.waitingForNodes : nil
                 let hasTime = outageLimit.map { timeFailing < $0 } ?? (waitsForHolders && hasTimeToWait)
-                guard wasLostInOutage || (error.isRetryable && hasTime), !redlock.mustStopWaiting else { throw error }
+                guard wasLostInOutage || (error.isRetryable && hasTime), !runtime.mustStopWaiting else { throw error }
                 if outageLimit != nil { call.updateBudget { $0.beginOutage(since: startedAt) } }
                 await rollBack(held, awaitingConfirmation: false)
                 held = []
                 failures += 1
                 await backOff(failures, roundTrip: .zero, until: call.budget.giveUpAt)
-                if outageLimit != nil { timeFailing = timeFailing + (redlock.now - startedAt) }
+                if outageLimit != nil { timeFailing = timeFailing + (runtime.now - startedAt) }
             }
         }
     }
@@ -131,7 +132,7 @@ struct LockSetAcquisition {
 
     // MARK: Waiting for holders
 
-    private var hasTimeToWait: Bool { call.budget.waiting(at: redlock.now) > .zero }
+    private var hasTimeToWait: Bool { call.budget.waiting(at: runtime.now) > .zero }
 
     /// Acquires all locks: at once if they are free, and otherwise one at a time in sort order.
     private mutating func waitForAll() async throws(RedlockError) {
@@ -146,8 +147,8 @@ struct LockSetAcquisition {
                 try await acquireWithoutWaiting(Array(requests[held.count...]))
                 return
             }
-            let part = call.part(requests[held.count], waiting: call.budget.waiting(at: redlock.now))
-            held.append(try await redlock.acquire(part))
+            let part = call.part(requests[held.count], waiting: call.budget.waiting(at: runtime.now))
+            held.append(try await acquirer.acquire(part))
         }
     }
 
@@ -172,19 +173,19 @@ struct LockSetAcquisition {
     /// have got the rest, so this releases them and retries a limited number of times.
     private mutating func acquireWithoutWaiting(_ wanted: [LockRequest]) async throws(RedlockError) {
         var round = try await requestConcurrently(wanted)
-        let tieEndsAt = min(redlock.now, call.budget.giveUpAt) + redlock.configuration.attemptTimeout * 2
+        let tieEndsAt = min(runtime.now, call.budget.giveUpAt) + runtime.configuration.attemptTimeout * 2
         var retries = 0
         while let refusal = round.refusal {
             // A call that got nothing cannot have caused the refusal of another call.
             guard !round.granted.isEmpty else { throw refusal.error }
-            let rollbackStartedAt = redlock.now
+            let rollbackStartedAt = runtime.now
             await rollBack(round.granted)
 
             retries += 1
-            let mayRetry = retries == 1 || (retries < Self.maximumTieRounds && redlock.now < tieEndsAt)
+            let mayRetry = retries == 1 || (retries < Self.maximumTieRounds && runtime.now < tieEndsAt)
             guard mayRetry else { throw undecidedError(about: refusal.request.resource, .tie) }
             if retries > Self.immediateRetries {
-                await backOff(retries, roundTrip: redlock.now - rollbackStartedAt, until: tieEndsAt)
+                await backOff(retries, roundTrip: runtime.now - rollbackStartedAt, until: tieEndsAt)
             }
             let pivot = retries.isMultiple(of: 2) ? wanted[0] : refusal.request
             round = try await requestPivotFirst(wanted, pivot: pivot)
@@ -194,14 +195,14 @@ struct LockSetAcquisition {
 
     /// The error for a call that has neither got its locks nor found a holder.
     private func undecidedError(about resource: String?, _ wording: ErrorWording) -> RedlockError {
-        RedlockError(.unreachable, about: resource, wording, elapsed: (redlock.now - call.startedAt).duration)
+        RedlockError(.unreachable, about: resource, wording, elapsed: (runtime.now - call.startedAt).duration)
     }
 
     /// Sleeps for a random time that grows with each retry, so that tied calls do not collide again.
     private func backOff(_ retries: Int, roundTrip: Nanoseconds, until end: Instant) async {
-        let schedule = RetrySchedule(base: max(roundTrip, .milliseconds(1)), cap: redlock.configuration.attemptTimeout / 2)
-        let delay = schedule.delay(afterFailures: retries, random: redlock.randomNumber()) ?? .zero
-        await redlock.sleep(until: min(redlock.now + delay, end))
+        let schedule = RetrySchedule(base: max(roundTrip, .milliseconds(1)), cap: runtime.configuration.attemptTimeout / 2)
+        let delay = schedule.delay(afterFailures: retries, random: runtime.randomNumber()) ?? .zero
+        await runtime.sleep(until: min(runtime.now + delay, end))
     }
 
     /// Requests `pivot` alone, and the other `wanted` locks only if it is granted.
@@ -226,7 +227,7 @@ struct LockSetAcquisition {
     /// Requests each of the `wanted` locks once, all at the same time. If a request fails for another reason than a
     /// holder, this rolls back the granted locks and throws that error.
     private mutating func requestConcurrently(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
-        let waiting = redlock.postponementLimit(within: call)
+        let waiting = acquirer.postponementLimit(within: call)
         let parts = wanted.map { call.part($0, waiting: waiting) }
         let results = await results(ofRequesting: parts)
         var round = Round(granted: results.compactMap { try? $0.get() })
@@ -244,11 +245,11 @@ struct LockSetAcquisition {
 
     /// Runs each request in a child task, and returns the results in the order of `parts`.
     private func results(ofRequesting parts: [LockRequest]) async -> [Result<Lease, RedlockError>] {
-        await withTaskGroup(of: (index: Int, result: Result<Lease, RedlockError>).self) { [redlock] group in
+        await withTaskGroup(of: (index: Int, result: Result<Lease, RedlockError>).self) { [acquirer] group in
             for (index, part) in parts.enumerated() {
                 group.addTask {
                     do throws(RedlockError) {
-                        return (index, .success(try await redlock.acquireWithoutWaiting(part)))
+                        return (index, .success(try await acquirer.acquireWithoutWaiting(part)))
                     } catch {
                         return (index, .failure(error))
                     }

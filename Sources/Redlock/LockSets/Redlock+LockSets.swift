@@ -35,8 +35,8 @@ extension Redlock {
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (Lease) async throws -> Result
     ) async throws -> Result {
         let lease = try await acquire(resources, mode, ttl: ttl, waiting: waiting, options: options)
-        let scope = try await enter(lease, options)
-        return try await run(in: scope, body)
+        let scope = try await bodies.enter(lease, options)
+        return try await bodies.run(in: scope, body)
     }
 
     /// Runs `body` under exclusive locks if all `resources` are free, and returns nil without waiting if one has a
@@ -76,8 +76,8 @@ extension Redlock {
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (Lease) async throws -> Result
     ) async throws -> Result? {
         guard let lease = try await tryAcquire(resources, mode, ttl: ttl, options: options) else { return nil }
-        let scope = try await enter(lease, options)
-        return try await run(in: scope, body)
+        let scope = try await bodies.enter(lease, options)
+        return try await bodies.run(in: scope, body)
     }
 
     /// Acquires the locks on all `resources`, waiting for them if necessary, and returns one lease that you must
@@ -103,7 +103,7 @@ extension Redlock {
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending
     ) async throws(RedlockError) -> Lease {
-        var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: waiting, options: options, of: self)
+        var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: waiting, options: options, from: acquirer)
         return try await acquisition.run(waitsForHolders: true)
     }
 
@@ -124,7 +124,7 @@ extension Redlock {
     public func tryAcquire(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, options: LeaseOptions = .extending
     ) async throws(RedlockError) -> Lease? {
-        var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: nil, options: options, of: self)
+        var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: nil, options: options, from: acquirer)
         do {
             return try await acquisition.run(waitsForHolders: false)
         } catch  where error.code == .contended {

@@ -10,14 +10,14 @@ extension PermitSearch {
     static let outageCheckInterval = Nanoseconds.milliseconds(100)
 
     /// Whether a quorum has just voted on one of this call's requests, which outweighs any other sign of an outage.
-    private var hasJustHeardQuorum: Bool { redlock.now < ignoresOutageUntil }
+    private var hasJustHeardQuorum: Bool { runtime.now < ignoresOutageUntil }
 
     var isOutageReported: Bool { !hasJustHeardQuorum && semaphore.isInOutage }
 
     /// Whether the call must next wait for a quorum.
     var mustWaitOutOutage: Bool {
         let budget = call.budget
-        guard budget.waitingForNodes != nil, !redlock.mustStopWaiting, !hasJustHeardQuorum else { return false }
+        guard budget.waitingForNodes != nil, !runtime.mustStopWaiting, !hasJustHeardQuorum else { return false }
         return budget.outage != nil || semaphore.isInOutage
     }
 
@@ -25,7 +25,7 @@ extension PermitSearch {
     ///
     /// - Returns: the permit, or nil if the call has none yet and must go on.
     mutating func outageStep() async throws(RedlockError) -> Permit? {
-        let now = redlock.now
+        let now = runtime.now
         call.updateBudget { $0.beginOutage(since: now) }
         verificationDeadline = nil
         // `Redlock.outage` misses nodes that fail only for the permits' keys, so only a request can end such an outage.
@@ -33,7 +33,7 @@ extension PermitSearch {
             return try await request(queue.claimAnyPermit(startingAt: randomSlot()))
         }
         await sleepUnlessShuttingDown(until: min(call.budget.giveUpAt, now + Self.outageCheckInterval))
-        if !isOutageReported { call.updateBudget { [redlock] in $0.endOutage(at: redlock.now) } }
+        if !isOutageReported { call.updateBudget { [runtime] in $0.endOutage(at: runtime.now) } }
         return nil
     }
 }
@@ -44,12 +44,12 @@ extension RedlockSemaphore {
     /// `Redlock.outage` is set as soon as one coordinator cannot connect. A call that went by that would suspend its wait
     /// again after each answer that the others get, and so overrun its limit.
     fileprivate var isInOutage: Bool {
-        let healthy = redlock.coordinators.count { coordinator in coordinator.outage.withLock { $0 == nil } }
+        let healthy = runtime.coordinators.count { coordinator in coordinator.outage.withLock { $0 == nil } }
         if healthy == 0 { return true }
-        if healthy == redlock.coordinators.count { return false }
+        if healthy == runtime.coordinators.count { return false }
         return (0..<permits).allSatisfy { slot in
-            guard let key = try? redlock.configuration.key("\(name)#\(slot)") else { return false }
-            return redlock.coordinator(of: key).outage.withLock { $0 != nil }
+            guard let key = try? runtime.configuration.key("\(name)#\(slot)") else { return false }
+            return runtime.coordinator(of: key).outage.withLock { $0 != nil }
         }
     }
 }

@@ -10,7 +10,7 @@ extension PermitSearch {
     /// Makes a survey, or waits for the one in flight.
     func surveyOrAwaitSurvey() async {
         let didSurvey = await semaphore.survey()
-        if !didSurvey { await sleep(until: redlock.now + attemptTimeout) }
+        if !didSurvey { await sleep(until: runtime.now + attemptTimeout) }
     }
 
     // MARK: Single requests
@@ -32,15 +32,15 @@ extension PermitSearch {
         queue.recordNotGranted(claim, to: waiter, wasRefused: true)
         refusals += 1
         surveyCutoff = queue.advanceClock()
-        ignoresOutageUntil = redlock.now + attemptTimeout
+        ignoresOutageUntil = runtime.now + attemptTimeout
         return nil
     }
 
     /// Tries once to acquire the lock of a permit. Returns nil if the permit is taken.
     private func attempt(_ slot: Int) async throws(RedlockError) -> Permit? {
         do {
-            let part = call.part(try lockRequest(for: slot), waiting: redlock.postponementLimit(within: call))
-            return try await redlock.tryAcquire(part).map { Permit(slot: slot, lease: $0) }
+            let part = call.part(try lockRequest(for: slot), waiting: acquirer.postponementLimit(within: call))
+            return try await acquirer.tryAcquire(part).map { Permit(slot: slot, lease: $0) }
         } catch {
             throw error.naming(semaphore.name)
         }
@@ -115,10 +115,10 @@ extension PermitSearch {
     // MARK: Slots
 
     /// Draws a random permit number, so that different clients begin with different permits.
-    func randomSlot() -> Int { Int(redlock.randomNumber() % UInt64(semaphore.permits)) }
+    func randomSlot() -> Int { Int(runtime.randomNumber() % UInt64(semaphore.permits)) }
 
     /// The name of the lock behind a permit, such as `reports#2`.
     func lockName(of slot: Int) -> String { "\(semaphore.name)#\(slot)" }
 
-    func lockRequest(for slot: Int) throws(RedlockError) -> LockRequest { try redlock.request(lockName(of: slot), ttl: ttl, options) }
+    func lockRequest(for slot: Int) throws(RedlockError) -> LockRequest { try acquirer.request(lockName(of: slot), ttl: ttl, options) }
 }

@@ -14,14 +14,14 @@ extension PermitSearch {
     /// - Throws: `contended` once every permit is known to have had a holder since the call began.
     mutating func verifyingStep() async throws(RedlockError) -> Permit? {
         let deadline = verificationDeadline ?? beginVerifying()
-        let isOverdue = redlock.now >= deadline
+        let isOverdue = runtime.now >= deadline
         if queue.isVerifiedFull(for: waiter) {
             // The evidence may predate an outage. A lock request then decides between `contended` and `unreachable`.
             guard isOutageReported else { throw allTakenError }
             return try await request(queue.claimAnyPermit(startingAt: randomSlot()))
         }
         // On a slow network, even a few more requests in sequence would take the call far beyond its limit.
-        let refusalLimit = redlock.now >= deadline + attemptTimeout ? 1 : Self.maxConsecutiveRefusals
+        let refusalLimit = runtime.now >= deadline + attemptTimeout ? 1 : Self.maxConsecutiveRefusals
         if isOverdue, refusals >= refusalLimit { return try await requestAllUnverified() }
         if let claim = queue.claimFreePermit(for: waiter, outOfTurn: isOverdue) { return try await verify(claim) }
         if queue.hasFreePermit {
@@ -62,7 +62,7 @@ extension PermitSearch {
     /// Begins verifying, and returns the `verificationDeadline`.
     private mutating func beginVerifying() -> Instant {
         queue.beginVerifying(waiter)
-        let deadline = min(redlock.now, call.budget.giveUpAt) + attemptTimeout
+        let deadline = min(runtime.now, call.budget.giveUpAt) + attemptTimeout
         verificationDeadline = deadline
         surveyCutoff = waiter.joinedAt
         refusals = 0

@@ -37,10 +37,10 @@ extension PermitSearch {
         hasWaited = true
         refusals = 0
         do throws(RedlockError) {
-            return try await waitAtNodes(until: redlock.now + min(call.budget.waiting(at: redlock.now), Self.nodeQueueTimeout))
+            return try await waitAtNodes(until: runtime.now + min(call.budget.waiting(at: runtime.now), Self.nodeQueueTimeout))
         } catch {
             // During a graceful shutdown, the call still takes a free permit, so it goes on to the verifying step.
-            if error.code == .cancelled, redlock.mustStopWaiting { return nil }
+            if error.code == .cancelled, runtime.mustStopWaiting { return nil }
             try recover(from: error)
             return nil
         }
@@ -49,16 +49,16 @@ extension PermitSearch {
     /// Sleeps behind older calls until the queue wakes this one, its deadline passes, or an outage check is due.
     private mutating func waitForTurn() async {
         hasWaited = true
-        let waiting = call.budget.waiting(at: redlock.now)
+        let waiting = call.budget.waiting(at: runtime.now)
         let checksForOutage = call.budget.waitingForNodes != nil
-        await sleepUnlessShuttingDown(until: redlock.now + (checksForOutage ? min(waiting, Self.outageCheckInterval) : waiting))
+        await sleepUnlessShuttingDown(until: runtime.now + (checksForOutage ? min(waiting, Self.outageCheckInterval) : waiting))
     }
 
     /// Joins the nodes' wait queues for a few permits, and meanwhile watches for any other permit to become free.
     ///
     /// - Returns: the first permit that is granted, or nil if the wait ended without one.
     private func waitAtNodes(until deadline: Instant) async throws(RedlockError) -> Permit? {
-        let waiting = max(deadline - redlock.now, .zero)
+        let waiting = max(deadline - runtime.now, .zero)
         let slots = queue.slotsToWaitFor(count: Self.nodeQueuesAtOnce, startingAt: randomSlot())
         var branches: [Branch] = []
         for slot in slots {
@@ -72,7 +72,7 @@ extension PermitSearch {
     private func waitInNodeQueue(for slot: Int, waiting: Nanoseconds) async -> BranchResult {
         do throws(RedlockError) {
             let part = call.part(try lockRequest(for: slot), waiting: waiting)
-            return .granted(Permit(slot: slot, lease: try await redlock.acquire(part)))
+            return .granted(Permit(slot: slot, lease: try await acquirer.acquire(part)))
         } catch {
             // An enclosing call holds this permit, but another permit may become free.
             if error.code == .nested { return .refused }
@@ -89,9 +89,9 @@ extension PermitSearch {
     ///   and the call requests the permit next.
     private func watchForFreePermit(until deadline: Instant, hasQueueEntries: Bool) async -> BranchResult {
         var mustStop: Bool {
-            redlock.now >= deadline || Task.isCancelled || queue.isClosed || mustWaitOutOutage || redlock.mustStopWaiting
+            runtime.now >= deadline || Task.isCancelled || queue.isClosed || mustWaitOutOutage || runtime.mustStopWaiting
         }
-        var lastSurveyAt = queue.lastSurveyEndedAt ?? redlock.now
+        var lastSurveyAt = queue.lastSurveyEndedAt ?? runtime.now
         while !mustStop {
             if queue.hasFreePermit {
                 guard hasQueueEntries, let claim = queue.claimFreePermitKeepingHead() else { return .stop }
@@ -106,11 +106,11 @@ extension PermitSearch {
                 continue
             }
             let nextSurveyAt = timeOfSurvey(after: lastSurveyAt)
-            if redlock.now < nextSurveyAt {
+            if runtime.now < nextSurveyAt {
                 await sleepUnlessShuttingDown(until: min(nextSurveyAt, deadline))
             } else {
                 await semaphore.survey()
-                lastSurveyAt = redlock.now
+                lastSurveyAt = runtime.now
             }
         }
         return .stop

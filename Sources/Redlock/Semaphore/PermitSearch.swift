@@ -51,12 +51,13 @@ struct PermitSearch {
     /// The call ignores signs of an outage until this instant, because a quorum has just voted on one of its requests.
     var ignoresOutageUntil = Instant.distantPast
 
-    var redlock: Redlock { semaphore.redlock }
+    var acquirer: LockAcquirer { semaphore.acquirer }
+    var runtime: ClientRuntime { semaphore.runtime }
     var queue: PermitQueue { semaphore.queue }
-    var attemptTimeout: Nanoseconds { redlock.configuration.attemptTimeout }
+    var attemptTimeout: Nanoseconds { runtime.configuration.attemptTimeout }
 
     /// Whether the call waits for holders, and has time left for that.
-    var hasTimeToWait: Bool { waitsForHolders && call.budget.waiting(at: redlock.now) > .zero }
+    var hasTimeToWait: Bool { waitsForHolders && call.budget.waiting(at: runtime.now) > .zero }
 
     /// Acquires a permit of `semaphore`.
     ///
@@ -67,7 +68,7 @@ struct PermitSearch {
     static func acquire(
         from semaphore: RedlockSemaphore, ttl: Duration?, waiting: Duration?, options: LeaseOptions, waitsForHolders: Bool
     ) async throws(RedlockError) -> Permit {
-        let call = try CompositeCall(of: semaphore.redlock, waiting: waiting, options: options)
+        let call = try CompositeCall(in: semaphore.runtime, waiting: waiting, options: options)
         guard validPermitCounts.contains(semaphore.permits) else {
             throw RedlockError(
                 .invalidConfiguration, "a semaphore cannot have \(semaphore.permits) permits; use 1 to 1000", resource: semaphore.name)
@@ -90,10 +91,10 @@ struct PermitSearch {
         }
         do {
             let permit = try await stepUntilGranted()
-            redlock.recordEnd(of: call.startedAt, wasTaken: hasWaited)
+            runtime.recordEnd(of: call.startedAt, wasTaken: hasWaited)
             return permit
         } catch {
-            redlock.recordEnd(of: call.startedAt, error, wasTaken: hasWaited || error.code == .contended)
+            runtime.recordEnd(of: call.startedAt, error, wasTaken: hasWaited || error.code == .contended)
             guard waitsForHolders, error.code == .contended, try enclosingCallsHoldAllPermits() else { throw error }
             throw self.error(
                 .nested,
@@ -105,11 +106,11 @@ struct PermitSearch {
     private mutating func stepUntilGranted() async throws(RedlockError) -> Permit {
         while true {
             if Task.isCancelled { throw error(.cancelled) }
-            if queue.isClosed || redlock.isClosed { throw error(.shutDown) }
+            if queue.isClosed || runtime.isClosed { throw error(.shutDown) }
             let permit: Permit?
             if mustWaitOutOutage {
                 permit = try await outageStep()
-            } else if hasTimeToWait, !redlock.mustStopWaiting {
+            } else if hasTimeToWait, !runtime.mustStopWaiting {
                 permit = try await waitingStep()
             } else {
                 permit = try await verifyingStep()
@@ -120,7 +121,7 @@ struct PermitSearch {
 
     /// Prepares a retry after a lock request has failed, or rethrows `error` if the call's limits allow none.
     mutating func recover(from error: RedlockError) throws(RedlockError) {
-        guard hasTimeToWait, !call.isEnded(by: error), !redlock.mustStopWaiting else { throw error }
+        guard hasTimeToWait, !call.isEnded(by: error), !runtime.mustStopWaiting else { throw error }
         // Skip the race for free permits and wait at the nodes, where retries have a backoff.
         refusals = Self.maxConsecutiveRefusals
     }
@@ -129,14 +130,14 @@ struct PermitSearch {
 
     /// Suspends the call until `deadline`, a wake-up from the queue, or cancellation.
     func sleep(until deadline: Instant) async {
-        let timer = redlock.schedule(in: deadline - redlock.now) { [waiter] in waiter.wake() }
+        let timer = runtime.schedule(in: deadline - runtime.now) { [waiter] in waiter.wake() }
         await waiter.sleep()
         timer.cancel()
     }
 
     /// Sleeps as `sleep(until:)` does, and also wakes when a graceful shutdown begins that ends the call's wait.
     func sleepUnlessShuttingDown(until deadline: Instant) async {
-        if redlock.configuration.settings.waitsThroughShutdown {
+        if runtime.configuration.settings.waitsThroughShutdown {
             await sleep(until: deadline)
             return
         }
@@ -151,13 +152,13 @@ struct PermitSearch {
 
     /// Makes an error that names the semaphore, and has the duration of the whole call.
     func error(_ code: RedlockError.Code, _ wording: ErrorWording? = nil) -> RedlockError {
-        RedlockError(code, about: semaphore.name, wording, elapsed: (redlock.now - call.startedAt).duration)
+        RedlockError(code, about: semaphore.name, wording, elapsed: (runtime.now - call.startedAt).duration)
     }
 
     /// The error after verifying that all permits are taken: `contended`, or `cancelled` if a graceful shutdown has cut
     /// the wait short.
     var allTakenError: RedlockError {
-        if hasTimeToWait, redlock.mustStopWaiting { return GracefulShutdown.error(semaphore.name) }
+        if hasTimeToWait, runtime.mustStopWaiting { return GracefulShutdown.error(semaphore.name) }
         return error(.contended, "\(allPermitsPhrase) \(semaphore.permits == 1 ? "is" : "are") taken; try again later")
     }
 
@@ -172,7 +173,7 @@ struct PermitSearch {
     private func enclosingCallsHoldAllPermits(where condition: (HeldScope) -> Bool = { _ in true }) throws(RedlockError) -> Bool {
         guard HeldScope.open != nil else { return false }
         for slot in 0..<semaphore.permits {
-            guard let scope = redlock.holder(of: try lockRequest(for: slot)), condition(scope) else { return false }
+            guard let scope = acquirer.nesting.holder(of: try lockRequest(for: slot)), condition(scope) else { return false }
         }
         return true
     }

@@ -26,7 +26,7 @@ extension RedlockSemaphore {
         if survey == nil, Task.isCancelled {
             queue.abandonSurvey()
         } else {
-            queue.endSurvey(survey, startedAt: startedAt, now: redlock.now)
+            queue.endSurvey(survey, startedAt: startedAt, now: runtime.now)
         }
         return true
     }
@@ -34,7 +34,7 @@ extension RedlockSemaphore {
     /// Reads the permits' keys from a quorum, and classifies each permit as free, taken or ambiguous. Returns nil
     /// if no quorum answers, or ACL permissions forbid `EXISTS`.
     private func readPermits() async -> PermitSurvey? {
-        let keys = (0..<permits).map { slot in Array("\(redlock.configuration.settings.keyPrefix)\(name)#\(slot)".utf8) }
+        let keys = (0..<permits).map { slot in Array("\(runtime.configuration.settings.keyPrefix)\(name)#\(slot)".utf8) }
         // While the semaphore stays full, one command with all keys confirms that.
         if queue.fullSince != nil, permits > 1 {
             guard let counts = await countExisting([keys]) else { return nil }
@@ -58,7 +58,7 @@ extension RedlockSemaphore {
     /// same time request different ones first.
     private func rotatedAtRandom(_ slots: [Int]) -> [Int] {
         guard slots.count > 1 else { return slots }
-        let first = Int(redlock.randomNumber() % UInt64(slots.count))
+        let first = Int(runtime.randomNumber() % UInt64(slots.count))
         return Array(slots[first...] + slots[..<first])
     }
 
@@ -66,7 +66,7 @@ extension RedlockSemaphore {
     ///
     /// - Returns: the counts, indexed by node and then by group, from the first quorum to answer; nil without a quorum.
     private func countExisting(_ groups: [[[UInt8]]]) async -> [[Int64]]? {
-        let needed = redlock.configuration.quorum.needed
+        let needed = runtime.configuration.quorum.needed
         let answers: [[Int64]] = await poll.ask(groups.map { [Array("EXISTS".utf8)] + $0 }) { replies in
             let counts: [Int64] = replies.compactMap { if case .integer(let count) = $0 { count } else { nil } }
             return counts.count == groups.count ? counts : nil

@@ -1,5 +1,4 @@
 import RedlockCore
-import Synchronization
 
 /// A distributed counting semaphore, which limits the number of concurrent holders across any number of machines.
 ///
@@ -33,21 +32,25 @@ public final class RedlockSemaphore: Sendable {
     /// The number of permits, which is the maximum number of simultaneous holders.
     public let permits: Int
 
-    let redlock: Redlock
+    let acquirer: LockAcquirer
+    private let cache: SemaphoreCache
     /// This client's calls that are acquiring a permit, and what they know about the permits.
     let queue: PermitQueue
     /// Sends the commands of surveys.
     let poll: NodePoll
 
-    init(_ name: String, permits: Int, of redlock: Redlock) {
+    init(_ name: String, permits: Int, acquirer: LockAcquirer, cache: SemaphoreCache) {
         self.name = name
         self.permits = permits
-        self.redlock = redlock
+        self.acquirer = acquirer
+        self.cache = cache
         queue = PermitQueue(permits: permits)
-        poll = NodePoll(on: redlock.coordinators[0], timeout: redlock.configuration.attemptTimeout)
+        poll = NodePoll(on: acquirer.runtime.coordinators[0], timeout: acquirer.runtime.configuration.attemptTimeout)
     }
 
-    deinit { redlock.forget(SemaphoreID(name: name, permits: permits)) }
+    deinit { cache.forget(name, permits: permits) }
+
+    var runtime: ClientRuntime { acquirer.runtime }
 
     /// Waits for a permit, runs `body` while holding it, and releases the permit when the body ends.
     ///
@@ -90,8 +93,10 @@ public final class RedlockSemaphore: Sendable {
     private func run<Result>(
         with permit: Permit, _ options: LeaseOptions, _ body: @escaping @Sendable (Permit) async throws -> Result
     ) async throws -> Result {
+        let bodies = BodyRunner(runtime: runtime)
         do {
-            return try await redlock.run(in: try await redlock.enter(permit.lease, options)) { _ in try await body(permit) }
+            let scope = try await bodies.enter(permit.lease, options)
+            return try await bodies.run(in: scope) { _ in try await body(permit) }
         } catch let error as RedlockError where error.resource == permit.lease.resource {
             throw error.naming(name)
         }
@@ -137,24 +142,6 @@ public final class RedlockSemaphore: Sendable {
     }
 }
 
-/// The key under which a client caches a live semaphore, so that calls share one `PermitQueue` even if each of them
-/// calls `Redlock.semaphore(_:permits:)` again.
-struct SemaphoreID: Hashable {
-    /// The name's bytes. Two spellings of "é" are equal strings, but different keys on the nodes.
-    private let name: [UInt8]
-    private let permits: Int
-
-    init(name: String, permits: Int) {
-        self.name = Array(name.utf8)
-        self.permits = permits
-    }
-}
-
-/// An entry of the client's semaphore cache, which does not keep the semaphore alive.
-struct WeakSemaphore {
-    weak var value: RedlockSemaphore?
-}
-
 extension Redlock {
     /// Returns the distributed semaphore with this name and number of permits.
     ///
@@ -166,18 +153,6 @@ extension Redlock {
     ///   - permits: the maximum number of simultaneous holders: 1 to 1000. With any other number, acquiring a permit throws
     ///     `invalidConfiguration`.
     public func semaphore(_ name: String, permits: Int) -> RedlockSemaphore {
-        let id = SemaphoreID(name: name, permits: permits)
-        return semaphores.withLock { semaphores in
-            if let semaphore = semaphores[id]?.value { return semaphore }
-            let semaphore = RedlockSemaphore(name, permits: permits, of: self)
-            semaphores[id] = WeakSemaphore(value: semaphore)
-            return semaphore
-        }
+        semaphores.semaphore(name, permits: permits, acquirer: acquirer)
     }
-
-    /// Removes a deinitialized semaphore from the cache.
-    ///
-    /// A successor with the same ID may have replaced the entry already. Removing that one is safe: later calls merely
-    /// get a separate `PermitQueue`.
-    func forget(_ id: SemaphoreID) { semaphores.withLock { $0[id] = nil } }
 }

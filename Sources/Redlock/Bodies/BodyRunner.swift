@@ -1,17 +1,20 @@
 import RedlockCore
 import RedlockNode
 
-// Running a body under a lease, for every kind of lock. A call opens a `HeldScope`, runs the body in it, and closes the
-// scope. Closing releases the lock, and decides whether the body's result stands or the call must throw `lost`.
+/// Runs a body under a lease, for every kind of lock.
+///
+/// A call opens a `HeldScope`, runs the body in it, and closes the scope. Closing releases the lock, and
+/// decides whether the body's result stands or the call must throw `lost`.
+struct BodyRunner {
+    let runtime: ClientRuntime
 
-extension Redlock {
     // MARK: Opening a scope
 
     /// Acquires the lock for a body, and opens its `HeldScope`. A reentrant request reuses the lease of an enclosing
     /// scope.
-    func acquireScope(for request: LockRequest) async throws(RedlockError) -> HeldScope {
+    func acquireScope(for request: LockRequest, from acquirer: LockAcquirer) async throws(RedlockError) -> HeldScope {
         if let scope = try reentrantScope(for: request) { return scope }
-        let lease = try await acquire(request)
+        let lease = try await acquirer.acquire(request)
         return try await enter(lease, request.options)
     }
 
@@ -19,9 +22,9 @@ extension Redlock {
     /// the request is not reentrant.
     func reentrantScope(for request: LockRequest) throws(RedlockError) -> HeldScope? {
         guard request.options.reentrant else { return nil }
-        guard let scope = HeldScope.holding(request.key, in: coordinator(of: request.key)) else { return nil }
+        guard let scope = HeldScope.holding(request.key, in: runtime.coordinator(of: request.key)) else { return nil }
         try refuseEnded(scope.lease)
-        try refuseUpgrade(scope.lease, request)
+        try NestingCheck.refuseUpgrade(scope.lease, request)
         return scope.makeNestedScope()
     }
 
@@ -34,7 +37,7 @@ extension Redlock {
             await lease.releaseUnused()
             throw error
         }
-        return HeldScope(lease, waitsForRelease: options.waitsForRelease ?? configuration.settings.waitsForRelease)
+        return HeldScope(lease, waitsForRelease: options.waitsForRelease ?? runtime.configuration.settings.waitsForRelease)
     }
 
     /// Throws if any lock of the lease is over or its holder was told to stop, because no body may begin then.
@@ -70,7 +73,7 @@ extension Redlock {
                 lease.record.forget(observerID)
                 for observer in observersOfOtherParts { observer.record.forget(observer.id) }
             }
-            result = try await bodyTask.run(body, in: scope, on: taskExecutor)
+            result = try await bodyTask.run(body, in: scope, on: runtime.taskExecutor)
         } catch {
             throw await closeScope(scope, after: error) ?? error
         }

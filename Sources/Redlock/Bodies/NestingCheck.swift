@@ -1,17 +1,18 @@
 import RedlockCore
 import RedlockNode
 
-// Detecting self-deadlock: a body that requests the lock which its own `withLock` holds.
-//
-// If the body's own task makes the request, the deadlock is certain, and the call throws `nested` at once. If a task
-// that the body started makes it, the body may or may not be waiting for that task. Such a call waits as usual, and
-// only if it times out is its `contended` replaced with `nested`.
+/// Detects self-deadlock: a body that requests the lock which its own `withLock` holds.
+///
+/// If the body's own task makes the request, the deadlock is certain, and the call throws `nested` at once. If a task
+/// that the body started makes it, the body may or may not be waiting for that task. Such a call waits as usual, and
+/// only if it times out is its `contended` replaced with `nested`.
+struct NestingCheck {
+    let runtime: ClientRuntime
 
-extension Redlock {
     /// Throws `nested` if an enclosing `withLock` holds the lock and is certainly waiting for this call.
     func refuseNesting(_ request: LockRequest) throws(RedlockError) {
         guard let scope = holder(of: request), scope.isSurelyWaiting else { return }
-        try refuseUpgrade(scope.lease, request)
+        try Self.refuseUpgrade(scope.lease, request)
         let advice =
             request.options.reentrant
             ? ".reentrant is for calls with a body and one name, so lock only the other names here, or all of them outside"
@@ -23,7 +24,7 @@ extension Redlock {
 
     /// Throws `nested` if the holder of a shared lease requests exclusive access. Two holders that both tried to
     /// upgrade would wait for each other forever.
-    func refuseUpgrade(_ lease: Lease, _ request: LockRequest) throws(RedlockError) {
+    static func refuseUpgrade(_ lease: Lease, _ request: LockRequest) throws(RedlockError) {
         guard lease.mode == .shared, request.mode == .exclusive else { return }
         throw RedlockError(
             .nested, about: request.resource,
@@ -43,7 +44,7 @@ extension Redlock {
 
     /// The enclosing `withLock` body that has a valid lease on the requested lock, if there is one.
     func holder(of request: LockRequest) -> HeldScope? {
-        guard let scope = HeldScope.holding(request.key, in: coordinator(of: request.key)) else { return nil }
+        guard let scope = HeldScope.holding(request.key, in: runtime.coordinator(of: request.key)) else { return nil }
         return scope.lease.isValid ? scope : nil
     }
 }

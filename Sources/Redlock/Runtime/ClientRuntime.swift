@@ -1,0 +1,122 @@
+import Logging
+import NIOCore
+import RedlockCore
+import RedlockNode
+import Synchronization
+
+/// A client's running coordinators, and the time, randomness and reporting for code in a caller's task.
+///
+/// All of that goes through the coordinators' `ClientEnvironment` and event loops, so that the same code runs in virtual
+/// time. `Redlock`, its leases and its semaphores keep the runtime alive, and it shuts down when the last of them is gone.
+final class ClientRuntime: Sendable {
+    /// One quorum coordinator for each of the configured `lanes`. A lock's key determines which one serves it.
+    let coordinators: [QuorumCoordinator]
+    let configuration: ValidatedConfiguration
+    /// The library's threads that this client occupies. Empty if the user or a test supplies the event loops.
+    private let threads: [CoordinatorThread]
+
+    /// Validates the configuration, and starts the coordinators.
+    ///
+    /// - Parameter isObserved: Whether the client reports to the metrics backend of the process.
+    init(
+        _ configuration: RedlockConfiguration, logger: Logger, on eventLoops: (any EventLoopGroup)?,
+        in environment: ClientEnvironment, isObserved: Bool
+    ) throws(RedlockError) {
+        let validated = try ValidatedConfiguration(configuration)
+        let logQueue = LogQueue(logger, logsInPlace: environment.logsInPlace)
+        #if Services || Metrics
+        let recordMetrics = isObserved ? MetricsRecorder.make(nodes: validated.endpoints)?.record : nil
+        #else
+        let recordMetrics: (@Sendable (MetricsReport) -> Void)? = nil
+        #endif
+
+        let needsOwnThreads = eventLoops == nil && environment.makeEventLoop == nil
+        threads = needsOwnThreads ? (0..<configuration.lanes).map { _ in CoordinatorThread() } : []
+        var coordinators: [QuorumCoordinator] = []
+        for index in 0..<configuration.lanes {
+            let eventLoop = environment.makeEventLoop?() ?? eventLoops?.next() ?? threads[index].eventLoop
+            coordinators.append(try QuorumCoordinator(validated, on: eventLoop, in: environment, logger: logQueue))
+        }
+        self.configuration = validated
+        self.coordinators = coordinators
+
+        for (index, coordinator) in coordinators.enumerated() {
+            let collector = recordMetrics.map { MetricsCollector(nodes: validated.endpoints.count, record: $0) }
+            coordinator.connect(observer: collector, isFirst: index == 0)
+        }
+    }
+
+    deinit {
+        for coordinator in coordinators { coordinator.submit(.shutDown(Self.graceAfterDeinit, nil)) }
+    }
+
+    /// The grace period of the shutdown that begins when a client is deallocated.
+    private static let graceAfterDeinit = Nanoseconds.seconds(5)
+
+    // MARK: Coordinators
+
+    /// The coordinator that serves all of this client's requests for `key`.
+    func coordinator(of key: LockKey) -> QuorumCoordinator {
+        coordinators.count == 1 ? coordinators[0] : coordinators[Int(key.hash % UInt64(coordinators.count))]
+    }
+
+    /// Why a coordinator cannot acquire locks at the moment; nil if each has a quorum.
+    var outage: RedlockError? {
+        coordinators.lazy.compactMap { coordinator in coordinator.outage.withLock { $0 } }.first
+    }
+
+    /// Whether at least one coordinator has completed its shutdown.
+    var isClosed: Bool { coordinators.contains(where: \.mailbox.isClosed) }
+
+    /// Whether the `ServiceGroup` around the calling task is shutting down, so that the call may only take a free lock.
+    var mustStopWaiting: Bool { GracefulShutdown.hasBegun && !configuration.settings.waitsThroughShutdown }
+
+    // MARK: Time and randomness
+
+    /// The current time on the clock that measures the validity of leases.
+    var now: Instant { coordinators[0].environment.now() }
+
+    /// The executor preference for the client's unstructured tasks, which keeps them on the thread of a test in virtual
+    /// time.
+    var taskExecutor: (any TaskExecutor)? { coordinators[0].environment.taskExecutor }
+
+    /// A random number from the client's environment, which is reproducible in a simulation.
+    func randomNumber() -> UInt64 { coordinators[0].environment.seed() }
+
+    /// Sleeps until `end`. Returns sooner if the task is cancelled, or if its `ServiceGroup` or the event loop shuts
+    /// down.
+    func sleep(until end: Instant) async {
+        guard end > now else { return }
+        let (wakeUp, continuation) = AsyncStream.makeStream(of: Void.self)
+        let timer = schedule(in: end - now) {}
+        timer.futureResult.whenComplete { _ in continuation.finish() }
+        await GracefulShutdown.watch {
+            for await _ in wakeUp {}
+        } onBegin: {
+            continuation.finish()
+        }
+        timer.cancel()
+    }
+
+    /// Runs `task` on the first coordinator's event loop after `delay`.
+    func schedule(in delay: Nanoseconds, _ task: @escaping @Sendable () -> Void) -> Scheduled<Void> {
+        coordinators[0].eventLoop.scheduleTask(in: .nanoseconds(max(delay.count, 0)), task)
+    }
+
+    // MARK: Reporting
+
+    /// Records the outcome of a `CompositeCall` in the metrics, as one acquisition.
+    ///
+    /// - Parameters:
+    ///   - failure: The error that the call throws; nil if it succeeded.
+    ///   - wasTaken: Whether the call found a lock held by someone else.
+    func recordEnd(of callStartedAt: Instant, _ failure: RedlockError? = nil, wasTaken: Bool) {
+        let event = MetricsReport.Event.acquired(
+            failure: failure?.code, after: now - callStartedAt, attempts: max(failure?.attempts ?? 1, 1), wasTaken: wasTaken)
+        coordinators[0].submit(.note(event))
+    }
+
+    func logWarning(_ message: Logger.Message, about resource: String) {
+        coordinator(of: LockKey(resource)).logger.log(.warning, message, resource: resource)
+    }
+}
