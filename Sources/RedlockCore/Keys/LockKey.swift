@@ -65,17 +65,8 @@ extension LockKey: Hashable {
     /// Compares names byte by byte, as the nodes do. Swift's `String` would treat composed and decomposed "é" as equal.
     @usableFromInline package static func == (a: LockKey, b: LockKey) -> Bool {
         guard a.hash == b.hash else { return false }
-        var first = a.name
-        var second = b.name
-        return first.withUTF8 { firstBytes in second.withUTF8 { firstBytes.hasSameBytes(as: $0) } }
+        return a.name.utf8.elementsEqual(b.name.utf8)
     }
 
     @usableFromInline package func hash(into hasher: inout Hasher) { hasher.combine(hash) }
-}
-
-extension UnsafeBufferPointer<UInt8> {
-    /// Compares two buffers at once. `elementsEqual` would compare byte by byte.
-    package func hasSameBytes(as other: Self) -> Bool {
-        count == other.count && indices.allSatisfy { self[$0] == other[$0] }
-    }
 }

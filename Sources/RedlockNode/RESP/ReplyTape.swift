@@ -74,9 +74,7 @@ final class ReplyTape {
     /// Whether the bytes of `token` are exactly `text`.
     func isText(_ token: Token, _ text: [UInt8]) -> Bool {
         guard token.isString else { return false }
-        return bytes[token.offset..<token.offset + Int(token.value)].withUnsafeBufferPointer { own in
-            text.withUnsafeBufferPointer(own.hasSameBytes)
-        }
+        return bytes[token.offset..<token.offset + Int(token.value)].elementsEqual(text)
     }
 
     /// The reply read as that of TIME: the server's wall clock since 1970. It is nil for a reply of another form.
