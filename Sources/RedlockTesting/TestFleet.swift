@@ -165,7 +165,7 @@ public final class TestFleet: Sendable {
     public func failOverAsPlanned(node number: Int) async throws {
         guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()
-        guard await node.run({ $0.isUp && !$0.isPaused }) else {
+        guard await node.run({ $0.isUp && !$0.isFrozen }) else {
             throw TestFleetError(description: "node \(number) is killed or frozen, so it cannot hand its role over; call failOver(node:)")
         }
         await node.run { $0.handOver() }
@@ -173,7 +173,7 @@ public final class TestFleet: Sendable {
     }
 
     /// Freezes a node, counted from 1. The node accepts connections, but executes no command until ``resume(node:)``.
-    public func pause(node number: Int) async { await on(number) { $0.isPaused = true } }
+    public func pause(node number: Int) async { await on(number) { $0.isFrozen = true } }
 
     /// Resumes a frozen node, counted from 1. The node executes the commands that arrived while it was frozen.
     public func resume(node number: Int) async { await on(number) { $0.resume() } }

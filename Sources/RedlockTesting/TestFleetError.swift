@@ -13,16 +13,16 @@ struct TestFleetError: Error, CustomStringConvertible {
 
     /// The error for a test that has exceeded its real-time limit. It lists the awaited locks and the faulty nodes.
     static func timeout(
-        after limit: Duration, clock: Duration, skipsIdleTime: Bool, nodes: [InProcessNode], hasPausedClient: Bool
+        after limit: Duration, clock: Duration, skipsIdleTime: Bool, nodes: [InProcessNode], hasFrozenClient: Bool
     ) -> TestFleetError {
-        let pausedClient = "A client is paused, so none of its calls can return: end that with resume(_:) or kill(_:). "
+        let frozenClient = "A client is paused, so none of its calls can return: end that with resume(_:) or kill(_:). "
         let locks = Set(nodes.flatMap(\.waitedFor).map(\.name)).sorted().map { "\"\($0)\"" }
-        let faultyNodes = nodes.filter { !$0.isUp || $0.isPaused }.map(\.url)
+        let faultyNodes = nodes.filter { !$0.isUp || $0.isFrozen }.map(\.url)
         let remedy = skipsIdleTime ? "Allow more with waiting:" : "Pass skipsIdleTime: true, let time pass with advance(by:)"
         return TestFleetError(
             description: """
                 the test still waits after \(Nanoseconds(limit)), and its clock shows \(Nanoseconds(clock).wholeMilliseconds) ms. \
-                \(hasPausedClient ? pausedClient : "")\
+                \(hasFrozenClient ? frozenClient : "")\
                 \(locks.isEmpty ? "No client waits for a lock" : "Clients wait for the lock \(locks.joined(separator: ", "))"). \
                 \(faultyNodes.isEmpty ? "" : "Killed or paused: \(faultyNodes.sorted().joined(separator: ", ")). ")\
                 \(remedy), or end a lock with free(_:). Task.sleep takes real time, so let your code sleep on fleet.clock.

@@ -142,7 +142,7 @@ struct LostKeysTests {
     @Test("A node whose votes did not count yet gets the key soon, before somebody who waits can have it there")
     func quarantinedAtGrant() {
         var bench = Bench(.usual(auto: AutoExtension()))
-        bench.availability.voters = nodes(1, 2)
+        bench.availability.votingNodes = nodes(1, 2)
         bench.start()
         bench.votes([1, 2], at: .ms(1))
         #expect(bench.machine.wakeAt == .ms(501))

@@ -212,13 +212,13 @@ struct TieTests {
     }
 
     @Test("A node whose votes do not count is not asked for a lock")
-    func voters() {
+    func votingNodes() {
         var bench = Bench(Self.parameters)
-        bench.availability.voters = nodes(0, 1, 2)
+        bench.availability.votingNodes = nodes(0, 1, 2)
         let effects = bench.start()
         #expect(effects == [.send(.acquire(token: .a, ttl: .seconds(10), fencing: false), to: nodes(0, 1, 2), round: bench.round)])
         var line = Bench(.usual(nodes: 5, giveUpAt: .ms(9_000), queues: true))
-        line.availability.voters = nodes(0, 1, 2, 3)
+        line.availability.votingNodes = nodes(0, 1, 2, 3)
         line.handle(.queuedLocally(seed: 1), at: .ms(0))
         guard case .send(_, let asked, _)? = line.handle(.promotedToHead(fresh: .a), at: .ms(0)).first else { return #expect(Bool(false)) }
         #expect(asked == nodes(0, 1, 2, 3))
@@ -227,7 +227,7 @@ struct TieTests {
     @Test("Too few votes are an outage, and not another client's lock")
     func quarantined() {
         var bench = Bench(Self.parameters)
-        bench.availability.voters = nodes(0, 1)
+        bench.availability.votingNodes = nodes(0, 1)
         #expect(bench.start() == [.failed(.unreachable)])
     }
 }

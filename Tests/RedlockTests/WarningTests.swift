@@ -193,9 +193,9 @@ struct WarningTests {
     func levels() {
         var watch = HealthReporter()
         let quorum = Quorum(nodes: 3)
-        let messages = [3, 2, 2, 1, 0, 2, 3, 3].map { watch.update(to: .init(voters: $0, of: 3, quorum: quorum))?.0 }
+        let messages = [3, 2, 2, 1, 0, 2, 3, 3].map { watch.update(to: .init(votingNodes: $0, of: 3, quorum: quorum))?.0 }
         #expect(messages == [nil, .warning, nil, .warning, nil, .notice, .notice, nil])
         var single = HealthReporter()
-        #expect(single.update(to: .init(voters: 1, of: 1, quorum: Quorum(nodes: 1)))?.0 == nil, "a single server is a choice")
+        #expect(single.update(to: .init(votingNodes: 1, of: 1, quorum: Quorum(nodes: 1)))?.0 == nil, "a single server is a choice")
     }
 }

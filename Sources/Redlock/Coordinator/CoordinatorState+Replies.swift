@@ -167,7 +167,7 @@ extension CoordinatorState {
 
     /// Logs and counts what a failover has cost.
     mutating func reportFailover(of id: NodeID, _ outcome: FailoverOutcome) {
-        // An heir may end an outage. The tick comes later, because the voter may be in the middle of a new connection.
+        // An heir may end an outage. The tick comes later, because the node client may be in the middle of a new connection.
         if outcome == .heir { coordinator.onLoop { $0.tick() } }
         guard nodeGroup.log.isReporting else { return }
         metrics?.note(.failoverEnded(id, outcome))

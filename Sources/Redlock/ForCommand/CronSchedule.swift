@@ -19,7 +19,9 @@ package struct CronSchedule: Hashable, Sendable {
         self.nextStartMs = nextStartMs
     }
 
-    /// The same schedule by a clock that is ahead by `skewMs`. Whole seconds keep a start at 02:00 from showing as 01:59:59.
+    /// Returns this schedule as a clock reads it that is ahead by `skewMs`.
+    ///
+    /// The shift is rounded to whole seconds, which keeps a start at 02:00 from showing as 01:59:59.
     func shifted(by skewMs: Int64) -> CronSchedule {
         let shiftMs = (skewMs + 500 * skewMs.signum()) / 1_000 * 1_000
         let shifted = JobPeriod(startMs: period.startMs + shiftMs, endMs: period.endMs + shiftMs)

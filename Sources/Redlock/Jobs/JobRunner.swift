@@ -160,7 +160,7 @@ struct JobRunner {
 
     /// How long this process sleeps instead of asking for the lock of a job that is due; nil if it asks now.
     ///
-    /// The grace is counted in short sleeps, and not by the clock, so that neither an outage nor a pause of this process passes for it.
+    /// The grace is counted in short sleeps, and not by the clock, so that neither an outage nor a freeze of this process passes for it.
     private mutating func postponement(of attempt: JobRecord) -> Nanoseconds? {
         guard attempt.periodStartMs == store.record?.periodStartMs else { return nil }
         if attempt.attempt > 1, runtime.now < yieldsUntil { return min(yieldsUntil - runtime.now, pollInterval) }

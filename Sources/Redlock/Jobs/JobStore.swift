@@ -95,20 +95,20 @@ struct JobStore: Sendable {
         let needed = runtime.configuration.quorum.needed
         let written = isWriting ? record : nil
         let nodes = await poll.nodes(where: \.answers)
-        let votersBefore = await poll.nodes(where: \.isReadable).map(\.id)
+        let votingBefore = await poll.nodes(where: \.isReadable).map(\.id)
         let requests = nodes.map { (node: $0, commands: commands(for: $0.id, writing: written)) }
 
         var tally = Tally()
         let answers = await poll.send(requests) { [runtime] node, replies in
             Self.answer(of: node, replies, at: runtime.now)
         } until: { answers in
-            written != nil && answers.count { $0.record == written && votersBefore.contains($0.node) } >= needed
+            written != nil && answers.count { $0.record == written && votingBefore.contains($0.node) } >= needed
         } onErrorReply: {
             tally.refusal = $0
         }
         // A node that has begun a quarantine or a pause meanwhile may have answered after losing its data.
-        let voters = await poll.nodes(where: \.isReadable).map(\.id).filter { votersBefore.contains($0) }
-        let votes = answers.filter { voters.contains($0.node) }
+        let votingNodes = await poll.nodes(where: \.isReadable).map(\.id).filter { votingBefore.contains($0) }
+        let votes = answers.filter { votingNodes.contains($0.node) }
         if votes.count >= needed { clockOffset = votes.map(\.clockOffset).sorted()[(votes.count - 1) / 2] }
         guard knowsTime else { return tally }
 

@@ -34,18 +34,18 @@ struct ConnectionGate {
     /// attempt to reconnect.
     ///
     /// - Parameters:
-    ///   - voters: how many nodes can vote now.
+    ///   - votingNodes: how many nodes can vote now.
     ///   - isInOutage: whether an outage is known already, so that calls need not wait to find out.
-    mutating func node(_ node: NodeID, isUp: Bool, voters: Int, isInOutage: Bool = false, at now: Instant) {
+    mutating func node(_ node: NodeID, isUp: Bool, votingNodes: Int, isInOutage: Bool = false, at now: Instant) {
         let lostConnection = !isUp && up.contains(node)
         if isUp { up.insert(node) } else { up.remove(node) }
         guard !isOpenForGood else { return }
         if lostConnection { awaited.insert(node) } else { awaited.remove(node) }
-        if lostConnection, isOpen, !isInOutage, voters < quorum.needed {
+        if lostConnection, isOpen, !isInOutage, votingNodes < quorum.needed {
             isOpen = false
             deadline = now + timeout
         }
-        if voters >= quorum.needed, let limit = deadline { deadline = min(limit, now + Self.grace) }
+        if votingNodes >= quorum.needed, let limit = deadline { deadline = min(limit, now + Self.grace) }
         if awaited.isEmpty { isOpen = true }
     }
 

@@ -14,8 +14,8 @@ struct HealthReporter {
         /// There is no quorum.
         case down
 
-        init(voters: Int, of nodes: Int, quorum: Quorum) {
-            switch voters {
+        init(votingNodes: Int, of nodes: Int, quorum: Quorum) {
+            switch votingNodes {
             case nodes: self = .complete
             case ..<quorum.needed: self = .down
             case quorum.needed: self = .fragile

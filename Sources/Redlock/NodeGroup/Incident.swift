@@ -11,14 +11,14 @@ package struct Incident: Sendable, CustomStringConvertible {
     /// Whether calls that the pause will outlast give up at once.
     package let isPauseSettled: Bool
     /// Whether some node votes, which shows that the deployment is not new.
-    let hasVoter: Bool
+    let hasVotingNode: Bool
 
     /// What has happened to which servers.
     package var cause: String { symptoms.isEmpty ? "too few nodes have answered in time" : symptoms.sentence }
 
     /// How to do without the pause; nil if a paused server is known not to be new.
     package var shortcut: String? {
-        guard !hasVoter else { return nil }
+        guard !hasVotingNode else { return nil }
         let advice = symptoms.filter { $0.remedy == .wait }.map(\.setupAdvice)
         return advice.contains(nil) ? nil : advice.first.flatMap(\.self)
     }
@@ -41,12 +41,13 @@ package struct Incident: Sendable, CustomStringConvertible {
 extension NodeHealth {
     /// Describes the nodes that cannot vote, and those that have failed in `round`.
     ///
-    /// - Parameter voters: how many nodes must vote for the incident to be over; by default, a quorum.
-    func incident(in round: VotingRound? = nil, until voters: Int? = nil, at now: Instant) -> Incident {
+    /// - Parameter votingNodes: how many nodes must vote for the incident to be over; by default, a quorum.
+    func incident(in round: VotingRound? = nil, until votingNodes: Int? = nil, at now: Instant) -> Incident {
         Incident(
             symptoms: nodes.flatMap { symptoms(of: $0, in: round) },
-            pauseLeft: pauseLeft(until: voters ?? configuration.quorum.needed, at: now), isPauseSettled: settledPauseEnd(at: now) != nil,
-            hasVoter: !self.voters.isEmpty)
+            pauseLeft: pauseLeft(until: votingNodes ?? configuration.quorum.needed, at: now),
+            isPauseSettled: settledPauseEnd(at: now) != nil,
+            hasVotingNode: !self.votingNodes.isEmpty)
     }
 
     private func symptoms(of node: NodeClient, in round: VotingRound?) -> [Symptom] {

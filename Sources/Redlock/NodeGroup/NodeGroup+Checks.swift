@@ -16,8 +16,8 @@ extension NodeGroup {
             compareClients(at: node)
         }
         health.recordAnswer(from: id)
-        let voters = health.nodes(where: \.canVote, at: now).count
-        connectionGate.node(id, isUp: isUp, voters: voters, isInOutage: health.outageSince != nil, at: now)
+        let votingNodes = health.nodes(where: \.canVote, at: now).count
+        connectionGate.node(id, isUp: isUp, votingNodes: votingNodes, isInOutage: health.outageSince != nil, at: now)
         log.planReport(afterChangeAt: now)
     }
 

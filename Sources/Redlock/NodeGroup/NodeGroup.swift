@@ -94,11 +94,11 @@ struct NodeGroup {
         return offsets.isEmpty ? nil : offsets[offsets.count / 2]
     }
 
-    /// The node whose vote decides which client goes first after a tie: the voter with the smallest run id. Clients agree
+    /// The node whose vote decides which client goes first after a tie: the voting node with the smallest run id. Clients agree
     /// on it even if they list the nodes in different orders, or under different names. A single node cannot tie.
     var arbiter: NodeID? {
         guard nodes.count > 1 else { return nil }
-        return availability.voters.min { nodes[$0.index].identity?.runID ?? "" < nodes[$1.index].identity?.runID ?? "" }
+        return availability.votingNodes.min { nodes[$0.index].identity?.runID ?? "" < nodes[$1.index].identity?.runID ?? "" }
     }
 
     /// Sends the collected commands to the nodes, with one write to each node.
@@ -116,12 +116,12 @@ struct NodeGroup {
 
     var errors: NodeErrors { NodeErrors(health: health, isOverloaded: isOverloaded) }
 
-    /// Recounts the voters, and updates `Redlock.outage` if they have changed, before any caller can learn of the change
+    /// Recounts the voting nodes, and updates `Redlock.outage` if they have changed, before any caller can learn of the change
     /// from an error.
     mutating func reviewHealth(at now: Instant) {
         guard health.review(at: now, isGateOpen: connectionGate.isOpen) else { return }
         publishOutage(at: now)
-        log.votersChanged(to: health.voters, at: now)
+        log.votingNodesChanged(to: health.votingNodes, at: now)
     }
 
     /// Does what is due for the nodes' health when the coordinator's timer fires.
@@ -135,7 +135,7 @@ struct NodeGroup {
 
     /// Updates `Redlock.outage`, which any thread can read. While the client waits for connections, the previous value stands.
     func publishOutage(at now: Instant) {
-        guard publishesOutage, health.outageSince != nil || health.voters.count >= configuration.quorum.needed else { return }
+        guard publishesOutage, health.outageSince != nil || health.votingNodes.count >= configuration.quorum.needed else { return }
         let error = errors.outage(at: now)
         coordinator.outage.withLock { $0 = error }
     }
@@ -163,17 +163,17 @@ struct NodeGroup {
         availability.outageSince = health.outageSince
         if health.outageSince != nil { availability.pausedUntil = health.settledPauseEnd(at: now) }
         let skipped = health.skippedNodes(at: now)
-        var voters = 0
-        var promptVoters = 0
+        var votingNodes = 0
+        var promptNodes = 0
         for node in nodes {
             let isSkipped = skipped.contains(node.id)
             let status = health.status(of: node, at: now)
-            let isVoter = status.isAnsweringWithVotes && !isSkipped
+            let isVoting = status.isAnsweringWithVotes && !isSkipped
             let isPrompt = addToAvailability(node, status, isSkipped: isSkipped, at: now)
-            if isVoter { voters += 1 }
-            if isVoter, isPrompt { promptVoters += 1 }
+            if isVoting { votingNodes += 1 }
+            if isVoting, isPrompt { promptNodes += 1 }
         }
-        isOverloaded = voters >= configuration.quorum.needed && promptVoters < configuration.quorum.needed
+        isOverloaded = votingNodes >= configuration.quorum.needed && promptNodes < configuration.quorum.needed
     }
 
     /// Records in `availability` which kinds of requests a node accepts, and lowers `capacity` to the number of
@@ -186,7 +186,7 @@ struct NodeGroup {
         availability.reachable.insert(node.id)
         if isSkipped { return false }
         if status.isWorthAsking {
-            availability.voters.insert(node.id)
+            availability.votingNodes.insert(node.id)
             if nodes.count > 1 { availability.distance = max(availability.distance, node.shortestRoundTrip ?? .zero) }
             if node.allowsEnqueue(at: now) { availability.canEnqueue.insert(node.id) }
         }

@@ -22,7 +22,7 @@ struct NodeHealth {
     /// When to check again for silence, after a timer that was late; nil otherwise.
     private var confirmsSilenceAt: Instant?
     /// The nodes that could vote at the last `review`.
-    private(set) var voters = NodeSet.empty
+    private(set) var votingNodes = NodeSet.empty
     /// Since when fewer than a quorum can vote; nil if enough can, or the `ConnectionGate` still holds attempts back.
     private(set) var outageSince: Instant?
     /// When the next node's quarantine ends, so that a `review` is due.
@@ -68,7 +68,7 @@ struct NodeHealth {
         nodes.filter { isIncluded(status(of: $0, at: now)) }
     }
 
-    /// Recounts the voters, and returns whether they or the outage have changed.
+    /// Recounts the voting nodes, and returns whether they or the outage have changed.
     ///
     /// - Parameter isGateOpen: whether the nodes have had their chance to connect, without which no outage begins.
     mutating func review(at now: Instant, isGateOpen: Bool) -> Bool {
@@ -81,8 +81,8 @@ struct NodeHealth {
         }
         let wasOutage = outageSince != nil
         let isOutage = current.count < configuration.quorum.needed && (wasOutage || isGateOpen)
-        guard current != voters || isOutage != wasOutage else { return false }
-        voters = current
+        guard current != votingNodes || isOutage != wasOutage else { return false }
+        votingNodes = current
         outageSince = isOutage ? outageSince ?? now : nil
         return true
     }
@@ -93,15 +93,15 @@ struct NodeHealth {
     /// If the others are no quorum, nothing is gained by skipping a node, and it may answer in the next moment.
     /// Only when an outage has lasted as long as connecting may take do calls fail without asking.
     func skippedNodes(at now: Instant) -> NodeSet {
-        if voters.subtracting(lagging).count >= configuration.quorum.needed { return lagging }
+        if votingNodes.subtracting(lagging).count >= configuration.quorum.needed { return lagging }
         guard let since = outageSince, now - since >= configuration.client.connectTimeout else { return .empty }
         return silent
     }
 
-    /// How long it will probably be until `voters` nodes can vote, if only quarantines and pauses stand in the way; otherwise nil.
-    func pauseLeft(until voters: Int, at now: Instant) -> Nanoseconds? {
+    /// How long it will probably be until `votingNodes` nodes can vote, if only quarantines and pauses stand in the way; otherwise nil.
+    func pauseLeft(until votingNodes: Int, at now: Instant) -> Nanoseconds? {
         let delays = nodes(where: \.serves, at: now).compactMap { $0.votingDelay(at: now) }
-        return delays.sorted().dropFirst(voters - 1).first.flatMap { $0 > .zero ? $0 : nil }
+        return delays.sorted().dropFirst(votingNodes - 1).first.flatMap { $0 > .zero ? $0 : nil }
     }
 
     /// Until when quarantines and pauses rule out a quorum, whatever the other nodes do; nil if they do not.

@@ -35,8 +35,8 @@ struct NodeLog {
     mutating func planReport(afterChangeAt now: Instant) { reporter?.schedule(by: now + configuration.client.connectTimeout) }
 
     /// Plans a report, because other nodes can vote than before.
-    mutating func votersChanged(to voters: NodeSet, at now: Instant) {
-        let level = level(with: voters)
+    mutating func votingNodesChanged(to votingNodes: NodeSet, at now: Instant) {
+        let level = level(with: votingNodes)
         reporter?.observe(level, at: now)
         planReport(afterChangeAt: now)
     }
@@ -46,21 +46,21 @@ struct NodeLog {
     mutating func reportHealth(_ health: NodeHealth, at now: Instant) {
         guard reporter?.takeIfDue(at: now) == true else { return }
         warnIfClocksDiverge()
-        let missing = nodes.filter { !health.voters.contains($0.id) }
+        let missing = nodes.filter { !health.votingNodes.contains($0.id) }
         let mayBeFailover = missing.contains { $0.endpoint.failover != nil && $0.identity != nil }
         let patience = max(configuration.client.connectTimeout, mayBeFailover ? Self.timeToFailOver : .zero)
         if let since = reporter?.differsSince, now < since + patience {
             reporter?.schedule(by: since + patience)
             return
         }
-        let level = level(with: health.voters)
+        let level = level(with: health.votingNodes)
         guard let (severity, message) = reporter?.update(to: level) else { return }
         let incident = health.incident(until: level == .down ? nil : nodes.count, at: now)
         logger.log(severity, message, reason: level == .complete ? nil : incident.description)
     }
 
-    private func level(with voters: NodeSet) -> HealthReporter.Level {
-        HealthReporter.Level(voters: voters.count, of: nodes.count, quorum: configuration.quorum)
+    private func level(with votingNodes: NodeSet) -> HealthReporter.Level {
+        HealthReporter.Level(votingNodes: votingNodes.count, of: nodes.count, quorum: configuration.quorum)
     }
 
     // MARK: Connections and servers

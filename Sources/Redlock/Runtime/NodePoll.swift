@@ -32,9 +32,9 @@ final class NodePoll: Sendable {
     /// - Returns: The answers. They may not satisfy `isDecided` if nodes failed or the task was cancelled. There are
     ///   none if the client is closed, or if fewer than a quorum of the nodes can be polled.
     func ask<Answer>(_ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool) async -> [Answer] {
-        let voters = await nodes(where: \.isReadable)
-        guard voters.count >= coordinator.configuration.quorum.needed else { return [] }
-        return await send(voters.map { (node: $0, commands: commands) }, parse: { parse($1) }, until: isDecided)
+        let votingNodes = await nodes(where: \.isReadable)
+        guard votingNodes.count >= coordinator.configuration.quorum.needed else { return [] }
+        return await send(votingNodes.map { (node: $0, commands: commands) }, parse: { parse($1) }, until: isDecided)
     }
 
     /// Sends each node its own commands, and collects the answers as `ask` does.

@@ -20,11 +20,11 @@ extension LeaseMachine {
         // Other clients may see this attempt's keys on a quorum and give up, so it must have the time to count its votes.
         if isBreakingTie { latestEnd = max(latestEnd, deadlineForStragglers(at: step.now)) }
         let deadline = min(fullTime, latestEnd)
-        let voters = step.availability.canAttempt.intersection(step.availability.voters)
-        let round = openRound(asking: parameters.quorum.everyone.intersection(voters), fenced: parameters.fencing)
+        let votingNodes = step.availability.canAttempt.intersection(step.availability.votingNodes)
+        let round = openRound(asking: parameters.quorum.everyone.intersection(votingNodes), fenced: parameters.fencing)
         var attempt = Attempt(token: token, validUntil: validUntil, deadline: deadline, isCutShort: deadline < fullTime, round: round)
         guard round.outcome == .pending else { return fail(attempt, because: .unreachable, &step) }
-        if !reachableVoters(step).isSubset(of: round.asked) { leaveTimeToAskBusyNodes(after: &attempt, at: step.now) }
+        if !reachableVotingNodes(step).isSubset(of: round.asked) { leaveTimeToAskBusyNodes(after: &attempt, at: step.now) }
         state = .voting(attempt)
         step.effects.append(.send(acquireRequest(token: token), to: round.asked, round: round.id))
     }

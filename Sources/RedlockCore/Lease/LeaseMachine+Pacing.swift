@@ -24,9 +24,9 @@ extension LeaseMachine {
 
     /// Whether a request is due to be repeated, but would have to queue behind its predecessor to reach a quorum.
     func shouldAwaitReplies(_ step: Step) -> Bool {
-        let voters = reachableVoters(step)
-        let caughtUp = voters.subtracting(step.availability.owingReply)
-        let needsSlowNodes = caughtUp.count < parameters.quorum.needed && voters.count >= parameters.quorum.needed
+        let votingNodes = reachableVotingNodes(step)
+        let caughtUp = votingNodes.subtracting(step.availability.owingReply)
+        let needsSlowNodes = caughtUp.count < parameters.quorum.needed && votingNodes.count >= parameters.quorum.needed
         guard needsSlowNodes, hasTimeToSpare(at: step.now) else { return false }
         switch state {
         case .backingOff(let until): return step.now >= until && lastFailure == .unreachable

@@ -64,9 +64,9 @@ extension LeaseMachine {
         }
         if let end = step.availability.pausedUntil { parameters.budget?.abandon(ifOutageLastsUntil: end, at: step.now) }
         // A node that was too busy for this attempt may replace one that has failed in it.
-        let voters = reachableVoters(step)
-        let hasUnaskedVoters = voters.count >= parameters.quorum.needed && !voters.isSubset(of: attempt.round.asked)
-        if parameters.waits || lostAnswers || hasUnaskedVoters || attempts > 1 || outage != nil {
+        let votingNodes = reachableVotingNodes(step)
+        let hasUnaskedNodes = votingNodes.count >= parameters.quorum.needed && !votingNodes.isSubset(of: attempt.round.asked)
+        if parameters.waits || lostAnswers || hasUnaskedNodes || attempts > 1 || outage != nil {
             backOff(orEndWith: .unreachable, &step)
         } else {
             end(lastFailure ?? .unreachable, &step)

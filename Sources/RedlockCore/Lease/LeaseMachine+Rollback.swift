@@ -5,9 +5,9 @@
 /// because a request can be executed after the client has stopped waiting for it. A release compares the token, so it
 /// can never delete another attempt's key. `PendingRelease` tracks the release until each node has confirmed it.
 extension LeaseMachine {
-    /// The extra time for which an unconfirmed release is resent, in case its node was paused. A node that resumes
+    /// The extra time for which an unconfirmed release is resent, in case its node was frozen. A node that resumes
     /// executes its old lock requests, and the ttl of their keys begins only then.
-    private static let longestNodePause = Nanoseconds.seconds(60)
+    private static let longestNodeFreeze = Nanoseconds.seconds(60)
 
     /// Releases an attempt's token.
     ///
@@ -37,6 +37,6 @@ extension LeaseMachine {
 
     /// When to stop resending a release to a node that has not confirmed it, because the key has expired there by then.
     package func releaseDeadline(ttl: Nanoseconds, at now: Instant) -> Instant {
-        now + ttl + parameters.drift.divergence(over: ttl) + Self.longestNodePause
+        now + ttl + parameters.drift.divergence(over: ttl) + Self.longestNodeFreeze
     }
 }

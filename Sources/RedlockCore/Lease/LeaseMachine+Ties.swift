@@ -76,7 +76,7 @@ extension LeaseMachine {
 
     private mutating func read(_ probe: HolderProbe, _ step: inout Step) {
         var probe = probe
-        let nodes = reachableVoters(step)
+        let nodes = reachableVotingNodes(step)
         let round = allocateRoundID()
         probe.beginRound(round, asking: nodes, at: step.now)
         probe.deadline = min(step.now + parameters.attemptTimeout, max(probe.latestEnd, step.now + timeLeft(step)))

@@ -67,7 +67,7 @@ extension LeaseMachine {
     ///
     /// - Parameter previous: the entry that this one renews. The same request releases its token.
     private mutating func enqueue(_ token: LockToken, splits: Int = 0, replacing previous: Attempt? = nil, _ step: inout Step) {
-        let round = openRound(asking: reachableVoters(step), fenced: parameters.fencing, isInWaitQueue: true)
+        let round = openRound(asking: reachableVotingNodes(step), fenced: parameters.fencing, isInWaitQueue: true)
         let validUntil = parameters.drift.validUntil(start: step.now, ttl: parameters.ttl)
         if previous == nil {
             attempts += 1
@@ -93,8 +93,8 @@ extension LeaseMachine {
     }
 
     /// The nodes that can be asked now, and whose votes for a new lock count.
-    func reachableVoters(_ step: Step) -> NodeSet {
-        parameters.quorum.everyone.intersection(step.availability.reachable).intersection(step.availability.voters)
+    func reachableVotingNodes(_ step: Step) -> NodeSet {
+        parameters.quorum.everyone.intersection(step.availability.reachable).intersection(step.availability.votingNodes)
     }
 
     /// Counts a handover as that node's vote. Only a handover to the current token counts, because the earlier ones

@@ -9,7 +9,7 @@ package struct NodeAvailability: Hashable, Sendable {
     /// The nodes whose votes for a new lock count.
     ///
     /// Quarantined nodes get extensions but no new attempts, because a waiting client would take the holder's place there.
-    package var voters: NodeSet
+    package var votingNodes: NodeSet
     /// The nodes that allow this client to join their wait queues.
     package var canEnqueue: NodeSet
     /// The nodes that notify this client by Pub/Sub when they hand it a lock. The other nodes must be polled.
@@ -22,14 +22,14 @@ package struct NodeAvailability: Hashable, Sendable {
     package var pausedUntil: Instant?
     /// The node whose vote decides which client goes first after a tie; nil if no client has to give way.
     package var arbiter: NodeID?
-    /// The round trip to the farthest voter at its best, so that a slow moment does not count. Zero for a single node, which cannot tie.
+    /// The round trip to the farthest voting node at its best, so that a slow moment does not count. Zero for a single node, which cannot tie.
     package var distance = Nanoseconds.zero
 
     /// Creates an availability in which `nodes` accept every kind of request, and the others none.
     package init(_ nodes: NodeSet) {
         canAttempt = nodes
         reachable = nodes
-        voters = nodes
+        votingNodes = nodes
         canEnqueue = nodes
         subscribed = nodes
     }

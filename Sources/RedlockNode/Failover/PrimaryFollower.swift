@@ -4,7 +4,7 @@ import RedlockCore
 /// Follows the primary of a node that fails over: finds it for a new connection, and checks that a connection still
 /// leads to it.
 ///
-/// Both are done by a `PrimaryLookup`, which is dated by its `LookupStart`. The follower only reads from servers. A voter
+/// Both are done by a `PrimaryLookup`, which is dated by its `LookupStart`. The follower only reads from servers. A node client
 /// adds a `TermKeeper`, which records each primary and decides when its votes count. Confined to the node's event loop.
 final class PrimaryFollower {
     /// The result of `lookAgain`.

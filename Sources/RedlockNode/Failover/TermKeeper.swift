@@ -1,7 +1,7 @@
 import NIOCore
 import RedlockCore
 
-/// Keeps the `TermMarker` and a voter's `VotingWindow` up to date, on a node that fails over. `TermTracker` has the rules.
+/// Keeps the `TermMarker` and a node client's `VotingWindow` up to date, on a node that fails over. `TermTracker` has the rules.
 ///
 /// A new connection takes requests once its server is recorded in the marker. From then on, the keeper polls the marker,
 /// and lets its `PrimaryFollower` repeat the lookup unless another client just has. If a lookup finds another server, or
@@ -14,7 +14,7 @@ final class TermKeeper {
     private static let timerTolerance = Nanoseconds.milliseconds(1)
 
     let follower: PrimaryFollower
-    private weak var voter: NodeClient?
+    private weak var client: NodeClient?
     private let link: NodeLink
     /// The term of the connected primary. While there is no connection, that of the last one.
     private var tracker: TermTracker?
@@ -29,18 +29,18 @@ final class TermKeeper {
     /// Whether the last repeated lookup failed, perhaps because the credentials from the user's provider have expired.
     private var didLookupFail = false
 
-    /// Makes the keeper of a voter; nil for a plain node.
-    init?(for voter: NodeClient) {
-        let slot = TermMarker.slot(prefix: voter.options.keyPrefix)
-        let follower = PrimaryFollower(voter.link.access, slot: slot) { [weak voter] warning in
-            guard let voter else { return }
-            voter.delegate?.node(voter.id, isMisconfigured: warning)
+    /// Makes the keeper of a node client; nil for a plain node.
+    init?(for client: NodeClient) {
+        let slot = TermMarker.slot(prefix: client.options.keyPrefix)
+        let follower = PrimaryFollower(client.link.access, slot: slot) { [weak client] warning in
+            guard let client else { return }
+            client.delegate?.node(client.id, isMisconfigured: warning)
         }
         guard let follower else { return nil }
         self.follower = follower
-        self.voter = voter
-        link = voter.link
-        heirs = voter.options.isObserver ? nil : HeirWatch(follower)
+        self.client = client
+        link = client.link
+        heirs = client.options.isObserver ? nil : HeirWatch(follower)
     }
 
     private var timing: FailoverTiming { follower.timing }
@@ -48,7 +48,7 @@ final class TermKeeper {
     private var isObserver: Bool { link.access.options.isObserver }
     private var now: Instant { link.access.environment.now() }
 
-    /// Ends all lookups and connections of the keeper, because the voter is closed.
+    /// Ends all lookups and connections of the keeper, because the node client is closed.
     func close() {
         follower.cancel()
         heirs?.close()
@@ -86,7 +86,7 @@ final class TermKeeper {
 
     func recordClockStep(at now: Instant) {
         tracker?.recordClockStep(at: now)
-        if let tracker { voter?.session?.follow(tracker, isNewPause: false) }
+        if let tracker { client?.session?.follow(tracker, isNewPause: false) }
     }
 
     // MARK: A new connection
@@ -120,12 +120,12 @@ final class TermKeeper {
         }
     }
 
-    /// Whether a new connection's reading shows a step since the voter last read the clock.
+    /// Whether a new connection's reading shows a step since the node client last read the clock.
     ///
-    /// This asks a copy of the detector, so that the voter reports the step only once the connection is in use. Holders
+    /// This asks a copy of the detector, so that the node client reports the step only once the connection is in use. Holders
     /// react by extending their leases, and the replies would be lost with a connection that is about to be replaced.
     private func showsClockStep(_ reading: TermReading) -> Bool {
-        var clock = voter?.quarantine.clock
+        var clock = client?.quarantine.clock
         return clock?.observe(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt) != nil
     }
 
@@ -169,7 +169,7 @@ final class TermKeeper {
     /// - Parameter completion: gets the marker, or nil if the reply is none of the connected server. It is never called if
     ///   the connection ends first.
     func amendMarker(with command: [String], then completion: @escaping (TermMarker?) -> Void) {
-        guard let session = voter?.session else { return completion(nil) }
+        guard let session = client?.session else { return completion(nil) }
         readMarker(with: command, on: session.connection) { result in
             guard self.link.isCurrent(session.connection) else { return }
             guard case .success(let reading) = result, self.tracker?.describesServer(reading.marker) == true else {
@@ -194,8 +194,8 @@ final class TermKeeper {
     }
 
     func reportPause(because obstacle: HeirObstacle?) {
-        guard let voter else { return }
-        voter.delegate?.node(voter.id, failoverEndedIn: .pause(obstacle))
+        guard let client else { return }
+        client.delegate?.node(client.id, failoverEndedIn: .pause(obstacle))
     }
 
     // MARK: Polling the marker
@@ -206,7 +206,7 @@ final class TermKeeper {
             let (keeper, session) = bound.value
             guard keeper.link.isCurrent(session.connection) else { return }
             keeper.pollMarker(in: session)
-            keeper.voter?.keepSubscriberOnPrimary()
+            keeper.client?.keepSubscriberOnPrimary()
             keeper.heirs?.keepStandingConnection()
             keeper.schedulePoll(in: session)
         }
@@ -254,26 +254,26 @@ final class TermKeeper {
     /// Updates the `VotingWindow` from a newly read marker. A new epoch or start time discards outstanding votes.
     private func record(_ reading: TermReading, in session: VotingSession) {
         // The clock comes first, so that a step cannot shorten the pause.
-        voter?.recordClock(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt)
+        client?.recordClock(reading.serverTime, askedAt: reading.askedAt, answeredAt: reading.answeredAt)
         let previous = tracker?.marker
         let isNewPause = tracker?.record(reading) == true
         if let tracker { session.follow(tracker, isNewPause: isNewPause) }
         publishWindow(after: previous, in: session)
     }
 
-    /// Gives the `VotingWindow` to the voter, and notifies its delegate if the node has failed over.
+    /// Gives the `VotingWindow` to the node client, and notifies its delegate if the node has failed over.
     private func publishWindow(after previous: TermMarker?, in session: VotingSession) {
-        guard let voter, let tracker, let status = status(in: session) else { return }
+        guard let client, let tracker, let status = status(in: session) else { return }
         if now >= tracker.window.votesFrom { rivals.pauseIsOver() }
-        voter.recordWindow(tracker.confirmedWindow, isFirstTerm: status.isFirstTerm)
+        client.recordWindow(tracker.confirmedWindow, isFirstTerm: status.isFirstTerm)
         guard let previous else { return }
         let marker = tracker.marker
         let isOtherServer = previous.term.runID != marker.term.runID
         // A server that keeps its start under another replication id or epoch stays in its term (F4b, F4c).
         let hasFailedOver = isOtherServer || (previous.term != marker.term && previous.since != marker.since)
-        if hasFailedOver { voter.delegate?.nodeDidFailOver(voter.id) }
+        if hasFailedOver { client.delegate?.nodeDidFailOver(client.id) }
         if marker.origin == .heir, hasFailedOver || previous.origin != .heir {
-            voter.delegate?.node(voter.id, failoverEndedIn: .heir)
+            client.delegate?.node(client.id, failoverEndedIn: .heir)
         } else if hasFailedOver, !isOtherServer {
             reportPause(because: marker.obstacle)
         }
@@ -333,8 +333,8 @@ final class TermKeeper {
         // This needs no marker, which is unreadable while its hash slot migrates.
         extendWindow(byLookupOf: term, startedAt: start.instant, in: session)
         // An observer has not stored its term, so another epoch in the marker has overwritten nothing.
-        if !isObserver, let warning = rivals.recordLookup(of: term, marked: known), let voter {
-            voter.delegate?.node(voter.id, isMisconfigured: warning)
+        if !isObserver, let warning = rivals.recordLookup(of: term, marked: known), let client {
+            client.delegate?.node(client.id, isMisconfigured: warning)
         }
         var evidence = evidence(for: term, of: server)
         if !isObserver { evidence.lookedUp = start.sharedTime(after: serverTime) }

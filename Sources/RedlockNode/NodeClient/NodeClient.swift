@@ -1,7 +1,7 @@
 package import NIOCore
 package import RedlockCore
 
-/// The voter for one Redis node: it writes lock requests to a `NodeLink`, and reports the votes that count to its delegate.
+/// The client for one Redis node: it writes lock requests to a `NodeLink`, and reports the votes that count to its delegate.
 ///
 /// What concerns the server lasts across connections, and is kept here: `NodeQuarantine` decides from when its votes
 /// count, and on a node that fails over, a `TermKeeper` supplies that time. What concerns one connection is kept in a

@@ -13,7 +13,7 @@ final class VotingSession: ConnectionReader {
     private static let clockAndRoleChecks = ByteBuffer(bytes: CommandBatch.clock + CommandBatch.mastership)
 
     let connection: NodeConnection
-    private let voter: NodeClient
+    private let client: NodeClient
     private let spelling: URLSpelling
 
     // Properties that are used for every reply skip the run-time check for overlapping accesses.
@@ -31,12 +31,12 @@ final class VotingSession: ConnectionReader {
     private var newTerm: TermTracker?
 
     /// Begins the session, just before the connection's handshake is written.
-    init(of voter: NodeClient, over connection: NodeConnection) {
-        self.voter = voter
+    init(of client: NodeClient, over connection: NodeConnection) {
+        self.client = client
         self.connection = connection
-        spelling = voter.endpoint.spelling
-        verifier = VoteVerifier(verifiesExtensions: voter.termKeeper != nil)
-        verifier.handshakeBegan(at: voter.environment.now())
+        spelling = client.endpoint.spelling
+        verifier = VoteVerifier(verifiesExtensions: client.termKeeper != nil)
+        verifier.handshakeBegan(at: client.environment.now())
     }
 
     func stopProbingWrites() { mayProbeWrites = false }
@@ -51,7 +51,7 @@ final class VotingSession: ConnectionReader {
     ///
     /// - Parameter isNewPause: whether a pause has begun or ended early, so that the votes requested so far must not count.
     func follow(_ tracker: TermTracker, isNewPause: Bool) {
-        verifier.isPauseDoubtful = tracker.isPauseDoubtful(at: voter.environment.now())
+        verifier.isPauseDoubtful = tracker.isPauseDoubtful(at: client.environment.now())
         if verifier.isPauseDoubtful { verifier.refuseHeldExtensionsWithoutKey() }
         if isNewPause { discardOutstandingVotes() }
     }
@@ -62,9 +62,9 @@ final class VotingSession: ConnectionReader {
 
     /// Writes and flushes those lock requests of a batch that are addressed to this node.
     func write(_ batch: borrowing CommandBatch) {
-        let now = voter.environment.now()
-        let mustConfirmPause = now < voter.quarantine.restartQuarantineEnd && voter.termKeeper != nil && batch.hasExtensions
-        for run in batch.runs where run.nodes.contains(voter.id) {
+        let now = client.environment.now()
+        let mustConfirmPause = now < client.quarantine.restartQuarantineEnd && client.termKeeper != nil && batch.hasExtensions
+        for run in batch.runs where run.nodes.contains(client.id) {
             connection.expectReplies(to: batch.tickets[run.tickets], at: now)
             guard connection.isOpen else { continue }
             let start = run.bytes.lowerBound
@@ -74,9 +74,9 @@ final class VotingSession: ConnectionReader {
             connection.write(bytes)
         }
         verifier.batchWasWritten(
-            at: now, unanswered: connection.pipeline.count, restartQuarantineEnd: voter.quarantine.restartQuarantineEnd,
-            extensionsFrom: voter.quarantine.extensionsFrom)
-        if mustConfirmPause { voter.termKeeper?.confirmPause(in: self) }
+            at: now, unanswered: connection.pipeline.count, restartQuarantineEnd: client.quarantine.restartQuarantineEnd,
+            extensionsFrom: client.quarantine.extensionsFrom)
+        if mustConfirmPause { client.termKeeper?.confirmPause(in: self) }
         connection.flush()
     }
 
@@ -94,7 +94,7 @@ final class VotingSession: ConnectionReader {
 
     /// See `NodeClient.verify(then:)`.
     func verify(then body: (() -> Void)?) {
-        let now = voter.environment.now()
+        let now = client.environment.now()
         if let body { waiters.append(body, at: now) }
         writeVerification(at: now)
     }
@@ -156,14 +156,14 @@ final class VotingSession: ConnectionReader {
         deliver(evenIfEmpty: false)
     }
 
-    /// Passes the answers that need no further verification to the voter's delegate.
+    /// Passes the answers that need no further verification to the node client's delegate.
     ///
     /// - Parameter evenIfEmpty: whether to call the delegate even if there are no answers. Such a call is skipped
     ///   while grants await verification.
     private func deliver(evenIfEmpty: Bool) {
         let count = verifier.deliverableCount
         guard count > 0 || (evenIfEmpty && !verifier.isHoldingGrants) else { return }
-        voter.delegate?.node(voter.id, answered: verifier.deliverable)
+        client.delegate?.node(client.id, answered: verifier.deliverable)
         verifier.removeDelivered(count)
     }
 
@@ -176,8 +176,8 @@ final class VotingSession: ConnectionReader {
         let answer = NodeAnswer(ticket, reply: reply, of: spelling, fault: &error)
         if ticket.kind == .probeHolder { reportHolder(in: reply, to: ticket) }
         updateAvailability(after: answer, isError: error != nil, at: now)
-        if isRefusedByForeignKey(answer, reply) { voter.delegate?.node(voter.id, hasForeignKey: ticket) }
-        if ticket.kind.takesLock, case .granted = answer.vote { voter.recordWriteFault(nil) }
+        if isRefusedByForeignKey(answer, reply) { client.delegate?.node(client.id, hasForeignKey: ticket) }
+        if ticket.kind.takesLock, case .granted = answer.vote { client.recordWriteFault(nil) }
         verifier.add(answer, sentIn: phase)
         if let error { try recordLockError(error, in: reply) }
     }
@@ -186,7 +186,7 @@ final class VotingSession: ConnectionReader {
     /// free.
     private func reportHolder(in reply: ReplyTape, to ticket: NodeTicket) {
         guard let value = NodeAnswer.value(reply), !value.isEmpty else { return }
-        voter.delegate?.node(voter.id, isLockedWith: value, ticket)
+        client.delegate?.node(client.id, isLockedWith: value, ticket)
     }
 
     /// Records whether the node is worth sending further attempts and enqueue requests to.
@@ -210,22 +210,22 @@ final class VotingSession: ConnectionReader {
     /// - Throws: `error`, if the server has stopped being a primary. It may lose locks before it is one again, so it
     ///   must go through a new handshake before it votes.
     private func recordLockError(_ error: NodeFault, in reply: ReplyTape) throws(NodeFault) {
-        let fault = voter.endpoint.fault(error, ofPrimaryAt: connection.location?.address)
-        voter.recordLockError(fault)
+        let fault = client.endpoint.fault(error, ofPrimaryAt: connection.location?.address)
+        client.recordLockError(fault)
         guard let head = reply.head else { return }
         let text = reply.text(head)
-        if NodeFault.stopsAllWrites(text) { voter.recordWriteFault(fault) }
-        if NodeFault.indicatesDemotion(text) || (voter.endpoint.isCluster && NodeFault.indicatesMovedSlot(text)) { throw fault }
+        if NodeFault.stopsAllWrites(text) { client.recordWriteFault(fault) }
+        if NodeFault.indicatesDemotion(text) || (client.endpoint.isCluster && NodeFault.indicatesMovedSlot(text)) { throw fault }
     }
 
     // MARK: Replies to checks
 
     private func receiveClock(_ reply: ReplyTape, sentAt: Instant, endsVerification: Bool, at now: Instant) {
         // The reading comes first, because a clock step may start the quarantine that the held grants are judged by.
-        voter.recordClock(reply.time, askedAt: sentAt, answeredAt: now)
+        client.recordClock(reply.time, askedAt: sentAt, answeredAt: now)
         guard endsVerification else { return }
         let isVerified = verifier.finishClockCheck(
-            sentAt: sentAt, at: now, votesFrom: voter.quarantine.votesFrom, countsUntil: voter.quarantine.countsUntil)
+            sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, countsUntil: client.quarantine.countsUntil)
         if isVerified {
             waiters.verifiedUntil = sentAt
         } else {
@@ -235,12 +235,12 @@ final class VotingSession: ConnectionReader {
 
     private func receiveRole(_ reply: ReplyTape, sentAt: Instant, at now: Instant) throws(NodeFault) {
         let isVerified = try verifier.finishRoleCheck(
-            reply, sentAt: sentAt, at: now, votesFrom: voter.quarantine.votesFrom, countsUntil: voter.quarantine.countsUntil,
-            replicationID: voter.identity?.replicationID)
+            reply, sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, countsUntil: client.quarantine.countsUntil,
+            replicationID: client.identity?.replicationID)
         if isVerified {
             waiters.verifiedUntil = sentAt
         } else {
-            voter.recordLockError(reply.head.map { NodeFault(errorReply: reply.text($0), of: spelling) })
+            client.recordLockError(reply.head.map { NodeFault(errorReply: reply.text($0), of: spelling) })
         }
     }
 }

@@ -17,15 +17,15 @@ package protocol HandoverSubscriberDelegate: AnyObject {
 package final class HandoverSubscriber: NodeLinkOwner {
     package let link: NodeLink
     private let id: NodeID
-    private let votersLink: NodeLink
+    private let mainLink: NodeLink
     private weak var delegate: (any HandoverSubscriberDelegate)?
 
-    init(to channelID: UInt64, beside voter: NodeClient, delegate: any HandoverSubscriberDelegate) {
-        id = voter.id
-        votersLink = voter.link
+    init(to channelID: UInt64, beside client: NodeClient, delegate: any HandoverSubscriberDelegate) {
+        id = client.id
+        mainLink = client.link
         self.delegate = delegate
-        link = NodeLink(voter.link.access.forSecondLink(), handshake: .listening(to: channelID))
-        link.setStake(.placeInQueue, at: voter.environment.now())
+        link = NodeLink(client.link.access.forSecondLink(), handshake: .listening(to: channelID))
+        link.setStake(.placeInQueue, at: client.environment.now())
         link.attach(to: self)
     }
 
@@ -38,7 +38,7 @@ package final class HandoverSubscriber: NodeLinkOwner {
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void) {
         if link.endpoint.failover == nil {
             completion(.success(.ownAddress))
-        } else if let location = votersLink.connection?.location {
+        } else if let location = mainLink.connection?.location {
             completion(.success(Destination(location: location)))
         } else {
             completion(.failure(NodeFault(.notConnected, "has no known primary")))

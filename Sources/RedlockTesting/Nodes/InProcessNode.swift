@@ -33,7 +33,7 @@ final class InProcessNode: @unchecked Sendable {
     /// can also store them under the key prefix of a client that connects later.
     private var takenByTest: [LockKey: (holder: LockToken, until: Instant)] = [:]
     private(set) var isUp = true
-    var isPaused = false
+    var isFrozen = false
     /// How long each reply is held back.
     var delay = TimeAmount.zero
     /// The number of commands that the node has executed.
@@ -161,14 +161,14 @@ final class InProcessNode: @unchecked Sendable {
     }
 
     func resume() {
-        isPaused = false
+        isFrozen = false
         for connection in connections { connection.executePendingCommands() }
     }
 
     func kill() {
         listener?.close(promise: nil)
         isUp = false
-        isPaused = false
+        isFrozen = false
         for connection in connections { connection.close() }
         connections = []
         takenByTest = [:]
@@ -192,7 +192,7 @@ final class InProcessNode: @unchecked Sendable {
             node.connections = []
             node.takenByTest = [:]
             node.isUp = true
-            node.isPaused = false
+            node.isFrozen = false
             // The term markers are old enough to have been copied. They show clients that this is not the node's first use.
             var copy = SimulatedNode(startedAt: node.clock())
             copy.keys = node.server.node.keys.filter { key, _ in

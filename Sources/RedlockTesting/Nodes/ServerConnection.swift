@@ -36,7 +36,7 @@ final class ServerConnection {
 
     /// Executes all complete commands that have arrived, unless the node is frozen. Invalid input closes the connection.
     func executePendingCommands() {
-        guard !node.isPaused else { return }
+        guard !node.isFrozen else { return }
         var replies: [UInt8] = []
         do {
             while let command = try reader.next() { replies += node.reply(to: command, from: self) }

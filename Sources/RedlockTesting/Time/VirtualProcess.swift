@@ -7,7 +7,7 @@ final class VirtualProcess: VirtualTimers {
     static let origin: Int64 = 1_000_000_000_000
 
     private let thread: VirtualThread
-    private(set) var isPaused = false
+    private(set) var isFrozen = false
     private(set) var isKilled = false
     /// Whether a task has called this event loop since it was frozen, and so may be waiting for it.
     private(set) var isAwaited = false
@@ -26,13 +26,13 @@ final class VirtualProcess: VirtualTimers {
     func scheduleTimer(at deadline: Int64, _ body: @escaping () -> Void) {
         let isCalledByTask = withUnsafeCurrentTask { $0 != nil }
         thread.run {
-            if isCalledByTask, self.isPaused { self.isAwaited = true }
+            if isCalledByTask, self.isFrozen { self.isAwaited = true }
             self.thread.schedule(at: max(deadline - Self.origin, self.thread.now)) { self.runOrDefer(body) }
         }
     }
 
     private func runOrDefer(_ body: @escaping () -> Void) {
-        if isPaused {
+        if isFrozen {
             deferred.append(body)
         } else {
             body()
@@ -51,15 +51,15 @@ final class VirtualProcess: VirtualTimers {
     }
 
     func pause() {
-        guard !isKilled, !isPaused else { return }
-        isPaused = true
-        thread.pausedClients.add(self, on: thread)
+        guard !isKilled, !isFrozen else { return }
+        isFrozen = true
+        thread.frozenClients.add(self, on: thread)
     }
 
     func resume() {
-        isPaused = false
+        isFrozen = false
         isAwaited = false
-        thread.pausedClients.remove(self)
+        thread.frozenClients.remove(self)
         for body in deferred { plan(in: 0, body) }
         deferred = []
     }

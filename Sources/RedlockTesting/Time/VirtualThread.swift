@@ -30,7 +30,7 @@ final class VirtualThread: @unchecked Sendable {
     private let tasks: CapturedTasks
     private var events = EventQueue()
     let sleepers = Sleepers()
-    let pausedClients: PausedClients
+    let frozenClients: FrozenClients
     /// The nodes of all fleets in this test with their event loops, by URL.
     var nodes: [String: (node: InProcessNode, loop: VirtualLoop)] = [:]
     /// The seeded source of the clients' entropy. Any thread may draw from it.
@@ -67,7 +67,7 @@ final class VirtualThread: @unchecked Sendable {
     private static let drainTime = Duration.seconds(60)
     /// How many jobs and events may run after the test, in case some task never ends.
     private static let maxDrainSteps = 100_000
-    /// The `patience` of `PausedClients` if idle time is skipped: longer than a lease takes to expire or a failover pauses.
+    /// The `patience` of `FrozenClients` if idle time is skipped: longer than a lease takes to expire or a failover pauses.
     private static let patienceWhileSkipping = Duration.seconds(300)
     private var failure: TestFleetError?
     private var isOver = false
@@ -76,7 +76,7 @@ final class VirtualThread: @unchecked Sendable {
         self.epoch = epoch
         self.skipsIdleTime = skipsIdleTime
         self.limit = limit
-        pausedClients = PausedClients(patience: skipsIdleTime ? Self.patienceWhileSkipping : limit / 10)
+        frozenClients = FrozenClients(patience: skipsIdleTime ? Self.patienceWhileSkipping : limit / 10)
         tasks = CapturedTasks(submitToThread: submissions.add)
         random = Mutex(Jitter(seed: seed &+ 1))
         shuffler = seed == 0 ? nil : Shuffler(seed: ~seed)
@@ -151,7 +151,7 @@ final class VirtualThread: @unchecked Sendable {
             fail(
                 .timeout(
                     after: limit, clock: .nanoseconds(now), skipsIdleTime: skipsIdleTime, nodes: nodes.values.map(\.node),
-                    hasPausedClient: !pausedClients.isEmpty))
+                    hasFrozenClient: !frozenClients.isEmpty))
         } else if budget.isSpinning {
             fail(.busyLoop(for: limit, clock: .nanoseconds(now)))
         }
@@ -166,7 +166,7 @@ final class VirtualThread: @unchecked Sendable {
         let before = now
         let wasClockControlled = isClockControlled
         runNextEvent(&budget)
-        if wasClockControlled { pausedClients.recordActivity(at: now) }
+        if wasClockControlled { frozenClients.recordActivity(at: now) }
         let isClockAwaited = !pendingAdvances.isEmpty || !sleepers.isEmpty
         if allTasksWait, now > before || !isClockAwaited { budget.recordProgress() }
     }
@@ -248,7 +248,7 @@ final class VirtualThread: @unchecked Sendable {
     /// Keeps running tasks and timers briefly after the test has ended, so that clients that were not shut down
     /// release their locks. Then discards the remaining timers, sleeping tasks and nodes.
     private func drain() {
-        pausedClients.removeAll()
+        frozenClients.removeAll()
         let end = now + Self.nanoseconds(Self.drainTime)
         for _ in 0..<Self.maxDrainSteps {
             watchdog.beat()

@@ -154,7 +154,7 @@ final class Ledger {
             demand(keys[token] == nil, "\(token.letter) used for two attempts")
             demand(given.contains(token), "\(token.letter) came from nowhere")
             demand(
-                nodes == parameters.quorum.everyone.intersection(availability.canAttempt).intersection(availability.voters)
+                nodes == parameters.quorum.everyone.intersection(availability.canAttempt).intersection(availability.votingNodes)
                     && ttl == parameters.ttl
                     && fencing == parameters.fencing,
                 "\(request.text) to \(nodes.text)")
@@ -166,7 +166,7 @@ final class Ledger {
             demand(parameters.queues && keys[token] == nil && given.contains(token), "\(request.text)")
             // An enqueue request may skip nodes where it would displace the holder.
             demand(
-                nodes.isSubset(of: parameters.quorum.everyone.intersection(availability.reachable).intersection(availability.voters))
+                nodes.isSubset(of: parameters.quorum.everyone.intersection(availability.reachable).intersection(availability.votingNodes))
                     && nodes.count >= majority
                     && ttl == parameters.ttl && fencing == parameters.fencing, "\(request.text) to \(nodes.text)")
             demand(grants == 0 && validUntil == nil, "enqueues after the grant")

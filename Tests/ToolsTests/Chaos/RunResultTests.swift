@@ -147,12 +147,12 @@ struct RunResultTests {
             operation(3_000, process: 1, lease: 1, .granted(validUntil: instant(1_000), fence: 1)),
             operation(20_000, .healed(liveBy: instant(30_000), cleanWithin: .seconds(1))),
         ]
-        #expect(verdict(History(late).withoutGrantsMissedInPauses()).word == .broken)
+        #expect(verdict(History(late).withoutGrantsMissedWhileFrozen()).word == .broken)
         let paused = History([late[0], operation(5, process: 1, .paused), operation(2_900, process: 1, .resumed)] + late[1...])
-        #expect(paused.withoutGrantsMissedInPauses().leases.isEmpty)
+        #expect(paused.withoutGrantsMissedWhileFrozen().leases.isEmpty)
         // This pause was over long before the validity.
         let early = History([late[0], operation(5, process: 1, .paused), operation(500, process: 1, .resumed)] + late[1...])
-        #expect(verdict(early.withoutGrantsMissedInPauses()).word == .broken)
+        #expect(verdict(early.withoutGrantsMissedWhileFrozen()).word == .broken)
     }
 }
 

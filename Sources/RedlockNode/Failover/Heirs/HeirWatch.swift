@@ -35,7 +35,7 @@ final class HeirWatch {
         let formerPrimary = FormerPrimary(
             at: primary.location, over: standingConnection.take(), succeededBy: location, rule: rule, follower: follower)
         succession = Succession(to: term, from: formerPrimary, rule: rule, keeper: keeper)
-        // The voter must be up before the marker is amended over its connection.
+        // The node client must be up before the marker is amended over its connection.
         let bound = NIOLoopBound(succession, eventLoop: access.eventLoop)
         access.eventLoop.execute { bound.value?.begin() }
     }

@@ -3,7 +3,7 @@ import RedlockCore
 /// An idle connection to the primary of a node with a single address. After a failover the address leads elsewhere, and
 /// this is the only way left to ask that server.
 ///
-/// The voter's own connection would not do: it ends at the first `READONLY`, and while a failover holds writes back, a
+/// The node client's own connection would not do: it ends at the first `READONLY`, and while a failover holds writes back, a
 /// question would wait behind them. This one is never made again. Confined to the node's event loop.
 final class StandingConnection: NodeLinkOwner {
     private let link: NodeLink

@@ -14,10 +14,10 @@ extension Stage {
     ///
     /// - Parameters:
     ///   - ttl: the TTL of the first client's lock. The second client uses `longTTL`.
-    ///   - isPaused: whether the first client acts as if paused, and so does not extend its lock.
+    ///   - isFrozen: whether the first client acts as if paused, and so does not extend its lock.
     /// - Returns: the observation, or nil if the lock expired before the first client reached its second release step.
     func handOver(
-        _ key: String = "tickets", ttl: Duration = longTTL, caught moment: Moment = .working, isPaused: Bool = false,
+        _ key: String = "tickets", ttl: Duration = longTTL, caught moment: Moment = .working, isFrozen: Bool = false,
         _ fault: @escaping @Sendable () async throws -> Void
     ) async throws -> Observation? {
         let office = TicketOffice(tickets: 1)
@@ -27,7 +27,7 @@ extension Stage {
             let second = try await self.second(key, office)
             found.withLock { $0 = second }
         }
-        var conduct = Conduct(isPaused: isPaused)
+        var conduct = Conduct(isFrozen: isFrozen)
         if moment == .releasing { conduct.betweenSteps = interruption }
         let first = try await client(conduct)
         guard let hold = try await first.acquire(key, ttl, Self.stepTimeout) else {

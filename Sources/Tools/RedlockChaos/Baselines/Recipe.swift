@@ -64,7 +64,7 @@ struct Hold: Sendable {
 struct Conduct: Sendable {
     var betweenSteps: @Sendable () async throws -> Void = {}
     /// Whether the client acts as if its process were paused while it holds the lock, so that the lock is not extended.
-    var isPaused = false
+    var isFrozen = false
 }
 
 /// The servers on which a locking recipe runs.

@@ -150,7 +150,7 @@ extension Recipe {
         // The library warns about servers without persistence or with replicas. These servers are like that on purpose.
         let redlock = try Redlock(configuration: configuration, logger: .silent)
         // Extend automatically, as `withLock` does, unless the scenario simulates a paused process.
-        let options = conduct.isPaused ? LeaseOptions.manual : .extending
+        let options = conduct.isFrozen ? LeaseOptions.manual : .extending
         return RecipeClient(
             acquire: { key, ttl, waiting in
                 do {

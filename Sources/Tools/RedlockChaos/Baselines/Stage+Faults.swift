@@ -53,7 +53,7 @@ extension Stage {
         if recipe.isRedlock {
             // A lease that extends itself is kept while its process runs. A frozen process cannot extend it.
             let kept = try await observe("the lease was extended", from: .milliseconds(450)) { !$0.nextGotInEarly }
-            return try await kept + observe("a late write was refused", isPaused: true) { $0.staleWrites > 0 }
+            return try await kept + observe("a late write was refused", isFrozen: true) { $0.staleWrites > 0 }
         }
         let working = try await observe("the ttl ended under the work") { $0.nextGotInEarly }
         guard recipe.releasesInTwoSteps else { return working }
@@ -63,12 +63,12 @@ extension Stage {
     /// Repeats the two-client scenario until an observation reaches the goal or has a verdict other than `held`, and
     /// returns all observations so far.
     private func observe(
-        _ goal: String, caught moment: Moment = .working, from start: Duration = .milliseconds(200), isPaused: Bool = false,
+        _ goal: String, caught moment: Moment = .working, from start: Duration = .milliseconds(200), isFrozen: Bool = false,
         until isReached: (Observation) -> Bool
     ) async throws -> [Observation] {
         var seen: [Observation] = []
         return try await retryWithLongerTTL(goal, from: start) { key, ttl in
-            let handover = try await handOver(key, ttl: ttl, caught: moment, isPaused: isPaused) {
+            let handover = try await handOver(key, ttl: ttl, caught: moment, isFrozen: isFrozen) {
                 // Wait for the lock to expire. Give up after three TTLs, because the holder may be extending it.
                 _ = try await eventually(within: ttl * 3) { try await !self.isLocked(key) }
             }

@@ -34,9 +34,9 @@ struct PulseLooks {
     private var last: Instant
     /// Many short waits are as bad as a long one, because several threads are needed one after the other.
     private var recent: [(at: Instant, wait: Nanoseconds)] = []
-    private var lastPauseEnded: Instant
+    private var lastStallEnded: Instant
 
-    init(margin: Nanoseconds, from start: Instant) { (self.margin, last, lastPauseEnded) = (margin, start, start) }
+    init(margin: Nanoseconds, from start: Instant) { (self.margin, last, lastStallEnded) = (margin, start, start) }
 
     /// Pauses never overlap: in a history, the end of one ends all that have begun.
     mutating func pause(at now: Instant, longestWait: Nanoseconds) -> Range<Instant>? {
@@ -46,8 +46,8 @@ struct PulseLooks {
         let sum = recent.reduce(Nanoseconds.zero) { $0 + $1.wait }
         guard max(now - last, longestWait) > margin / 4 || sum > margin / 2 else { return nil }
         let began = min(last - longestWait, sum > margin / 2 ? now - margin : now)
-        defer { lastPauseEnded = now }
-        return max(began, lastPauseEnded)..<now
+        defer { lastStallEnded = now }
+        return max(began, lastStallEnded)..<now
     }
 }
 

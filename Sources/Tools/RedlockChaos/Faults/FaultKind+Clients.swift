@@ -69,22 +69,22 @@ extension FaultKind {
 
     /// Kills a client to which the nodes have just handed a lock over. Nobody can release that lock, so it stays taken
     /// for its TTL.
-    static let heirKill = FaultKind(
+    static let handoverKill = FaultKind(
         "heir-kill", "kills a client process just when nodes hand it a lock", needs: [.unencryptedLinks]
     ) { cluster, random in
         let crew = cluster.crew
         // Drop all handover notifications until the client is dead.
         let silence = await cluster.worsen(LinkCondition(losesMessages: true), "", nodes: Array(0..<cluster.nodes))
         let before = (0..<cluster.clients).map { cluster.proxy.lostMessages(of: $0) }
-        var heir: Int?
+        var recipient: Int?
         _ = await eventually(within: .seconds(2), every: .milliseconds(1)) {
-            heir = before.indices.first { cluster.proxy.lostMessages(of: $0) > before[$0] }
-            return heir != nil
+            recipient = before.indices.first { cluster.proxy.lostMessages(of: $0) > before[$0] }
+            return recipient != nil
         }
-        if let heir { await crew.kill(heir) }
+        if let recipient { await crew.kill(recipient) }
         try await silence.undo()
-        guard let heir else { return Injection("no lock was handed over") }
-        return Injection("killed as it got a lock", clients: [heir]) { try await crew.start(heir) }
+        guard let recipient else { return Injection("no lock was handed over") }
+        return Injection("killed as it got a lock", clients: [recipient]) { try await crew.start(recipient) }
     }
 
     static let flood = FaultKind("flood", "makes half of the clients request locks as fast as they can") { cluster, random in

@@ -48,7 +48,7 @@ struct FaultKind: Sendable {
     /// The faults that a schedule may combine in any order, and overlap.
     static let all: [FaultKind] = [
         .kill, .killDurable, .pause, .pauseLong, .slow, .slice, .reset, .forget, .oneWay, .partition, .majority, .rolling, .skew, .fast,
-        .clientPause, .clientKill, .waiterKill, .heirKill, .deaf, .lostMessage, .flood, .scriptFlush, .kick, .step, .evict, .flushall,
+        .clientPause, .clientKill, .waiterKill, .handoverKill, .deaf, .lostMessage, .flood, .scriptFlush, .kick, .step, .evict, .flushall,
         .promote,
     ]
 

@@ -12,10 +12,11 @@ enum Impairments {
 
     /// Faults after which a node has to wait for no quarantine.
     private static let withoutRestart = names(
-        .pause, .pauseLong, .slow, .slice, .reset, .forget, .oneWay, .partition, .deaf, .lostMessage, .scriptFlush, .kick, .flood, .heirKill
+        .pause, .pauseLong, .slow, .slice, .reset, .forget, .oneWay, .partition, .deaf, .lostMessage, .scriptFlush, .kick, .flood,
+        .handoverKill
     )
     /// Faults that burden all nodes without naming them.
-    private static let ofAllNodes = names(.flood, .heirKill)
+    private static let ofAllNodes = names(.flood, .handoverKill)
     /// Faults whose nodes certainly give no votes while they are in force.
     private static let stopping = names(.kill, .killDurable, .majority, .pause, .pauseLong)
 

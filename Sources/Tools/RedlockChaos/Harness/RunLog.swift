@@ -42,7 +42,7 @@ import Synchronization
     func history(until end: Instant = .distantFuture) -> History {
         let operations = self.operations.filter { $0.at <= end }.enumerated()
             .sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)
-        return History(operations).withoutGrantsMissedInPauses()
+        return History(operations).withoutGrantsMissedWhileFrozen()
     }
 
     /// A fault begins; answers its number.
@@ -105,7 +105,7 @@ struct FaultRecord: Sendable {
 extension History {
     /// If a process is frozen right after a grant, it may record a grant that is already over. It has not used that lock, so this
     /// counts as a refusal. Unless the process was frozen when the validity ended or later, it is a violation.
-    func withoutGrantsMissedInPauses() -> History {
+    func withoutGrantsMissedWhileFrozen() -> History {
         let pauses = Pauses(self)
         return History(
             operations.map { operation in

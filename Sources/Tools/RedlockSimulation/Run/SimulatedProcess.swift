@@ -25,7 +25,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
     /// Whether a new process replaces this one as soon as the shutdown returns.
     var hasHeir = false
     /// When the process was paused; nil while it runs.
-    var pausedSince: Int64?
+    var frozenSince: Int64?
     /// How long the machine was suspended so far. Timers do not count that time.
     var suspended: Int64 = 0
     /// When the client notices the last suspension. Its timers are late, but it checks every second what is due.
@@ -117,7 +117,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
 
     /// Runs an event now, or when the process resumes.
     func happen(_ body: @escaping () -> Void) {
-        guard isAlive, pausedSince == nil else { return deferred.append(body) }
+        guard isAlive, frozenSince == nil else { return deferred.append(body) }
         body()
         // All tasks that can continue now belong to this process.
         simulator.tasks.runAll()

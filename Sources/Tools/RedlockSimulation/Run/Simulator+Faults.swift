@@ -181,14 +181,14 @@ extension Simulator {
     // MARK: Processes
 
     private func pause(_ process: SimulatedProcess) {
-        guard process.isAlive, process.pausedSince == nil else { return }
+        guard process.isAlive, process.frozenSince == nil else { return }
         record(.paused, process: process.index)
-        process.pausedSince = now
+        process.frozenSince = now
     }
 
     private func resume(_ process: SimulatedProcess, fromSuspension: Bool = false) {
-        guard process.isAlive, let since = process.pausedSince else { return }
-        process.pausedSince = nil
+        guard process.isAlive, let since = process.frozenSince else { return }
+        process.frozenSince = nil
         if fromSuspension {
             process.suspended += now - since
             process.noticesAt = now + 1_100_000_000
@@ -198,7 +198,7 @@ extension Simulator {
         } else {
             queue.push(at: process.noticesAt) {
                 // Another process may have its number by now.
-                guard process.isAlive, process.pausedSince == nil, self.now >= process.noticesAt else { return }
+                guard process.isAlive, process.frozenSince == nil, self.now >= process.noticesAt else { return }
                 self.record(.resumed, process: process.index)
             }
         }
@@ -212,7 +212,7 @@ extension Simulator {
         record(.died, process: process.index)
         for connection in process.connections { connection.close() }
         process.isAlive = false
-        process.pausedSince = nil
+        process.frozenSince = nil
         steps?.look(at: process, now: now)
     }
 
@@ -233,7 +233,7 @@ extension Simulator {
     private static let grace: Int64 = 5_000_000_000
 
     private func shutDown(_ process: SimulatedProcess) {
-        guard process.isAlive, !process.isShutDown, process.pausedSince == nil else { return }
+        guard process.isAlive, !process.isShutDown, process.frozenSince == nil else { return }
         // The process's clock may be fast.
         let end = now + Self.grace * 99 / 100
         process.isShutDown = true

@@ -233,7 +233,7 @@ final class Simulator: @unchecked Sendable {
     private func bury() {
         for process in deadProcesses + processes {
             process.isAlive = true
-            process.pausedSince = nil
+            process.frozenSince = nil
             for client in process.clients.values { client.cancel() }
             let deferred = process.deferred
             process.deferred = []

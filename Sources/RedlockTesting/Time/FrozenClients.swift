@@ -7,7 +7,7 @@
 /// waits for a lock. If it does none of that for `patience`, while a task has called the frozen client, the client resumes.
 ///
 /// Only the test's thread uses this class.
-final class PausedClients {
+final class FrozenClients {
     /// How often the clients are checked within `patience`.
     private static let checksPerPatience: Int64 = 10
 
