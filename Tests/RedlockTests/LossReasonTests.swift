@@ -1,3 +1,4 @@
+import NIOEmbedded
 import RedlockCore
 import RedlockNode
 import RedlockTesting
@@ -55,7 +56,7 @@ struct LossReasonTests {
     @Test("a pause explains a loss only if the lease had to be extended in it")
     func watch() {
         func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
-        let watch = LatenessMonitor()
+        let watch = LatenessMonitor(on: EmbeddedEventLoop())
         for time in [0, 500, 1_000, 10_000, 10_001] { watch.recordRun(at: at(Int64(time))) }
         let ttl = Nanoseconds.seconds(5)
         #expect(watch.standstill(over: at(4_000), ttl: ttl, at: at(10_001)) == .seconds(9))

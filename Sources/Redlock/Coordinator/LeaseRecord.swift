@@ -1,3 +1,4 @@
+import NIOCore
 import RedlockCore
 import RedlockNode
 import Synchronization
@@ -34,8 +35,20 @@ final class LeaseRecord: Sendable {
     /// The call of which this request is a part; nil if the request is the whole call.
     let call: CompositeCall?
 
-    /// The lease's mutable state, which only the coordinator uses, on its event loop.
-    @exclusivity(unchecked) nonisolated(unsafe) var runtime: LeaseRuntime
+    @exclusivity(unchecked) nonisolated(unsafe) private var uncheckedRuntime: LeaseRuntime
+
+    /// The lease's mutable state, which only the coordinator uses, on its event loop. The accessors yield it in place,
+    /// because a getter and a setter would copy it for each vote.
+    var runtime: LeaseRuntime {
+        @inline(__always) _read {
+            coordinator.eventLoop.assertInEventLoop()
+            yield uncheckedRuntime
+        }
+        @inline(__always) _modify {
+            coordinator.eventLoop.assertInEventLoop()
+            yield &uncheckedRuntime
+        }
+    }
 
     init(
         _ request: LockRequest, coordinator: QuorumCoordinator, parameters: LeaseParameters, startedAt: Instant, firstAttemptBy: Instant,
@@ -52,7 +65,7 @@ final class LeaseRecord: Sendable {
         outagesCountFrom = parameters.budget?.outage?.since ?? startedAt
         self.firstAttemptBy = firstAttemptBy
         self.journal = journal
-        self.runtime = LeaseRuntime(machine: LeaseMachine(parameters: parameters))
+        uncheckedRuntime = LeaseRuntime(machine: LeaseMachine(parameters: parameters))
     }
 
     // MARK: Read by any thread

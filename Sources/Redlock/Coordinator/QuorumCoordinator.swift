@@ -51,7 +51,7 @@ final class QuorumCoordinator: Sendable {
         self.environment = environment
         jitter = Jitter(seed: environment.seed())
         id = environment.seed()
-        let lateness = LatenessMonitor()
+        let lateness = LatenessMonitor(on: eventLoop)
         self.lateness = lateness
         var nodes: [NodeClient] = []
         for (index, endpoint) in configuration.endpoints.enumerated() {

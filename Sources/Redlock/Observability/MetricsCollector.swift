@@ -1,3 +1,4 @@
+import NIOCore
 import RedlockCore
 import RedlockNode
 import Synchronization
@@ -15,6 +16,7 @@ final class MetricsCollector: @unchecked Sendable {
     /// The most events that are buffered while the backend blocks. Further events are dropped.
     private static let capacity = 65_536
 
+    private let eventLoop: any EventLoop
     private let record: UserObject<@Sendable (MetricsReport) -> Void>
     private let queue = SerialUserQueue()
     /// Whether the backend is still processing the previous report.
@@ -22,7 +24,8 @@ final class MetricsCollector: @unchecked Sendable {
     @exclusivity(unchecked) private var buffer: MetricsReport
 
     /// Creates a collector that passes each report to `record`, outside the event loop.
-    init(nodes: Int, record: @escaping @Sendable (MetricsReport) -> Void) {
+    init(nodes: Int, on eventLoop: any EventLoop, record: @escaping @Sendable (MetricsReport) -> Void) {
+        self.eventLoop = eventLoop
         self.record = UserObject(record)
         let levels = MetricsReport.Levels(nodes: Array(repeating: MetricsReport.Node(), count: nodes))
         buffer = MetricsReport(levels: levels, before: levels)
@@ -32,16 +35,21 @@ final class MetricsCollector: @unchecked Sendable {
 
     /// Buffers an event, or drops it if the buffer is full.
     func note(_ event: MetricsReport.Event) {
+        eventLoop.assertInEventLoop()
         guard buffer.events.count < Self.capacity else { return }
         buffer.events.append(event)
         if buffer.events.count % Self.flushThreshold == 0 { flush() }
     }
 
     /// Records that the coordinator has accepted a request for a lock.
-    func asked() { buffer.levels.waiting += 1 }
+    func asked() {
+        eventLoop.assertInEventLoop()
+        buffer.levels.waiting += 1
+    }
 
     /// Records that a request for a lock has ended. The lock was granted if `failure` is nil.
     func acquired(_ record: LeaseRecord, failure: RedlockError.Code? = nil, at now: Instant) {
+        eventLoop.assertInEventLoop()
         buffer.levels.waiting -= 1
         if failure == nil { buffer.levels.held += 1 }
         // A call with several requests reports its outcome itself, once.
@@ -53,6 +61,7 @@ final class MetricsCollector: @unchecked Sendable {
 
     /// Records that a lease has ended, by its release or by a loss.
     func ended(since heldSince: Instant, at now: Instant) {
+        eventLoop.assertInEventLoop()
         buffer.levels.held -= 1
         note(.ended(after: now - heldSince))
     }
@@ -61,12 +70,14 @@ final class MetricsCollector: @unchecked Sendable {
 
     /// Sends the buffered events to the backend, together with the current gauges of the nodes.
     func report(_ nodes: [MetricsReport.Node]) {
+        eventLoop.assertInEventLoop()
         buffer.levels.nodes = nodes
         flush()
     }
 
     /// Sends the last report of a closed coordinator, which takes the coordinator's share out of all gauges.
     func close() {
+        eventLoop.assertInEventLoop()
         buffer.levels = MetricsReport.Levels(nodes: buffer.levels.nodes.map { _ in MetricsReport.Node() })
         flush(isLast: true)
     }

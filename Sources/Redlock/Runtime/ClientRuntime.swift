@@ -41,7 +41,7 @@ final class ClientRuntime: Sendable {
         self.coordinators = coordinators
 
         for (index, coordinator) in coordinators.enumerated() {
-            let collector = recordMetrics.map { MetricsCollector(nodes: validated.endpoints.count, record: $0) }
+            let collector = recordMetrics.map { MetricsCollector(nodes: validated.endpoints.count, on: coordinator.eventLoop, record: $0) }
             coordinator.connect(observer: collector, isFirst: index == 0)
         }
     }

@@ -15,7 +15,7 @@ package final class CommandClient: NodeLinkOwner, @unchecked Sendable {
     package convenience init(
         _ endpoint: NodeEndpoint, slot: Int = 0, options: NodeClientOptions = NodeClientOptions(), on eventLoop: any EventLoop
     ) throws(NodeFault) {
-        let access = try NodeAccess(endpoint, options: options, on: eventLoop, in: .real, lateness: LatenessMonitor())
+        let access = try NodeAccess(endpoint, options: options, on: eventLoop, in: .real, lateness: LatenessMonitor(on: eventLoop))
         self.init(access, slot: slot, handshake: .full)
     }
 
@@ -27,7 +27,7 @@ package final class CommandClient: NodeLinkOwner, @unchecked Sendable {
         inspecting endpoint: NodeEndpoint, options: NodeClientOptions, on eventLoop: any EventLoop,
         in environment: ClientEnvironment = .real
     ) throws(NodeFault) {
-        let access = try NodeAccess(endpoint, options: options, on: eventLoop, in: environment, lateness: LatenessMonitor())
+        let access = try NodeAccess(endpoint, options: options, on: eventLoop, in: environment, lateness: LatenessMonitor(on: eventLoop))
         self.init(access, slot: TermMarker.slot(prefix: options.keyPrefix), handshake: .bare)
     }
 
@@ -56,9 +56,13 @@ package final class CommandClient: NodeLinkOwner, @unchecked Sendable {
     }
 
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void) {
+        link.eventLoop.assertInEventLoop()
         guard let follower else { return completion(.success(.ownAddress)) }
         follower.findPrimary(then: completion)
     }
 
-    func linkIsClosed() { follower?.cancel() }
+    func linkIsClosed() {
+        link.eventLoop.assertInEventLoop()
+        follower?.cancel()
+    }
 }

@@ -46,6 +46,7 @@ final class CredentialsProvider: @unchecked Sendable {
 
     /// Fetches the credentials for a new connection into `latest`, and calls `completion` within `timeout`.
     func refresh(within timeout: Nanoseconds, then completion: @escaping Completion) {
+        eventLoop.assertInEventLoop()
         if eventLoop.now < isFreshUntil {
             isFreshUntil = .distantPast
             completion(nil)
@@ -79,6 +80,7 @@ final class CredentialsProvider: @unchecked Sendable {
     }
 
     private func callDidEnd(with result: Result<NodeEndpoint.Credentials, NodeFault>) {
+        eventLoop.assertInEventLoop()
         call = nil
         timeoutTimer?.cancel()
         switch result {
@@ -99,6 +101,7 @@ final class CredentialsProvider: @unchecked Sendable {
 
     /// Cancels the running call of the user's credentials closure, if any. Its completion handler is never called.
     func close() {
+        eventLoop.assertInEventLoop()
         isClosed.store(true, ordering: .releasing)
         completion = nil
         timeoutTimer?.cancel()

@@ -68,6 +68,7 @@ package final class NodeConnection {
     /// A broken connection is aborted, so that its requests cannot arrive after those of the next connection. They
     /// could take a lock that was released meanwhile.
     func end(_ fault: NodeFault) {
+        link.eventLoop.assertInEventLoop()
         if self.fault == nil { self.fault = fault }
         if wire == nil { cancelConnecting?() }
         if fault.kind == .closed {
@@ -112,6 +113,7 @@ package final class NodeConnection {
 
     /// Queues the bytes of registered requests for the next `flush()`.
     func write(_ bytes: ByteBuffer) {
+        link.eventLoop.assertInEventLoop()
         guard let wire else { return }
         // Under backpressure the bytes are copied. A slice would retain its whole batch until the server reads it.
         wire.write(wire.isWritable ? bytes : ByteBuffer(bytes: bytes.readableBytesView))
@@ -121,6 +123,7 @@ package final class NodeConnection {
 
     /// Writes and flushes commands, each given as its arguments. Every reply is routed as `request` says.
     func writeCommands(_ commands: [[[UInt8]]], as request: RequestPipeline.Request) {
+        link.eventLoop.assertInEventLoop()
         guard let wire else { return }
         var buffer = ByteBufferAllocator().buffer(capacity: 256)
         let voter = link.endpoint.voter
@@ -143,6 +146,7 @@ package final class NodeConnection {
 
     /// Reports that the server has accepted the connection. Nothing is written to `wire` before `ready()`.
     package func accepted(over wire: any NodeWire) {
+        link.eventLoop.assertInEventLoop()
         self.wire = wire
         stage = .accepted
         cancelConnecting = nil
@@ -152,6 +156,7 @@ package final class NodeConnection {
 
     /// Reports that the transport, including TLS, is ready for the first byte. This starts the Redis handshake.
     package func ready() {
+        link.eventLoop.assertInEventLoop()
         let handshake = link.makeHandshake()
         self.handshake = handshake
         stage = .handshaking
@@ -161,11 +166,13 @@ package final class NodeConnection {
 
     /// Reports that the attempt to connect failed before the server accepted it.
     package func couldNotConnect(_ reason: NodeFault) {
+        link.eventLoop.assertInEventLoop()
         link.connectionDidEnd(self, because: fault ?? reason)
     }
 
     /// Parses bytes that have arrived from the server, and routes the replies that are now complete.
     package func received(_ bytes: ByteBuffer) {
+        link.eventLoop.assertInEventLoop()
         guard fault == nil else { return }
         let now = now
         let reader = reader
@@ -213,6 +220,7 @@ package final class NodeConnection {
 
     /// Reports that the socket has closed.
     package func closed() {
+        link.eventLoop.assertInEventLoop()
         guard !isClosed else { return }
         isClosed = true
         wire = nil

@@ -110,12 +110,14 @@ package final class NodeLink: @unchecked Sendable {
     // MARK: Opening a connection
 
     private func connect() {
+        eventLoop.assertInEventLoop()
         state = .connecting(nil)
         requestCredentialsAndOpen()
     }
 
     /// Begins a second connection, which takes the place of the current one after its handshake.
     func openReplacement() {
+        eventLoop.assertInEventLoop()
         guard case .up(let connection) = state else { return }
         state = .replacing(connection, with: nil)
         requestCredentialsAndOpen()
@@ -252,10 +254,16 @@ package final class NodeLink: @unchecked Sendable {
     package var replacementTimeout: Nanoseconds { stallMonitor.replacementTimeout }
 
     /// Changes `replacementTimeout`, which must be shorter than the leases that depend on the link.
-    package func replaceSilentConnection(after timeout: Nanoseconds) { stallMonitor.replacementTimeout = timeout }
+    package func replaceSilentConnection(after timeout: Nanoseconds) {
+        eventLoop.assertInEventLoop()
+        stallMonitor.replacementTimeout = timeout
+    }
 
     /// Says what depends on the link from now on, which decides how soon a silent connection is replaced.
-    package func setStake(_ stake: Stake, at now: Instant) { stallMonitor.setStake(stake, at: now) }
+    package func setStake(_ stake: Stake, at now: Instant) {
+        eventLoop.assertInEventLoop()
+        stallMonitor.setStake(stake, at: now)
+    }
 
     /// How many replies the server owes.
     package var unanswered: Int { connection?.pipeline.count ?? 0 }
@@ -276,6 +284,7 @@ package final class NodeLink: @unchecked Sendable {
     ///
     /// - Parameter due: when the caller's timer should have fired; nil for `checkAt`.
     package func check(at now: Instant, due: Instant? = nil) {
+        eventLoop.assertInEventLoop()
         guard let connection, let checkAt, now >= checkAt else { return }
         let due = due ?? checkAt
         let isLate = access.lateness.recordTimer(dueAt: due, at: now)
@@ -298,6 +307,7 @@ package final class NodeLink: @unchecked Sendable {
 
     /// Puts a connection into use after its handshake, if the owner agrees.
     func connectionDidFinishHandshake(_ connection: NodeConnection) {
+        eventLoop.assertInEventLoop()
         owner?.prepare(connection) { self.connectionIsPrepared(connection) }
     }
 
@@ -326,6 +336,7 @@ package final class NodeLink: @unchecked Sendable {
 
     /// Cancels the replacement of `connection`, if one is under way, because a reply shows that it was only slow.
     func connectionDidAnswer(_ connection: NodeConnection) {
+        eventLoop.assertInEventLoop()
         guard case .replacing(let current, let replacement) = state, current === connection else { return }
         stallMonitor.adaptiveTimeout.timeoutWasTooShort(at: now)
         state = .up(current)
@@ -338,6 +349,7 @@ package final class NodeLink: @unchecked Sendable {
     /// - Parameter connection: nil if the attempt failed before there was a connection, as when credentials are
     ///   missing.
     func connectionDidEnd(_ connection: NodeConnection?, because reason: NodeFault?) {
+        eventLoop.assertInEventLoop()
         var reason = reason ?? .hungUp
         switch state {
         case .replacing(let current, let replacement) where replacement === connection:

@@ -4,7 +4,7 @@ package import RedlockCore
 /// A group of arbitrary commands whose replies a task awaits. Confined to the node's event loop.
 ///
 /// After a timeout only the task gives up. Replies that come later are discarded, and the connection stays usable.
-final class PlainCommands: @unchecked Sendable {
+final class PlainCommands {
     typealias Outcome = Result<[RESPValue], NodeFault>
 
     private var waiter: CheckedContinuation<Outcome, Never>?
@@ -46,6 +46,7 @@ extension NodeLink {
     /// - Returns: false if the link is not up, so nothing was sent.
     @discardableResult
     package func send(_ command: [String], then handleReply: @escaping (RESPValue) -> Void = { _ in }) -> Bool {
+        eventLoop.assertInEventLoop()
         guard let connection, isUp else { return false }
         connection.writeCommands([command.map { Array($0.utf8) }], as: .query(handleReply))
         return true
@@ -78,8 +79,9 @@ extension NodeLink {
 
     private func scheduleTimeout(_ timeout: Nanoseconds, for commands: PlainCommands) {
         let deadline = access.environment.now() + timeout
+        let commands = NIOLoopBound(commands, eventLoop: eventLoop)
         eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {
-            let hasTimedOut = commands.fail(NodeFault(.timedOut, "did not answer within \(timeout)"))
+            let hasTimedOut = commands.value.fail(NodeFault(.timedOut, "did not answer within \(timeout)"))
             // The network may have dropped the connection, and a tool has no coordinator that would check for stalls.
             if hasTimedOut { self.check(at: self.access.environment.now(), due: deadline) }
         }

@@ -8,7 +8,10 @@ extension NodeClient {
     private static let markRenewalInterval = Nanoseconds.seconds(3600)
 
     /// When the server's votes begin to count; nil if they count already, and `distantFuture` for a former replica.
-    package func quarantineEnd(at now: Instant) -> Instant? { quarantine.quarantineEnd(at: now) }
+    package func quarantineEnd(at now: Instant) -> Instant? {
+        eventLoop.assertInEventLoop()
+        return quarantine.quarantineEnd(at: now)
+    }
 
     /// How much longer the server's quarantine will probably last, for messages; nil if its votes count.
     package func expectedQuarantineLeft(at now: Instant) -> Nanoseconds? { quarantine.expectedTimeLeft(at: now) }
@@ -16,6 +19,7 @@ extension NodeClient {
     /// How long a caller that needs this node's vote will probably wait: zero if it votes, and nil if waiting does not help, as
     /// with a former replica or a rival.
     package func votingDelay(at now: Instant) -> Nanoseconds? {
+        eventLoop.assertInEventLoop()
         guard let end = quarantineEnd(at: now) else { return .zero }
         return end == .distantFuture || termKeeper?.hasRival == true ? nil : expectedQuarantineLeft(at: now)
     }
@@ -69,6 +73,7 @@ extension NodeClient {
 
     /// Stores an `AdmissionMark` if the server's uptime would mislead clients that connect later.
     package func publishAdmissionMark() {
+        eventLoop.assertInEventLoop()
         let now = environment.now()
         guard isUp, termKeeper == nil, let identity else { return }
         // An observer's quarantine may be shorter than that of the client whose `young` marker it would replace.

@@ -41,8 +41,9 @@ package final class NodeClient: @unchecked Sendable {
     /// - Throws: if a certificate file of the endpoint cannot be used.
     package init(
         _ endpoint: NodeEndpoint, id: NodeID = NodeID(0), options: NodeClientOptions = NodeClientOptions(),
-        on eventLoop: any EventLoop, in environment: ClientEnvironment = .real, lateness: LatenessMonitor = LatenessMonitor()
+        on eventLoop: any EventLoop, in environment: ClientEnvironment = .real, lateness: LatenessMonitor? = nil
     ) throws(NodeFault) {
+        let lateness = lateness ?? LatenessMonitor(on: eventLoop)
         let access = try NodeAccess(endpoint, options: options, on: eventLoop, in: environment, lateness: lateness)
         self.id = id
         self.environment = environment
@@ -102,6 +103,7 @@ package final class NodeClient: @unchecked Sendable {
 
     /// Whether to send enqueue requests to this node. False for a second after it answered one with an error.
     package func allowsEnqueue(at now: Instant) -> Bool {
+        eventLoop.assertInEventLoop()
         guard let session else { return false }
         return now >= session.allowsEnqueueFrom
     }
@@ -117,22 +119,32 @@ package final class NodeClient: @unchecked Sendable {
     }
 
     /// Returns the latest round-trip time, once.
-    package func takeRoundTrip() -> Nanoseconds? { roundTrip.take() }
+    package func takeRoundTrip() -> Nanoseconds? {
+        eventLoop.assertInEventLoop()
+        return roundTrip.take()
+    }
 
     // MARK: Requests
 
     /// Writes this node's share of a batch. Does nothing unless the node is up, because no request may come between the
     /// commands of a handshake.
-    package func write(_ batch: borrowing CommandBatch) { session?.write(batch) }
+    package func write(_ batch: borrowing CommandBatch) {
+        eventLoop.assertInEventLoop()
+        session?.write(batch)
+    }
 
     /// Asks every Sentinel or Cluster node that the URL lists, if it lists any. A new call abandons the previous one.
-    package func surveyWitnesses(then completion: @escaping (WitnessSurvey) -> Void) { termKeeper?.surveyWitnesses(then: completion) }
+    package func surveyWitnesses(then completion: @escaping (WitnessSurvey) -> Void) {
+        eventLoop.assertInEventLoop()
+        termKeeper?.surveyWitnesses(then: completion)
+    }
 
     // MARK: Reports
 
     /// Records why the server is unfit to be a node, or nil if it is fit. The delegate decides that in `nodeChanged`,
     /// because it also depends on the other nodes.
     package func recordRefusal(_ refusal: NodeFault?) {
+        eventLoop.assertInEventLoop()
         let wasFit = self.refusal == nil
         self.refusal = refusal
         if wasFit { repeatHandshakeWhileRefused() }
@@ -148,6 +160,7 @@ package final class NodeClient: @unchecked Sendable {
     /// - Parameter time: nil after an error reply, as when the user lacks the ACL permission. Steps then go
     ///   undetected.
     func recordClock(_ time: Nanoseconds?, askedAt: Instant, answeredAt now: Instant) {
+        eventLoop.assertInEventLoop()
         roundTrip = now - askedAt
         shortestRoundTrip = min(shortestRoundTrip ?? now - askedAt, now - askedAt)
         quarantine.recordAnswer(toRequestSentAt: askedAt)
@@ -183,6 +196,7 @@ extension NodeClient: NodeLinkOwner {
     }
 
     func linkIsUp(over connection: NodeConnection) {
+        eventLoop.assertInEventLoop()
         guard let session = connection.reader as? VotingSession, let server = connection.server else { return linkIsDown() }
         self.session = session
         quarantine.recordHandshake(with: server)
@@ -198,6 +212,7 @@ extension NodeClient: NodeLinkOwner {
     }
 
     func linkIsDown() {
+        eventLoop.assertInEventLoop()
         session = nil
         delegate?.nodeChanged(id, isUp: false)
     }

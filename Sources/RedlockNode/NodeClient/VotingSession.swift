@@ -51,6 +51,7 @@ final class VotingSession: ConnectionReader {
     ///
     /// - Parameter isNewPause: whether a pause has begun or ended early, so that the votes requested so far must not count.
     func follow(_ tracker: TermTracker, isNewPause: Bool) {
+        client.eventLoop.assertInEventLoop()
         verifier.isPauseDoubtful = tracker.isPauseDoubtful(at: client.environment.now())
         if verifier.isPauseDoubtful { verifier.refuseHeldExtensionsWithoutKey() }
         if isNewPause { discardOutstandingVotes() }
@@ -94,6 +95,7 @@ final class VotingSession: ConnectionReader {
 
     /// See `NodeClient.verify(then:)`.
     func verify(then body: (() -> Void)?) {
+        client.eventLoop.assertInEventLoop()
         let now = client.environment.now()
         if let body { waiters.append(body, at: now) }
         writeVerification(at: now)
@@ -117,6 +119,7 @@ final class VotingSession: ConnectionReader {
 
     /// Writes `TIME` only to monitor the server's clock. Its reply does not verify any grant.
     func writeClockCheck(at now: Instant) {
+        client.eventLoop.assertInEventLoop()
         guard connection.isOpen else { return }
         connection.expectReply(to: .clockCheck(sentAt: now, endsVerification: false), at: now)
         connection.write(Self.clockCheck)
@@ -142,6 +145,7 @@ final class VotingSession: ConnectionReader {
     }
 
     func didFinishReading(hadReplies: Bool, at now: Instant) {
+        client.eventLoop.assertInEventLoop()
         // A grant whose request had no checks behind it needs a verification of its own.
         if verifier.isHoldingGrants, connection.pipeline.checkCount == 0 { writeVerification(at: now) }
         while let body = waiters.popVerified() { body() }

@@ -120,6 +120,7 @@ final class InProcessNode: @unchecked Sendable {
 
     /// Executes one command, publishes any handovers that it causes, and returns the encoded reply.
     func reply(to command: [[UInt8]], from connection: ServerConnection) -> [UInt8] {
+        eventLoop.assertInEventLoop()
         commands += 1
         if connection.leadsToFormerPrimary, let reply = formerPrimary?.reply(to: command, at: clock()) { return reply }
         learnPrefix(from: command, of: connection)
@@ -153,19 +154,25 @@ final class InProcessNode: @unchecked Sendable {
         }
     }
 
-    func opened(_ connection: ServerConnection) { connections.append(connection) }
+    func opened(_ connection: ServerConnection) {
+        eventLoop.assertInEventLoop()
+        connections.append(connection)
+    }
 
     func closed(_ connection: ServerConnection) {
+        eventLoop.assertInEventLoop()
         connections.removeAll { $0 === connection }
         server.node.inboxes = Set(connections.compactMap(\.handoverChannel))
     }
 
     func resume() {
+        eventLoop.assertInEventLoop()
         isFrozen = false
         for connection in connections { connection.executePendingCommands() }
     }
 
     func kill() {
+        eventLoop.assertInEventLoop()
         listener?.close(promise: nil)
         isUp = false
         isFrozen = false
