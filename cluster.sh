@@ -18,7 +18,7 @@ usage: ./cluster.sh [--dir DIR] VERB [...]
 
 A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1, a Sentinel group or a Redis Cluster.
 
-  setup             install hiredis, redis-server, Z3, sqlite, openssl and strace, if they are missing (apt-get or brew)
+  setup             install hiredis, redis-server, Z3, sqlite, openssl, strace and linters, if missing (apt-get or brew)
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
                     If a node restarts later, its votes are ignored for about a minute
       --nodes N             how many (5)
@@ -501,7 +501,7 @@ cmd_setup() {
     if [ "$(uname -s)" = Darwin ]; then
         have brew || fail "Homebrew is missing: https://brew.sh"
         # SQLite and openssl are part of the system.
-        packages=(hiredis z3 python flake8 mypy)
+        packages=(hiredis z3 python flake8 mypy shellcheck)
         # Homebrew refuses redis beside valkey, which has the same commands.
         { have redis-server && have redis-cli; } || packages+=(redis)
         brew list "${packages[@]}" >/dev/null 2>&1 || brew install "${packages[@]}"
@@ -515,6 +515,7 @@ cmd_setup() {
     [ -d /usr/lib/python3/dist-packages/z3 ] || packages+=(python3-z3)
     have flake8 || packages+=(flake8)
     have mypy || packages+=(mypy)
+    have shellcheck || packages+=(shellcheck)
     { have ps && have pgrep; } || packages+=(procps)
     [ ${#packages[@]} -gt 0 ] || return 0
     have apt-get || fail "no apt-get here: install ${packages[*]} by hand (RPM systems say hiredis-devel and sqlite-devel)"
