@@ -41,3 +41,31 @@ jobs:
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       - run: ./cluster.sh test --filter '^RedlockNodeTests\.'
+  thread-sanitizer:
+    runs-on: ubuntu-latest
+    container:
+      image: swift:6.3-bookworm
+      # The sanitizer may have to turn off address randomization, which Docker's default profile forbids.
+      options: --security-opt seccomp=unconfined
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - run: ./cluster.sh setup
+      - run: .ci/thread-sanitizer
+  traits:
+    runs-on: ubuntu-latest
+    container: swift:6.3-bookworm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - run: ./cluster.sh setup
+      - run: .ci/traits
+  # The version in the first line of Package.swift.
+  oldest-swift:
+    runs-on: ubuntu-latest
+    container: swift:6.2.1-bookworm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - run: ./cluster.sh setup
+      - run: swift build --build-tests
