@@ -15,7 +15,7 @@ import Testing
             let lease = try await redlock.acquire("r", ttl: .seconds(30), options: .extending)
             try await eventually("on all nodes") { try await fleet.holders(of: "r") == 3 }
             // Once its clock has been read, which happens while there are leases: by the client, beside the script's own reading.
-            try await eventually("the clock was read", lookingEvery: .milliseconds(50)) {
+            try await eventually("the clock was read", every: .milliseconds(50)) {
                 let statistics = try await fleet.servers[2].cli("INFO", "commandstats")
                 return statistics.contains("cmdstat_time:") && !statistics.contains("cmdstat_time:calls=1,")
             }
@@ -47,7 +47,7 @@ import Testing
                 try await spread(lease, in: fleet)
                 let before = try await readings(of: fleet.servers[0])
                 // Without a lease, the client reads the clocks every two seconds.
-                try await eventually("every second", within: .seconds(15), lookingEvery: .milliseconds(200)) {
+                try await eventually("every second", within: .seconds(15), every: .milliseconds(200)) {
                     try await readings(of: fleet.servers[0]) > before + 2
                 }
                 try clock.set([0], milliseconds: 61_000)
@@ -93,7 +93,7 @@ import Testing
             try clock.set([0], permille: 83)
             try await withRedlock(fleet.urls) { mine in
                 let lease = try await mine.acquire("r", ttl: .seconds(4), waiting: .seconds(20), options: .manual)
-                try await eventually("the keys have expired", lookingEvery: .milliseconds(5)) {
+                try await eventually("the keys have expired", every: .milliseconds(5)) {
                     try await fleet.servers[0].cli("EXISTS", "r") == "0"
                 }
                 try await withRedlock(fleet.urls) { theirs in
@@ -184,10 +184,10 @@ import Testing
             try await withRedlock(fleet.urls, configure) { first in
                 _ = try? await first.tryAcquire("r", ttl: .seconds(5))
                 for server in fleet.servers {
-                    try await eventually("its clock was read", lookingEvery: .milliseconds(50)) { try await readings(of: server) > 0 }
+                    try await eventually("its clock was read", every: .milliseconds(50)) { try await readings(of: server) > 0 }
                 }
                 try clock.set([0], milliseconds: 3_600_000)
-                try await eventually("all have the mark", lookingEvery: .milliseconds(200)) {
+                try await eventually("all have the mark", every: .milliseconds(200)) {
                     try await fleet.holders(of: "redlock.admitted") == 3
                 }
                 try await withRedlock(fleet.urls, configure) { late in

@@ -21,7 +21,7 @@ import Testing
                 try await node.failOver()
                 try await outage(of: theirs, says: "failed over")
                 try await eventually("the failover is logged") { log.all.contains { $0.contains("a node has failed over") } }
-                try await eventually("an extension counts again", within: .seconds(45), lookingEvery: .milliseconds(200)) {
+                try await eventually("an extension counts again", within: .seconds(45), every: .milliseconds(200)) {
                     (try? await lease.extend()) != nil
                 }
                 #expect(lease.isValid)

@@ -207,7 +207,7 @@ import Testing
     @Test func `in a Cluster, the fence has the slot of its key, and one from before the move stays effective`() async throws {
         try await withRedisServer(.init(extra: ["cluster-enabled yes"])) { server in
             _ = try await server.cli("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-            try await eventually("the Cluster serves", lookingEvery: .milliseconds(100)) {
+            try await eventually("the Cluster serves", every: .milliseconds(100)) {
                 try await server.cli("CLUSTER", "INFO").contains("cluster_state:ok")
             }
             _ = try await server.cli("SET", "redlock.guard:old", "9")
@@ -230,7 +230,7 @@ import Testing
             _ = try await fleet[1].cli("CLUSTER", "ADDSLOTSRANGE", "8192", "16383")
             _ = try await fleet[0].cli("CLUSTER", "MEET", "127.0.0.1", "\(fleet[1].port)")
             for server in fleet.servers {
-                try await eventually("the Cluster serves", lookingEvery: .milliseconds(100)) {
+                try await eventually("the Cluster serves", every: .milliseconds(100)) {
                     try await server.cli("CLUSTER", "INFO").contains("cluster_state:ok")
                 }
             }

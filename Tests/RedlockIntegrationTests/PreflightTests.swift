@@ -48,7 +48,7 @@ import Testing
         // A primary waits some seconds for more replicas before it begins to synchronize.
         try await withRedisFleet(2) { fleet in
             _ = try await fleet[1].cli("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
-            try await eventually("replicates", lookingEvery: .milliseconds(100)) {
+            try await eventually("replicates", every: .milliseconds(100)) {
                 try await fleet[1].cli("INFO", "replication").contains("master_link_status:up")
             }
             let reasons = try await reasons(fleet.urls)
@@ -60,7 +60,7 @@ import Testing
         try await withRedisFleet(3, RedisServer.Options(extra: ["cluster-enabled yes"])) { fleet in
             _ = try await fleet.servers[1].cli("CLUSTER", "ADDSLOTSRANGE", "0", "8191")
             _ = try await fleet.servers[2].cli("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-            try await eventually("the Cluster of one node is up", lookingEvery: .milliseconds(100)) {
+            try await eventually("the Cluster of one node is up", every: .milliseconds(100)) {
                 try await fleet.servers[2].cli("CLUSTER", "INFO").contains("cluster_state:ok")
             }
             let reasons = try await reasons(fleet.urls)

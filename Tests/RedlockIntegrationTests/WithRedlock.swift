@@ -36,18 +36,6 @@ func spread(_ lease: Lease, as key: String? = nil, in fleet: RedisFleet) async t
     }
 }
 
-/// Polls a condition that takes a while to become true, and whose every check starts processes.
-func eventually(
-    _ what: String, within limit: Duration = .seconds(30), lookingEvery pause: Duration, file: StaticString = #fileID, line: UInt = #line,
-    _ condition: () async throws -> Bool
-) async throws {
-    try await eventually(what, within: limit, file: file, line: line) {
-        if try await condition() { return true }
-        try await Task.sleep(for: pause)
-        return false
-    }
-}
-
 extension RedisFleet {
     /// How many of the servers that are up have the key.
     func holders(of key: String, among indices: [Int]? = nil) async throws -> Int {

@@ -1,5 +1,6 @@
 import CommandOutput
 import FaultyLinks
+import RedisServers
 import RedlockSimulation
 
 /// Faults that kill or pause client processes, or make them flood the nodes.

@@ -1,4 +1,5 @@
 import CommandOutput
+import RedisServers
 import RedlockNode
 import RedlockSimulation
 

@@ -1,6 +1,6 @@
 /// Polls `condition` until it is true, and returns false if `limit` passes first. Keeps polling in a cancelled task,
 /// because faults must also be undone after a cancellation.
-func eventually(
+package func eventually(
     within limit: Duration = .seconds(20), every pause: Duration = .milliseconds(5), _ condition: () async throws -> Bool
 ) async rethrows -> Bool {
     let deadline = ContinuousClock.now + limit
