@@ -1,3 +1,4 @@
+import RedlockCore
 import RedlockNode
 import Testing
 
@@ -22,7 +23,7 @@ import Testing
 
     @Test(arguments: Fuzzing.seeds)
     func `whatever follows a hash tag does not change the slot`(seed: UInt64) {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         let alphabet = Array("{}ab".utf8) + [0, 0xFF]
         for _ in 0..<1000 {
             let key = (0..<Int.random(in: 0...12, using: &random)).map { _ in random.pick(alphabet) }

@@ -41,7 +41,7 @@ import Testing
 
     @Test(arguments: Fuzzing.seeds)
     func `a Sentinel URL gives back what was put into it`(seed: UInt64) throws {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         for _ in 0..<200 {
             let texts = (0..<4).map { _ in NodeEndpointTests.randomText(using: &random) }
             let escaped = texts.map { NodeEndpointTests.escaped($0, using: &random) }
@@ -72,7 +72,7 @@ import Testing
         func identity(_ scheme: String, _ hosts: [String], _ path: String = "") throws -> [UInt8] {
             try NodeEndpoint("\(scheme)://\(hosts.joined(separator: ","))\(path)").identity
         }
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         let pool = ["a", "a:1", "a:11", "ab", "b.example", "10.0.0.1", "10.0.0.1:2", "[::1]", "[::2]:3"]
         for _ in 0..<50 {
             let hosts = Array(pool.shuffled(using: &random).prefix(Int.random(in: 2...pool.count, using: &random)))
@@ -86,7 +86,7 @@ import Testing
 
     @Test(arguments: Fuzzing.seeds)
     func `a damaged URL gives an error without the password, or a node whose description parses again`(seed: UInt64) throws {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         var accepted = 0
         var refused = 0
         for _ in 0..<2000 {

@@ -1,3 +1,4 @@
+import RedlockCore
 import RedlockNode
 import Testing
 
@@ -55,7 +56,7 @@ import Testing
 
     @Test(arguments: Fuzzing.seeds)
     func `parameters mean the same in any spelling and order, and among ignored ones`(seed: UInt64) throws {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         for _ in 0..<250 {
             let texts = (0..<3).map { _ in NodeEndpointTests.escaped(NodeEndpointTests.randomText(using: &random), using: &random) }
             let database = Int.random(in: 0...99, using: &random)
@@ -76,7 +77,7 @@ import Testing
             "rediss://h/1?db=1&password=s3cr3t&ssl_cert_reqs=required", "rediss://:s3cr3t@h?skip_verify=false&family=0",
             "rediss-sentinel://a,b,c?sentinelMasterId=m&verifyPeer=FULL&sentinel_password=s3cr3t",
         ]
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         var accepted = 0
         for _ in 0..<2000 {
             let url = Fuzzing.mutated(random.pick(samples), using: &random)

@@ -175,7 +175,7 @@ struct ImpatienceTests {
 
     @Test("in any order of events, a client has one connection at most, or two while it replaces one", arguments: 0..<20 as Range<UInt64>)
     func anyOrder(seed: UInt64) throws {
-        var random = SeededRandom(seed)
+        var random = Jitter(seed: seed)
         let node = SlowNode()
         let client = try node.client()
         var mostOpen = 0

@@ -1,4 +1,5 @@
 import Foundation
+import RedlockCore
 import RedlockNode
 import Testing
 
@@ -6,7 +7,7 @@ import Testing
 extension NodeEndpointTests {
     @Test("reads back what was put into a URL", arguments: 0..<8)
     func roundTrip(seed: UInt64) throws {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         for _ in 0..<250 {
             let user = Bool.random(using: &random) ? Self.randomText(using: &random) : nil
             let password = Self.randomText(using: &random)
@@ -30,7 +31,7 @@ extension NodeEndpointTests {
 
     @Test("answers any text with an endpoint or an error", arguments: 0..<8)
     func anyText(seed: UInt64) throws {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         let heads = ["", "redis://", "rediss://", "redis+unix://", "unix:///", "redis://[", "redis://:p@", "rediss://h?", "redis://h/"]
         let bytes = Array("/:@?#[]%&=+.019aFg ".utf8) + [0, 0x80, 0xCC, 0xFF]
         for _ in 0..<2000 {
@@ -45,7 +46,7 @@ extension NodeEndpointTests {
 
     @Test("agrees with inet_pton on what an IP literal is", arguments: 0..<8)
     func literals(seed: UInt64) throws {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         let pieces = ["0", "1", "ff", "FFFF", "12345", "g", "00a", "::", "1.2.3.4", "255", "256", "01", ""]
         var agreed = (good: 0, bad: 0)
         for _ in 0..<2000 {
@@ -121,7 +122,7 @@ extension NodeEndpointTests {
     }
 
     /// Deletes, replaces or inserts one byte of `bytes`.
-    static func mutate(_ bytes: inout [UInt8], using random: inout SplitMix64) {
+    static func mutate(_ bytes: inout [UInt8], using random: inout Jitter) {
         let index = Int.random(in: 0..<bytes.count, using: &random)
         switch Int.random(in: 0..<3, using: &random) {
         case 0: bytes.remove(at: index)
@@ -131,7 +132,7 @@ extension NodeEndpointTests {
     }
 
     /// A short text without control characters, with all that has a meaning in URLs.
-    static func randomText(using random: inout SplitMix64) -> String {
+    static func randomText(using random: inout Jitter) -> String {
         let scalars = Array("/:@?#[]%&=+.-_ 09azAZ\"\\é\u{301}\u{200B}\u{212A}漢🔒".unicodeScalars)
         var text = String.UnicodeScalarView()
         for _ in 0..<Int.random(in: 1...12, using: &random) { text.append(random.pick(scalars)) }
@@ -141,32 +142,12 @@ extension NodeEndpointTests {
     }
 
     /// `text` with every byte escaped that must be, and some that need not.
-    static func escaped(_ text: String, using random: inout SplitMix64) -> String {
+    static func escaped(_ text: String, using random: inout Jitter) -> String {
         text.utf8.map { byte in
             let isPlain = (0x30...0x39).contains(byte) || (0x41...0x5A).contains(byte) || (0x61...0x7A).contains(byte)
             guard !isPlain || Bool.random(using: &random) else { return String(Unicode.Scalar(byte)) }
             let digits = String(byte, radix: 16, uppercase: Bool.random(using: &random))
             return "%" + (byte < 16 ? "0" : "") + digits
         }.joined()
-    }
-}
-
-/// A small generator with a seed, so that a failure happens again.
-struct SplitMix64: RandomNumberGenerator {
-    /// The generator's state, which starts as the seed.
-    var state: UInt64
-
-    /// The next number of the sequence.
-    mutating func next() -> UInt64 {
-        state &+= 0x9E37_79B9_7F4A_7C15
-        var z = state
-        z = (z ^ (z >> 30)) &* 0xBF58_476D_1CE4_E5B9
-        z = (z ^ (z >> 27)) &* 0x94D0_49BB_1331_11EB
-        return z ^ (z >> 31)
-    }
-
-    /// One of `elements`, which are not empty.
-    mutating func pick<Element>(_ elements: [Element]) -> Element {
-        elements[Int.random(in: elements.indices, using: &self)]
     }
 }

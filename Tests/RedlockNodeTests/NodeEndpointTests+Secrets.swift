@@ -1,3 +1,4 @@
+import RedlockCore
 import RedlockNode
 import Testing
 
@@ -66,7 +67,7 @@ extension NodeEndpointTests {
     /// host like any other. An error is different: it shows at most the name of a parameter.
     @Test("does not show the secret in an error after many mutations", arguments: secretURLs)
     func hidesSecretInErrors(url: String) {
-        var random = SplitMix64(state: 1)
+        var random = Jitter(seed: 1)
         var failures = 0
         for _ in 0..<4000 {
             var bytes = Array(url.utf8)

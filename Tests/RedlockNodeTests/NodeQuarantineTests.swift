@@ -141,7 +141,7 @@ struct NodeQuarantineTests {
     @Test("answers that take long, or are read late, do not look like steps")
     func late() {
         var node = Self.makeQuarantine()
-        var random = SeededRandom(1)
+        var random = Jitter(seed: 1)
         node.recordHandshake(with: Self.server("a", at: 0))
         for second in 0..<1_000 {
             let now = Self.start + .seconds(Int64(second))

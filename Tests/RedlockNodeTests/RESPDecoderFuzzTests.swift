@@ -11,7 +11,7 @@ struct RESPDecoderFuzzTests {
     private static let alphabet = Array("+-:$*0123456789\r\n\r\n\r\n-1 OKnil%#_".utf8)
 
     /// Pieces of random lengths that add up to `bytes`.
-    private static func pieces(of bytes: [UInt8], by random: inout SeededRandom) -> [ArraySlice<UInt8>] {
+    private static func pieces(of bytes: [UInt8], by random: inout Jitter) -> [ArraySlice<UInt8>] {
         var pieces: [ArraySlice<UInt8>] = []
         var rest = bytes[...]
         while !rest.isEmpty {
@@ -22,7 +22,7 @@ struct RESPDecoderFuzzTests {
         return pieces
     }
 
-    private static func check(_ bytes: [UInt8], by random: inout SeededRandom, _ seed: UInt64) {
+    private static func check(_ bytes: [UInt8], by random: inout Jitter, _ seed: UInt64) {
         let whole = Replies.read([bytes[...]])
         let split = Replies.read(pieces(of: bytes, by: &random))
         // A reply that comes before the error may be read or not, by where the pieces end; what is read is the same.
@@ -34,7 +34,7 @@ struct RESPDecoderFuzzTests {
 
     @Test("random bytes never trap and are read the same in any pieces", arguments: 0..<8 as Range<UInt64>)
     func bytes(seed: UInt64) {
-        var random = SeededRandom(seed)
+        var random = Jitter(seed: seed)
         for _ in 0..<1_500 {
             let length = Int.random(in: 0...80, using: &random)
             Self.check((0..<length).map { _ in .random(in: 0...255, using: &random) }, by: &random, seed)
@@ -44,7 +44,7 @@ struct RESPDecoderFuzzTests {
 
     @Test("replies with a few bytes changed never trap and are read the same in any pieces", arguments: 0..<8 as Range<UInt64>)
     func mutations(seed: UInt64) {
-        var random = SeededRandom(seed &+ 1_000)
+        var random = Jitter(seed: seed &+ 1_000)
         for _ in 0..<1_500 {
             var bytes: [UInt8] = []
             for _ in 0..<Int.random(in: 1...4, using: &random) { bytes += RESPValue.random(depth: 3, by: &random).encoded }
@@ -62,7 +62,7 @@ struct RESPDecoderFuzzTests {
 
     @Test("random replies are read as they were meant, in any pieces", arguments: 0..<8 as Range<UInt64>)
     func roundTrip(seed: UInt64) {
-        var random = SeededRandom(seed &+ 2_000)
+        var random = Jitter(seed: seed &+ 2_000)
         for _ in 0..<500 {
             let values = (0..<Int.random(in: 1...5, using: &random)).map { _ in RESPValue.random(depth: 4, by: &random) }
             let read = Replies.read(Self.pieces(of: values.flatMap(\.encoded), by: &random))
@@ -76,7 +76,7 @@ extension RESPValue {
         if case .array(let elements) = self { elements.reduce(1) { $0 + $1.tokens } } else { 1 }
     }
 
-    fileprivate static func random(depth: Int, by random: inout SeededRandom) -> RESPValue {
+    fileprivate static func random(depth: Int, by random: inout Jitter) -> RESPValue {
         switch Int.random(in: 0..<(depth > 0 ? 8 : 6), using: &random) {
         case 0: .status("OK")
         case 1: .error("ERR \(Int.random(in: 0...9, using: &random))")

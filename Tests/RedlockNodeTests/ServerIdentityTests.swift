@@ -23,7 +23,7 @@ struct ServerIdentityTests {
 
     @Test("votes never count before the rule allows it, and not much later", arguments: 0..<8 as Range<UInt64>)
     func property(seed: UInt64) {
-        var random = SeededRandom(seed)
+        var random = Jitter(seed: seed)
         for _ in 0..<5_000 {
             let quarantine = Nanoseconds(.random(in: 1...Int64.random(in: 1...3_600_000_000_000, using: &random), using: &random))
             let drift = DriftBound(partsPerMillion: .random(in: 0...500_000, using: &random))

@@ -6,7 +6,7 @@ import Testing
 @Suite struct TermMarkerTests {
     @Test(arguments: Fuzzing.seeds)
     func `a marker gives back what was put into it`(seed: UInt64) {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         for _ in 0..<200 {
             let term = Term(runID: String(random.next(), radix: 16), replicationID: String(random.next(), radix: 16), epoch: random.next())
             let since = Int64.random(in: 0...(1 << 53), using: &random)
@@ -36,7 +36,7 @@ import Testing
 
     @Test(arguments: Fuzzing.seeds)
     func `a damaged marker is refused, or has no negative time`(seed: UInt64) {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         let markers = (0..<3000).map { _ in TermMarker(Fuzzing.mutated("ab cd 7 1797497165482648 1797497165482999 first", using: &random)) }
         for case let marker? in markers { #expect(marker.since >= .zero && marker.lookedUp >= .zero) }
         #expect(markers.contains(nil))

@@ -1,3 +1,4 @@
+import RedlockCore
 import Testing
 
 @testable import RedlockNode
@@ -47,7 +48,7 @@ import Testing
 
     @Test(arguments: Fuzzing.seeds)
     func `a Sentinel's fields may come in any order`(seed: UInt64) throws {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         for _ in 0..<100 {
             let host = random.pick(["10.0.0.1", "::1", "redis-0.example"])
             let port = Int.random(in: 1...65535, using: &random)
@@ -93,7 +94,7 @@ import Testing
 
     @Test(arguments: Fuzzing.seeds)
     func `a damaged reply of a Sentinel gives a valid address or a fault`(seed: UInt64) {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         let oddReplies: [RESPValue] = [.null, .integer(1), .array([]), .array([.null]), .bulk([0xFF]), .error("ERR \u{1B}[2J\n")]
         var results: [Result<WitnessReport, NodeFault>] = []
         for _ in 0..<1500 {
@@ -156,7 +157,7 @@ import Testing
 
     @Test(arguments: Fuzzing.seeds)
     func `a damaged reply of a Cluster node gives a valid address or a fault`(seed: UInt64) {
-        var random = SplitMix64(state: seed)
+        var random = Jitter(seed: seed)
         var results: [Result<WitnessReport, NodeFault>] = []
         for _ in 0..<1000 {
             let text = Fuzzing.mutated(Self.clusterNodes, using: &random)

@@ -1,4 +1,5 @@
 import Foundation
+import RedlockCore
 
 /// Seeds and mutations for tests that feed a parser with damaged input.
 enum Fuzzing {
@@ -13,7 +14,7 @@ enum Fuzzing {
         ].map { (text: String) in Array(text.utf8) } + [[0xFF], [0xC3]]
 
     /// Returns `text` after one to four deletions, insertions, replacements or repetitions.
-    static func mutated(_ text: String, using random: inout SplitMix64) -> String {
+    static func mutated(_ text: String, using random: inout Jitter) -> String {
         var bytes = Array(text.utf8)
         for _ in 0..<Int.random(in: 1...4, using: &random) {
             let start = Int.random(in: 0...bytes.count, using: &random)
