@@ -1,8 +1,6 @@
 import Foundation
-import Logging
 import RedisServers
 import Redlock
-import Synchronization
 import TestSupport
 import Testing
 
@@ -71,10 +69,10 @@ extension EndToEnd {
 
         @Test func `the log names each hidden fact once, unless the URL accepts it`() async throws {
             try await withEditedServer(Self.hiding(Self.replicationFields + ["maxmemory", "aof_enabled"])) { server, url in
-                let log = ReasonLog()
+                let log = RecordedLog(from: .warning)
                 var configuration = RedlockConfiguration(nodes: ["\(url)?accept=hidden-eviction"])
                 configuration.quarantinesRestartedNodes = false
-                let redlock = try Redlock(configuration: configuration, logger: Logger(label: "test") { _ in ReasonLog.Handler(log: log) })
+                let redlock = try Redlock(configuration: configuration, logger: log.logger)
                 for _ in 0..<2 {
                     await (try await redlock.acquire("x", ttl: .seconds(30), waiting: .seconds(60))).release()
                     _ = try await server.cli("CLIENT", "KILL", "TYPE", "normal")
@@ -109,24 +107,5 @@ extension EndToEnd {
                 #expect(uptime.count == 1 && uptime[0].hasPrefix("warning: reports an impossible uptime"), "\(uptime)")
             }
         }
-    }
-}
-
-/// Keeps the metadata of what is logged at warning and above.
-private final class ReasonLog: Sendable {
-    private let lines = Mutex<[String]>([])
-
-    func count(_ text: String) -> Int { lines.withLock { $0.count { $0.contains(text) } } }
-
-    struct Handler: LogHandler {
-        let log: ReasonLog
-        var metadata: Logger.Metadata = [:]
-        var logLevel = Logger.Level.warning
-        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] }
-            set { metadata[key] = newValue }
-        }
-
-        func log(event: LogEvent) { log.lines.withLock { $0.append("\(event.metadata ?? [:])") } }
     }
 }

@@ -8,7 +8,7 @@ import Testing
     @Test func `one clock stepped forward gives the lock to nobody, and is warned about`() async throws {
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet([.init(), .init(), .init(variables: clock.variables(0))]) { fleet in
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             var configuration = RedlockConfiguration(nodes: fleet.urls)
             configuration.quarantinesRestartedNodes = false
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
@@ -26,8 +26,8 @@ import Testing
             let other = try await redlock.tryAcquire("r", ttl: .seconds(5))
             #expect(other == nil)
             // The client soon notices it, and stores the lost key again.
-            try await eventually("warned") { log.all.contains { $0.contains("the clock of a node was set") } }
-            let warnings = log.all.filter { $0.contains("the clock of a node") }
+            try await eventually("warned") { log.lines.contains { $0.contains("the clock of a node was set") } }
+            let warnings = log.lines.filter { $0.contains("the clock of a node") }
             #expect(warnings.count == 1 && warnings[0].contains("127.0.0.1:\(fleet.servers[2].port)") && warnings[0].contains("slowly"))
             #expect(lease.isValid)
             await lease.release()
@@ -109,7 +109,7 @@ import Testing
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in
             try clock.set([0], permille: 83)
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             var configuration = RedlockConfiguration(nodes: fleet.urls)
             configuration.quarantinesRestartedNodes = false
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
@@ -118,7 +118,7 @@ import Testing
                 await (try await redlock.acquire("r", ttl: .milliseconds(300), waiting: .seconds(20))).release()
                 try await Task.sleep(for: .milliseconds(400))
             }
-            #expect(!log.all.contains { $0.contains("clock") }, "\(log.all)")
+            #expect(!log.lines.contains { $0.contains("clock") }, "\(log.lines)")
             await redlock.shutdown()
         }
     }

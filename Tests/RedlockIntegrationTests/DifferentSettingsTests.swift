@@ -16,15 +16,15 @@ import Testing
                 for server in fleet.servers where try await server.cli("CLIENT", "LIST").contains("name=first;") { count += 1 }
                 return count == fleet.servers.count
             }
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             var configuration = RedlockConfiguration(nodes: fleet.servers.map { "redis://\(user)127.0.0.1:\($0.port)" })
             configuration.quarantinesRestartedNodes = false
             change(&configuration)
             let second = try Redlock(configuration: configuration, logger: log.logger)
             for _ in 0..<3 { try await second.acquire("a", ttl: .seconds(5)).release() }
-            try await eventually("\(expected) warnings") { log.all.count { $0.contains("other settings") } >= expected }
+            try await eventually("\(expected) warnings") { log.lines.count { $0.contains("other settings") } >= expected }
             await second.shutdown()
-            return log.all.filter { $0.contains("other settings") }
+            return log.lines.filter { $0.contains("other settings") }
         }
     }
 

@@ -11,7 +11,7 @@ import Testing
     @Test(arguments: FailoverDeployment.Kind.allCases)
     func `every kind of lock works, and a holder keeps its lock through a failover`(kind: FailoverDeployment.Kind) async throws {
         try await FailoverDeployment.with(kind, isSecured: true) { node in
-            let log = WarningLog(from: .notice)
+            let log = RecordedLog(from: .notice)
             try await withClients([node.url], log: log) { mine, theirs in
                 try await outage(of: mine, says: "if the node is new, `redlock doctor` says how to skip the wait")
                 try await node.admit()
@@ -20,7 +20,7 @@ import Testing
                 let lease = try await mine.acquire("r", ttl: .seconds(60), options: .extending)
                 try await node.failOver()
                 try await outage(of: theirs, says: "failed over")
-                try await eventually("the failover is logged") { log.all.contains { $0.contains("a node has failed over") } }
+                try await eventually("the failover is logged") { log.lines.contains { $0.contains("a node has failed over") } }
                 try await eventually("an extension counts again", within: .seconds(45), every: .milliseconds(200)) {
                     (try? await lease.extend()) != nil
                 }

@@ -7,7 +7,7 @@ protocol FailoverSuite {}
 
 extension FailoverSuite {
     func withClients(
-        _ urls: [String], maxTTL: Duration = .seconds(60), prefix: String = "", log: WarningLog = WarningLog(),
+        _ urls: [String], maxTTL: Duration = .seconds(60), prefix: String = "", log: RecordedLog = RecordedLog(from: .warning),
         _ body: (_ mine: Redlock, _ theirs: Redlock) async throws -> Void
     ) async throws {
         var configuration = RedlockConfiguration(nodes: urls)
@@ -15,7 +15,7 @@ extension FailoverSuite {
         configuration.keyPrefix = prefix
         configuration.waiting = .seconds(60)
         let mine = try Redlock(configuration: configuration, logger: log.logger)
-        let theirs = try Redlock(configuration: configuration, logger: WarningLog().logger)
+        let theirs = try Redlock(configuration: configuration, logger: RecordedLog(from: .warning).logger)
         do {
             try await body(mine, theirs)
         } catch {

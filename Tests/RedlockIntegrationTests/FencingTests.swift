@@ -125,14 +125,14 @@ import Testing
         try clock.set([0], milliseconds: 600_000)
         try await withRedisFleet([.init(), .init(variables: clock.variables(0))]) { fleet in
             for (maxTTL, warnings) in [(Duration.seconds(60), 1), (.seconds(3600), 0)] {
-                let log = WarningLog()
+                let log = RecordedLog(from: .warning)
                 var configuration = RedlockConfiguration(nodes: fleet.urls)
                 configuration.maxTTL = maxTTL
                 let redlock = try Redlock(configuration: configuration, logger: log.logger)
                 // One health check of the nodes finds both problems.
-                try await eventually("quarantined") { log.all.contains { $0.contains("no locks can be taken") } }
-                let found = log.all.filter { $0.contains("far apart") }
-                #expect(found.count == warnings && found.allSatisfy { $0.contains("s ahead of \(fleet.urls[0])") }, "\(log.all)")
+                try await eventually("quarantined") { log.lines.contains { $0.contains("no locks can be taken") } }
+                let found = log.lines.filter { $0.contains("far apart") }
+                #expect(found.count == warnings && found.allSatisfy { $0.contains("s ahead of \(fleet.urls[0])") }, "\(log.lines)")
                 await redlock.shutdown()
             }
         }
@@ -144,11 +144,11 @@ import Testing
         let clock = try await NodeClocks(nodes: 1)
         try clock.set([0], milliseconds: 3_600_000)
         try await withRedisFleet([.init(), .init(variables: clock.variables(0))]) { fleet in
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             var configuration = RedlockConfiguration(nodes: fleet.urls)
             configuration.quarantinesRestartedNodes = false
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
-            try await eventually("warned") { log.all.contains { $0.contains("far apart") } }
+            try await eventually("warned") { log.lines.contains { $0.contains("far apart") } }
             await redlock.shutdown()
         }
     }

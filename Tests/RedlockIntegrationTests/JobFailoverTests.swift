@@ -93,13 +93,13 @@ import Testing
             let server = fleet.servers[0]
             _ = try await server.cli("SET", "report", "data")
             _ = try await server.cli("ACL", "SETUSER", "default", "-eval")
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             try await withClients(fleet.urls, maxTTL: .seconds(1), log: log) { mine, _ in
                 let runs = Counter()
                 let job = Task { try await mine.every(.seconds(1), "report") { _ in runs.value.add(1, ordering: .relaxed) } }
                 defer { job.cancel() }
                 try await eventually("the warning") {
-                    log.all.contains { $0.contains("a job is overdue") && $0.contains("another program") }
+                    log.lines.contains { $0.contains("a job is overdue") && $0.contains("another program") }
                 }
                 _ = try await server.cli("DEL", "report")
                 try await eventually("the completion") { try await server.cli("GET", Self.key).contains(" completed ") }

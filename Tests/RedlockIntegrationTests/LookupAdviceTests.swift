@@ -56,12 +56,12 @@ import Testing
         try await withSentinelGroup(Self.withoutFailovers) { group in
             let proxy = try await FaultProxy(clients: 1, nodePorts: [group.sentinels[0].port])
             let link = proxy.links[0][0]
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             let url = "redis+sentinel://127.0.0.1:\(link.port)/\(group.options.name)?failover=1s"
             try await withClients([url], maxTTL: .seconds(4), log: log) { _, _ in
                 try await eventually("the client warns", within: .seconds(90)) {
                     await link.forwardNewConnections(to: group.sentinels[Int.random(in: 0...1)].port)
-                    return log.all.contains { $0.contains("leads to several Sentinels in turn") }
+                    return log.lines.contains { $0.contains("leads to several Sentinels in turn") }
                 }
             }
             await proxy.stop()
@@ -71,13 +71,13 @@ import Testing
 
     @Test func `a client with another URL, which restarts the pause again and again, is named as the cause`() async throws {
         try await withRedisServer { server in
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             try await withClients([server.url + "?failover=100ms"], maxTTL: .seconds(4), log: log) { mine, _ in
                 try await eventually("the client names the cause", within: .seconds(90)) {
                     guard let own = TermMarker(try await server.cli("GET", TermMarker.key(prefix: "")))?.term else { return false }
                     let throughSentinels = Term(runID: own.runID, replicationID: own.replicationID, epoch: 5)
                     _ = try await server.command(TermMarker.command(recording: throughSentinels, TermMarker.Evidence(), prefix: ""))
-                    return log.all.contains { $0.contains("give all clients with this prefix the same URL") }
+                    return log.lines.contains { $0.contains("give all clients with this prefix the same URL") }
                 }
                 try await mine.withLock("r", ttl: .seconds(4)) { #expect($0.isValid) }
             }

@@ -9,10 +9,10 @@ import Testing
             let frozen = group.sentinels[2]
             frozen.pause()
             defer { frozen.resume() }
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             let redlock = try Redlock(configuration: RedlockConfiguration(nodes: [group.url]), logger: log.logger)
             try await eventually("the warning", within: .seconds(150)) {
-                log.all.contains { $0.contains("no more may fail: 127.0.0.1:\(frozen.port)") }
+                log.lines.contains { $0.contains("no more may fail: 127.0.0.1:\(frozen.port)") }
             }
             await redlock.shutdown()
         }

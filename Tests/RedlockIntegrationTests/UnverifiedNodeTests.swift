@@ -7,12 +7,12 @@ import Testing
     @Test func `a client that does not verify a certificate locks, and logs a warning`() async throws {
         let authority = try await CertificateAuthority()
         try await withRedisServer(.init(tls: try await authority.certificate())) { server in
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             var configuration = RedlockConfiguration(nodes: ["rediss://localhost:\(server.port)#insecure"])
             configuration.quarantinesRestartedNodes = false
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             await (try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60))).release()
-            try await eventually("the warning is logged") { log.all.contains { $0.contains("without verifying its certificate") } }
+            try await eventually("the warning is logged") { log.lines.contains { $0.contains("without verifying its certificate") } }
             await redlock.shutdown()
         }
     }

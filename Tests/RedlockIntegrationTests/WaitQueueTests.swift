@@ -195,17 +195,17 @@ import Testing
         try await withRedisFleet(3, without(["-subscribe"])) { fleet in
             var configuration = RedlockConfiguration(nodes: fleet.urls.map { $0.replacing("//", with: "//locks:secret@") })
             configuration.quarantinesRestartedNodes = false
-            let log = WarningLog()
+            let log = RecordedLog(from: .warning)
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             let lease = try await redlock.acquire("r", ttl: .seconds(60))
             let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
             try await eventually("a warning") {
-                log.all.contains { $0.contains("does not let this client listen") && $0.contains("+subscribe") }
+                log.lines.contains { $0.contains("does not let this client listen") && $0.contains("+subscribe") }
             }
             await lease.release()
             await (try await waiting.value).release()
             await redlock.shutdown()
-            #expect(log.all.count { $0.contains("does not let this client listen") } == 1 && !"\(log.all)".contains("secret"))
+            #expect(log.lines.count { $0.contains("does not let this client listen") } == 1 && !"\(log.lines)".contains("secret"))
         }
     }
 

@@ -100,7 +100,7 @@ struct CooldownFailureTests {
     @Test("a cooldown that no node takes is given up, and logged")
     func givenUp() async throws {
         try await inEachOrder(nodes: 1) { fleet in
-            let log = WarningTests.Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             let lease = try await Self.endJobInOutage(of: fleet, on: redlock)
             let error = await #expect(throws: RedlockError.self) { try await lease.storeCooldown(within: .seconds(300)) }
@@ -156,7 +156,7 @@ struct CooldownFailureTests {
             await early.shutdown()
             await fleet.stepClocks(by: .zero - year)
 
-            let log = WarningTests.Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             #expect(try await redlock.tryAcquire("nightly") == nil)
             try await log.wait(for: "warning a lock is blocked by a cooldown from a wrong clock", in: fleet)

@@ -22,7 +22,7 @@ final class JobDeployment: Sendable {
 
     private static let firstPeriodStart = Duration.seconds(1_800_000_000)
 
-    let log = WarningTests.Log()
+    let log = RecordedLog()
     private let fleet: TestFleet
     private let period: Duration
     private let limits: Redlock.JobLimits

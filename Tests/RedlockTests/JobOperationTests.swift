@@ -229,7 +229,7 @@ import Testing
 
     @Test func `a client warns of two calls with one name, but not of one after the other`() async throws {
         try await inEachOrder(seeds: 0..<1) { fleet in
-            let log = WarningTests.Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             for names in [["single"], ["single"], ["double", "double"]] {
                 await withThrowingTaskGroup(of: Void.self) { group in
@@ -240,7 +240,7 @@ import Testing
             }
             try await log.wait(for: "double", in: fleet)
             try await log.wait(for: "have one name", in: fleet)
-            #expect(log.lines.withLock { $0.filter { $0.contains("have one name") }.map { $0.contains("double") } } == [true])
+            #expect(log.lines.filter { $0.contains("have one name") }.map { $0.contains("double") } == [true])
             await redlock.shutdown()
         }
     }

@@ -1,6 +1,7 @@
 import Redlock
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 /// Errors, `outage` and the log say what is true of the nodes, also if these are silent or refuse writes.
@@ -64,7 +65,7 @@ import Testing
 
     @Test func `the log names a silent node, and a further failure while a node is quarantined`() async throws {
         try await TestFleet.inVirtualTime(nodes: 5) { fleet in
-            let log = WarningTests.Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: RedlockConfiguration(nodes: fleet.urls), logger: log.logger)
             await fleet.advance(by: .seconds(2))
             await fleet.kill(node: 1)
@@ -73,7 +74,7 @@ import Testing
             await fleet.pause(node: 2)
             await fleet.advance(by: .seconds(4))
             try await log.wait(for: "no further server may fail", in: fleet)
-            #expect(log.lines.withLock { $0.count { $0.contains("\(fleet.urls[1]) does not answer") } } == 1)
+            #expect(log.lines.count { $0.contains("\(fleet.urls[1]) does not answer") } == 1)
             await redlock.shutdown()
         }
     }

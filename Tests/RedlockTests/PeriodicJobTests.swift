@@ -208,7 +208,7 @@ import MetricsTestKit
         try await inEachOrder(seeds: 0..<1) { fleet in
             let metrics = TestMetrics()
             let redlock = try withMetricsFactory(metrics) {
-                try Redlock(configuration: fleet.configuration, logger: WarningTests.Log().logger)
+                try Redlock(configuration: fleet.configuration, logger: RecordedLog().logger)
             }
             async let blocked: Void = redlock.every(.seconds(60), "blocked") {}
             async let living: Void = redlock.every(.seconds(10), "living") {}
@@ -249,7 +249,7 @@ import MetricsTestKit
     @Test func `a graceful shutdown lets the run finish, and the next process does not repeat it`() async throws {
         try await inEachOrder { fleet in
             let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
-            let log = WarningTests.Log()
+            let log = RecordedLog()
             for process in ["old", "new"] {
                 let redlock = try Redlock(configuration: fleet.configuration, logger: quiet)
                 let report = NightlyReport(redlock: redlock) {

@@ -3,6 +3,7 @@ import Logging
 import Redlock
 import RedlockTesting
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @Suite("Redlock in a ServiceGroup", .timeLimit(.minutes(5)), .namesSeed)
@@ -40,7 +41,7 @@ struct ServiceTests {
     @Test("When the group shuts down, calls that wait end at once, bodies may finish, and errors of leaders are not lost")
     func waiting() async throws {
         try await inEachOrder { fleet in
-            let log = WarningTests.Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             let semaphore = redlock.semaphore("reports", permits: 2)
             let held = try await redlock.acquire("held", ttl: .seconds(60))

@@ -1,6 +1,7 @@
 import RedlockNode
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Redlock
@@ -10,11 +11,11 @@ import Testing
     @Test func `a throwaway server votes at once, also after a restart, and the log says so`() async throws {
         try await inEachOrder(nodes: 1) { fleet in
             try await fleet.restartNow(node: 1)
-            let log = WarningTests.Log()
+            let log = RecordedLog()
             let redlock = try Redlock(nodes: [fleet.urls[0] + "?throwaway=true"], logger: log.logger)
             try await redlock.withLock("r") {}
             try await log.wait(for: "warning a node is for development only", in: fleet)
-            #expect(log.lines.withLock { $0.count } == 1)
+            #expect(log.lines.count == 1)
             try await fleet.restartNow(node: 1)
             try await redlock.withLock("r") {}
             #expect(fleet.elapsed < .seconds(2))
@@ -26,7 +27,7 @@ import Testing
         try await inEachOrder { fleet in
             for node in 1...3 { try await fleet.restartNow(node: node) }
             let urls = zip(fleet.urls, ["?throwaway=true", "?throwaway=false", ""]).map { $0 + $1 }
-            let redlock = try Redlock(nodes: urls, logger: WarningTests.Log().logger)
+            let redlock = try Redlock(nodes: urls, logger: RecordedLog().logger)
             let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r") }
             #expect(error?.nodes.map { $0.reason?.contains("is paused") } == [nil, true, true])
             await redlock.shutdown()

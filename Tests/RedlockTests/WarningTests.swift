@@ -2,7 +2,6 @@ import Logging
 import RedlockCore
 import RedlockNode
 import RedlockTesting
-import Synchronization
 import TestSupport
 import Testing
 
@@ -11,39 +10,10 @@ import Testing
 /// The warnings that operators get when servers fail. Each change is logged once.
 @Suite("Warnings", .timeLimit(.minutes(5)), .namesSeed)
 struct WarningTests {
-    final class Log: Sendable {
-        let lines = Mutex<[String]>([])
-        var logger: Logger { Logger(label: "test") { _ in Handler(log: self) } }
-
-        func count(_ text: String) -> Int { lines.withLock { $0.count { $0.contains(text) } } }
-        func wait(for text: String) async throws { while count(text) == 0 { try await Task.sleep(for: .milliseconds(10)) } }
-
-        /// Waits for a message that was already logged. The handler gets it on a real thread, so virtual time stops
-        /// meanwhile.
-        func wait(for text: String, in fleet: TestFleet) async throws {
-            // A task of its own also waits if the caller is cancelled.
-            try await fleet.withClockStopped {
-                try await Task { try await eventually(text, within: .seconds(25)) { count(text) > 0 } }.value
-            }
-        }
-    }
-
-    private struct Handler: LogHandler {
-        let log: Log
-        var metadata: Logger.Metadata = [:]
-        var logLevel = Logger.Level.info
-        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] }
-            set { metadata[key] = newValue }
-        }
-
-        func log(event: LogEvent) { log.lines.withLock { $0.append("\(event.level) \(event.message) \(event.metadata ?? [:])") } }
-    }
-
     @Test("servers that fail one after the other give one warning each time that matters, and one line when they are back")
     func outage() async throws {
         try await inEachOrder(nodes: 5) { fleet in
-            let log = Log()
+            let log = RecordedLog()
             var configuration = fleet.configuration
             configuration.connection.timeout = .seconds(2)
             configuration.quarantinesRestartedNodes = false
@@ -65,8 +35,8 @@ struct WarningTests {
             leader.cancel()
             try await leader.value
             #expect(
-                log.lines.withLock {
-                    $0.contains { $0.contains("no locks can be taken") && $0.contains("refuse connections") && $0.contains(fleet.urls[2]) }
+                log.lines.contains {
+                    $0.contains("no locks can be taken") && $0.contains("refuse connections") && $0.contains(fleet.urls[2])
                 })
             #expect(log.count("warning locks still work, but no further server may fail") == 1)
             #expect(log.count("warning no locks can be taken") == 1)
@@ -78,13 +48,13 @@ struct WarningTests {
     @Test(arguments: [(1, "no locks can be taken"), (3, "locks still work, but no further server may fail"), (5, "a node cannot vote")])
     func `a restart logs one line when it begins, and one when it is over`(nodes: Int, warning: String) async throws {
         try await inEachOrder(nodes: nodes, seeds: 0..<1) { fleet in
-            let log = Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             try await redlock.withLock("job") {}
             try await fleet.restartNow(node: 1)
             await fleet.advance(by: .seconds(80))
             try await log.wait(for: "again", in: fleet)
-            let lines = log.lines.withLock { $0 }
+            let lines = log.lines
             #expect(lines.count == 2 && lines[0].hasPrefix("warning \(warning)") && lines[0].contains("has restarted"), "\(lines)")
             await redlock.shutdown()
         }
@@ -92,7 +62,7 @@ struct WarningTests {
 
     @Test func `a planned failover that stops locks for three seconds logs no warning`() async throws {
         try await inEachOrder(nodes: 1) { fleet in
-            let log = Log()
+            let log = RecordedLog()
             let redlock = try Redlock(nodes: [fleet.urls[0] + "?failover=1s"], logger: log.logger)
             try await redlock.withLock("job") {}
             await fleet.advance(by: .seconds(5))
@@ -105,7 +75,7 @@ struct WarningTests {
             _ = try await token
             await fleet.advance(by: .seconds(20))
             try await log.wait(for: "has all locks", in: fleet)
-            let lines = log.lines.withLock { $0 }
+            let lines = log.lines
             #expect(lines.count == 1 && lines[0].hasPrefix("notice"), "\(lines)")
             await redlock.shutdown()
         }
@@ -114,7 +84,7 @@ struct WarningTests {
     @Test("a lock that is lost under a body that ignores cancellation is logged at once")
     func ignored() async throws {
         try await inEachOrder { fleet in
-            let log = Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("job", ttl: .seconds(1)) { _ in
@@ -133,7 +103,7 @@ struct WarningTests {
         arguments: [false, true])
     func stopped(overstays: Bool) async throws {
         try await inEachOrder { fleet in
-            let log = Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             let result = try? await redlock.withLock("job", ttl: .seconds(2)) { _ in
                 for node in 1...2 { await fleet.kill(node: node) }
@@ -153,7 +123,7 @@ struct WarningTests {
     @Test("a leader that an outage stops is logged")
     func stoppedLeader() async throws {
         try await inEachOrder { fleet in
-            let log = Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             async let candidacy: Void? = try? redlock.lead("scheduler", ttl: .seconds(2)) { _ in
                 for node in 1...2 { await fleet.kill(node: node) }
@@ -170,12 +140,12 @@ struct WarningTests {
     @Test("a lease that is dropped without a release is released, and the warning names it")
     func dropped() async throws {
         try await inEachOrder { fleet in
-            let log = Log()
+            let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             _ = try await redlock.acquire("report", ttl: .seconds(60))
             #expect(await fleet.nodes(holding: "report") == 0)
             try await log.wait(for: "dropped without a release", in: fleet)
-            #expect(log.lines.withLock { $0.contains { $0.contains("dropped without a release") && $0.contains("report") } })
+            #expect(log.lines.contains { $0.contains("dropped without a release") && $0.contains("report") })
             await redlock.shutdown()
         }
     }

@@ -4,6 +4,7 @@ import Redlock
 import RedlockCore
 import RedlockTesting
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 /// The example worker of LockTypes.md finishes every job despite a lost lock, an outage, an error and a deployment.
@@ -98,7 +99,7 @@ import Testing
     @Test func `two successive processes finish each job once, and retry after every fault`() async throws {
         try await inEachOrder { fleet in
             let quiet = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
-            let log = WarningTests.Log()
+            let log = RecordedLog()
             let jobs = Jobs(fleet)
             func makeProcess() throws -> ServiceGroup {
                 let redlock = try Redlock(configuration: fleet.configuration, logger: quiet)

@@ -7,12 +7,12 @@ final class Transcript: Sendable {
     private let hosts: [Int: String]
     private let written = Mutex<[String]>([])
     /// Log lines wait here until a test expects one, so that their place among the other lines does not depend on timing.
-    private let logged = Mutex<[String]>([])
+    private let log = RecordedLog()
 
     init(hosts: [Int: String]) { self.hosts = hosts }
 
     var lines: [String] { written.withLock(\.self) }
-    var logger: Logger { Logger(label: "service") { _ in Handler(transcript: self) } }
+    var logger: Logger { log.logger }
 
     func add(_ lines: String...) {
         let shown = lines.map(neutral)
@@ -22,11 +22,14 @@ final class Transcript: Sendable {
     /// Waits until the service has logged `text`, and adds all that it has logged so far.
     func addLog(through text: String) async throws {
         defer { addLog() }
-        try await eventually("the log says \(text)", within: .seconds(90)) { logged.withLock { $0.contains { $0.contains(text) } } }
+        try await eventually("the log says \(text)", within: .seconds(90)) { log.count(text) > 0 }
     }
 
     func addLog() {
-        for line in logged.withLock({ exchange(&$0, with: []) }) { add(line) }
+        for event in log.takeEvents() {
+            let fields = (event.metadata ?? [:]).map { "\n        \($0.key): \($0.value)" }.sorted().joined()
+            add("log   \(event.level): \(event.message)\(fields)")
+        }
     }
 
     /// Rewrites each port as a host name, and each countdown as N.
@@ -38,20 +41,5 @@ final class Transcript: Sendable {
             .replacing(/^(run .* has closed the connection; )(?:if the port needs TLS, write rediss:\/\/, or else )?/) {
                 "\($0.1)[if the port needs TLS, write rediss://, or else] "
             }
-    }
-
-    private struct Handler: LogHandler {
-        let transcript: Transcript
-        var metadata: Logger.Metadata = [:]
-        var logLevel = Logger.Level.info
-        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-            get { metadata[key] }
-            set { metadata[key] = newValue }
-        }
-
-        func log(event: LogEvent) {
-            let fields = (event.metadata ?? [:]).map { "\n        \($0.key): \($0.value)" }.sorted().joined()
-            transcript.logged.withLock { $0.append("log   \(event.level): \(event.message)\(fields)") }
-        }
     }
 }
