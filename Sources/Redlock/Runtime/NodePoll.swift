@@ -70,8 +70,7 @@ final class NodePoll: Sendable {
     /// the coordinator's event loop, because the nodes' health may only be read there.
     func nodes(where isIncluded: @escaping @Sendable (NodeStatus) -> Bool) async -> [NodeClient] {
         guard !coordinator.mailbox.isClosed else { return [] }
-        return await withUnsafeContinuation { (continuation: UnsafeContinuation<[NodeClient], Never>) in
-            let call = SuspendedCall(continuation, waitingFor: coordinator)
+        return await SuspendedCall<[NodeClient]>.suspend(waitingFor: coordinator) { call in
             coordinator.eventLoop.execute {
                 let nodes = self.coordinator.withState { $0.nodeGroup.health.nodes(where: isIncluded, at: $0.environment.now()) }
                 call.resume(returning: nodes?.filter(self.isKeepingUp) ?? [])
