@@ -123,7 +123,7 @@ extension TestFleet {
     /// A call of a frozen client cannot return. So that the test can end, the client resumes by itself if a call waits for it
     /// while nothing advances the clock, sleeps on it or waits for a lock: after five virtual minutes with `skipsIdleTime`,
     /// and otherwise after a tenth of `waiting`.
-    public func pause(_ redlock: Redlock) async { await onClient(redlock) { $0.pause() } }
+    public func pause(_ redlock: Redlock) async { await onClient(redlock) { $0.freeze() } }
 
     /// Resumes a client that was frozen. The client immediately processes the timers and replies that it has missed.
     public func resume(_ redlock: Redlock) async { await onClient(redlock) { $0.resume() } }

@@ -37,14 +37,14 @@ import Testing
     @discardableResult
     private mutating func tell(_ record: LeaseRecord, _ event: LeaseEvent, after delay: Nanoseconds = .zero) -> Int? {
         var effects: [LeaseEffect] = []
-        record.runtime.apply(event, at: now + delay, availability: .everyone, into: &effects)
+        record.loopState.apply(event, at: now + delay, availability: .everyone, into: &effects)
         return leases.settle(record)
     }
 
     private mutating func grant(_ record: LeaseRecord) throws {
-        let round = try #require(record.runtime.status.openRound)
+        let round = try #require(record.loopState.status.openRound)
         for node in 0..<2 { tell(record, .voted(NodeID(node), .granted(), round)) }
-        #expect(record.runtime.status.isHeld)
+        #expect(record.loopState.status.isHeld)
     }
 
     @Test mutating func `an event that another one causes follows it, and finds that nothing which leases want was left behind`() throws {
@@ -54,7 +54,7 @@ import Testing
         let record = LeaseRecord(
             LockRequest(resource: "r", key: LockKey("r"), ttl: .seconds(10), waiting: .seconds(10), options: .manual),
             coordinator: coordinator,
-            parameters: try insert().runtime.machine.parameters, startedAt: now, firstAttemptBy: now + .seconds(10))
+            parameters: try insert().loopState.machine.parameters, startedAt: now, firstAttemptBy: now + .seconds(10))
         coordinator.connect()
         loop.run()
         var wasWritten = false
@@ -63,7 +63,7 @@ import Testing
                 state.leases.insert(record)
                 state.step(record, .queuedLocally(seed: 1), at: now)
                 // As from a connection that fails while it is written to.
-                coordinator.enter { wasWritten = !record.runtime.status.isQueuedLocally && $0.nodeGroup.batch.isEmpty }
+                coordinator.enter { wasWritten = !record.loopState.status.isQueuedLocally && $0.nodeGroup.batch.isEmpty }
             }
         }
         #expect(wasWritten, "it was called up")
@@ -132,7 +132,7 @@ import Testing
     }
 
     private mutating func answer(_ record: LeaseRecord, with vote: Vote) throws {
-        let round = try #require(record.runtime.status.openRound)
+        let round = try #require(record.loopState.status.openRound)
         for node in 0..<2 { tell(record, .voted(NodeID(node), vote, round)) }
     }
 
@@ -169,7 +169,7 @@ import Testing
         try answer(reader, with: .failed)
         tell(reader, .woke(fresh: token(9)), after: .seconds(5))
         try answer(reader, with: .refused)
-        #expect(reader.runtime.status.isQueuedLocally)
+        #expect(reader.loopState.status.isQueuedLocally)
         let last = try arrive([.exclusive]).records[0]
         for (leaving, next) in [(first, writer), (writer, reader), (reader, last)] {
             tell(leaving, .cancelled)
@@ -195,10 +195,10 @@ import Testing
 
     @Test mutating func `a lease stays until the nodes have deleted its keys`() throws {
         let record = try insert()
-        let id = try #require(record.runtime.id)
+        let id = try #require(record.loopState.id)
         tell(record, .started(token: token(1), seed: 1))
         try grant(record)
-        record.runtime.releases = [
+        record.loopState.releases = [
             PendingRelease(
                 token: token(1), number: RoundID(9), to: .all(3), confirmedBy: now + .seconds(1), until: now + .seconds(10),
                 quorum: Quorum(nodes: 3))
@@ -206,7 +206,7 @@ import Testing
         tell(record, .releaseRequested)
         #expect(leases.openCount == 0 && leases[id] === record)
         #expect(!leases.haveBeenReleased(at: .all(3)) && leases.haveBeenReleased(at: .empty))
-        for node in 0..<3 { _ = record.runtime.recordReleaseReply(at: 0, from: NodeID(node), rejectedAt: nil) }
+        for node in 0..<3 { _ = record.loopState.recordReleaseReply(at: 0, from: NodeID(node), rejectedAt: nil) }
         leases.reschedule(record)
         #expect(leases[id] == nil)
     }
@@ -214,8 +214,8 @@ import Testing
     @Test mutating func `a lease is due when its machine wants to be woken, and not before`() throws {
         let record = try insert()
         tell(record, .started(token: token(1), seed: 1))
-        let wakeAt = try #require(record.runtime.status.wakeAt)
+        let wakeAt = try #require(record.loopState.status.wakeAt)
         #expect(leases.takeDue(at: wakeAt - .milliseconds(1)).isEmpty)
-        #expect(leases.takeDue(at: wakeAt + .milliseconds(3)) == [try #require(record.runtime.id)])
+        #expect(leases.takeDue(at: wakeAt + .milliseconds(3)) == [try #require(record.loopState.id)])
     }
 }

@@ -20,7 +20,7 @@ import Testing
             let raising = Task { [leases] in try? await Lease(leases).agreeOnFencingToken() }
             let coordinator = redlock.runtime.coordinators[0]
             await fleet.settle()
-            let asking = coordinator.withState { $0.leases.all.count { $0.runtime.status.isExtending } } ?? 0
+            let asking = coordinator.withState { $0.leases.all.count { $0.loopState.status.isExtending } } ?? 0
             #expect(asking >= others, "all ask before the first has an answer")
             for node in 1...3 { await fleet.resume(node: node) }
             await raising.value

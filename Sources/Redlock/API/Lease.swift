@@ -13,7 +13,7 @@ extension Redlock {
     /// <doc:Guarantees> lists the assumptions behind that.
     ///
     /// **Not guaranteed:** exclusion after a forced release by an operator, which the lease notices only at its next
-    /// extension. Nor that a write arrives while the lease is valid, because a process can be paused between the check
+    /// extension. Nor that a write arrives while the lease is valid, because a process can be frozen between the check
     /// and the write. Only storage that checks the ``fencingToken`` is safe against both.
     ///
     /// ## Topics

@@ -20,7 +20,7 @@ extension Redlock {
     ///
     /// **Not guaranteed:** cancellation in time after a forced release. `redlock release --force` frees the lock at
     /// once, and the holder notices only at its next extension. Nor can a body be stopped in time if it ignores
-    /// cancellation, or if its process is paused. For writes that must never come late, pass ``Lease/fencingToken`` to
+    /// cancellation, or if its process is frozen. For writes that must never come late, pass ``Lease/fencingToken`` to
     /// the storage.
     ///
     /// - Parameters:

@@ -18,7 +18,7 @@ extension CoordinatorState {
 
     /// Warns if a lease's last pending release has just ended without storing its cooldown on a quorum.
     func warnIfCooldownIsMissing(of record: LeaseRecord, at now: Instant) {
-        guard record.runtime.releases.isEmpty, !record.runtime.isUnused, record.hasUnconfirmedCooldown(at: now) else { return }
+        guard record.loopState.releases.isEmpty, !record.loopState.isUnused, record.hasUnconfirmedCooldown(at: now) else { return }
         logger.log(
             .warning, "too few nodes have confirmed a lock's cooldown; another client may get the lock before atLeast is over",
             resource: record.resource)

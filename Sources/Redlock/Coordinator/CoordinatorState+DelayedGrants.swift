@@ -17,16 +17,16 @@ extension CoordinatorState {
     /// Passes a node's grant to its lease: at once, or as a `DelayedGrant`.
     mutating func deliver(grant event: LeaseEvent, of node: NodeID, to record: LeaseRecord, at now: Instant) {
         let delay = nodeGroup.nodes[node.index].grantDelay(at: now)
-        guard delay > .zero, !record.runtime.status.isHeld, let round = record.runtime.status.openRound else {
+        guard delay > .zero, !record.loopState.status.isHeld, let round = record.loopState.status.openRound else {
             return step(record, event, at: now)
         }
-        record.runtime.delayedGrants.append(DelayedGrant(event: event, round: round, dueAt: now + delay))
+        record.loopState.delayedGrants.append(DelayedGrant(event: event, round: round, dueAt: now + delay))
         leases.reschedule(record)
     }
 
     mutating func deliverDueGrants(to record: LeaseRecord, at now: Instant) {
-        while let index = record.runtime.delayedGrants.firstIndex(where: { $0.dueAt <= now }) {
-            let grant = record.runtime.delayedGrants.remove(at: index)
+        while let index = record.loopState.delayedGrants.firstIndex(where: { $0.dueAt <= now }) {
+            let grant = record.loopState.delayedGrants.remove(at: index)
             step(record, grant.event, at: now)
         }
     }

@@ -15,28 +15,28 @@ extension CoordinatorState {
         if let since = availability.outageSince { availability.outageSince = max(since, record.outagesCountFrom) }
         if case .woke = event { availability.owingReply = record.nodesOwingReply }
         // Finding the arbiter compares strings, which a call for a free lock must not pay for.
-        if record.runtime.status.mayBeTied || event.isRefusal { availability.arbiter = nodeGroup.arbiter }
+        if record.loopState.status.mayBeTied || event.isRefusal { availability.arbiter = nodeGroup.arbiter }
         effects.removeAll(keepingCapacity: true)
-        record.runtime.apply(event, at: now, availability: availability, into: &effects)
+        record.loopState.apply(event, at: now, availability: availability, into: &effects)
         for index in effects.indices { perform(effects[index], of: record, at: now) }
-        if record.runtime.status.isEnded { finish(record, at: now) }
+        if record.loopState.status.isEnded { finish(record, at: now) }
         if let length = leases.settle(record) { metrics?.note(.joinedWaitQueue(length: length)) }
         leases.updatePatience(of: record, at: now)
     }
 
     /// Answers the calls that still wait for a lease that has ended.
     private func finish(_ record: LeaseRecord, at now: Instant) {
-        if let since = record.runtime.heldSince { metrics?.ended(since: since, at: now) }
-        if record.runtime.releases.isEmpty { record.runtime.resumeReleaseCall() }
-        while !record.runtime.changeRequests.isEmpty {
-            record.runtime.resumeChangeCall(with: .failure(error(.notHeld, record, at: now)))
+        if let since = record.loopState.heldSince { metrics?.ended(since: since, at: now) }
+        if record.loopState.releases.isEmpty { record.loopState.resumeReleaseCall() }
+        while !record.loopState.changeRequests.isEmpty {
+            record.loopState.resumeChangeCall(with: .failure(error(.notHeld, record, at: now)))
         }
     }
 
     private mutating func perform(_ effect: LeaseEffect, of record: LeaseRecord, at now: Instant) {
         switch effect {
         case .send(let request, let nodes, let round):
-            if !record.runtime.status.isHeld { noteAcquisitionRequest(request, of: record, at: now) }
+            if !record.loopState.status.isHeld { noteAcquisitionRequest(request, of: record, at: now) }
             if case .extend = request { nodeGroup.readEvictionCounts(at: now) }
             send(request, to: nodes, round: round, of: record, at: now)
         case .release(let token, let nodes, let until):
@@ -56,14 +56,14 @@ extension CoordinatorState {
             coordinator.statistics.withLock { $0.extended += 1 }
             metrics?.note(.extended(left: record.validUntil - now))
             record.publishValidity()
-            record.runtime.lastExtensionFailure = nil
-            if requested { record.runtime.resumeChangeCall(with: .success(())) }
+            record.loopState.lastExtensionFailure = nil
+            if requested { record.loopState.resumeChangeCall(with: .success(())) }
         case .raised:
             record.publishValidity()
-            record.runtime.resumeChangeCall(with: .success(()))
+            record.loopState.resumeChangeCall(with: .success(()))
         case .extensionFailed(let failure, let requested):
             noteExtensionFailure(failure, of: record)
-            if requested { record.runtime.resumeChangeCall(with: .failure(error(failure, record, at: now))) }
+            if requested { record.loopState.resumeChangeCall(with: .failure(error(failure, record, at: now))) }
         case .mustStop:
             tellHolderToStop(record, at: now)
         case .lost:
@@ -77,7 +77,7 @@ extension CoordinatorState {
     private func noteAcquisitionRequest(_ request: NodeRequest, of record: LeaseRecord, at now: Instant) {
         switch request {
         case .acquire, .enqueue:
-            record.runtime.nodesWithForeignKey = .empty
+            record.loopState.nodesWithForeignKey = .empty
             record.journal?.note("attempt", at: now)
         case .raise:
             coordinator.statistics.withLock { $0.raised += 1 }
@@ -92,7 +92,7 @@ extension CoordinatorState {
         guard failure != .notHeld, failure != .underWay else { return }
         coordinator.statistics.withLock { $0.failedExtensions += 1 }
         metrics?.note(.extensionFailed(failure))
-        record.runtime.lastExtensionFailure = failure
+        record.loopState.lastExtensionFailure = failure
         // Another client may already hold the lock, so the lease must not look valid to its holder.
         if failure == .refused { record.end(.lost) }
     }
@@ -128,13 +128,13 @@ extension CoordinatorState {
         if shutdown.hasBegun { return record.shutDownError }
         guard failure == .contended || failure == .tied else { return nodeGroup.errors.error(failure.code, record, at: now) }
         // A locally queued lease has asked no node, so its error uses what the head of its queue has learned.
-        let head = leases.waitQueues.head(of: record.key)?.runtime
-        let nodesWithForeignKey = record.runtime.nodesWithForeignKey.union(head?.nodesWithForeignKey ?? .empty)
+        let head = leases.waitQueues.head(of: record.key)?.loopState
+        let nodesWithForeignKey = record.loopState.nodesWithForeignKey.union(head?.nodesWithForeignKey ?? .empty)
         let isForeignKey = nodesWithForeignKey.count > configuration.quorum.spare
-        let value = record.runtime.blockingValue ?? head?.blockingValue
+        let value = record.loopState.blockingValue ?? head?.blockingValue
         if let cooldown = value.flatMap(Cooldown.init(value:)) { return refusal(of: record, by: cooldown, at: now) }
         // Nodes refuse a reader while a writer waits, even if they have no key for a probe to find.
-        let isBehindWriter = record.isShared && record.runtime.machine.lastTally?.isRefusedByQuorum == true
+        let isBehindWriter = record.isShared && record.loopState.machine.lastTally?.isRefusedByQuorum == true
         if failure == .tied, !isForeignKey, !isBehindWriter { return nodeGroup.errors.error(failure.code, record, wording: .tie, at: now) }
         let holder = value.flatMap { LockValue($0).name }
         return nodeGroup.errors.error(.contended, record, wording: isForeignKey ? .foreignKey : .held(by: holder), at: now)

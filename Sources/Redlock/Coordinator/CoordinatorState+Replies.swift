@@ -32,18 +32,18 @@ extension CoordinatorState {
         if ticket.kind.isEnqueue { receiveReleaseReply(vote, ticket, from: id) }
         let round = RoundID(ticket.round)
         guard let record = leases[ticket.lease] else { return }
-        if vote != .failed, ticket.kind != .probeHolder { record.runtime.nodesWithKey.insert(id) }
-        if record.runtime.status.openRound != round {
+        if vote != .failed, ticket.kind != .probeHolder { record.loopState.nodesWithKey.insert(id) }
+        if record.loopState.status.openRound != round {
             // The votes beyond a quorum arrive after their round is decided, and most need no full step.
             switch vote {
-            case .granted: return record.runtime.machine.recordLateVote(vote, of: id, in: round)
+            case .granted: return record.loopState.machine.recordLateVote(vote, of: id, in: round)
             case .found: return
-            default: guard record.runtime.status.isHeld else { return }
+            default: guard record.loopState.status.isHeld else { return }
             }
         }
         // The clock is read after the vote has arrived, because a lease is granted only if it is still valid now (C21).
         let now = environment.now()
-        if !record.runtime.status.isHeld { record.journal?.note("answer", id, vote, at: now) }
+        if !record.loopState.status.isHeld { record.journal?.note("answer", id, vote, at: now) }
         if case .granted = vote, ticket.kind.takesLock {
             deliver(grant: .voted(id, vote, round), of: id, to: record, at: now)
         } else {
@@ -54,7 +54,7 @@ extension CoordinatorState {
     /// Resends a request with the script's source to a node that answered `NOSCRIPT`, if the round is still open.
     private mutating func resendWithScript(_ ticket: NodeTicket, to node: NodeID) {
         guard let record = leases[ticket.lease], nodeGroup.nodes[node.index].isUp,
-            let request = record.runtime.machine.request(ofRound: RoundID(ticket.round))
+            let request = record.loopState.machine.request(ofRound: RoundID(ticket.round))
         else {
             // The queue entry is no longer wanted, but the token that it was to release may still have the lock.
             if ticket.kind.isEnqueue { receiveReleaseReply(.failed, ticket, from: node) }
@@ -68,28 +68,28 @@ extension CoordinatorState {
     /// - Parameter vote: nil if the node answered `NOSCRIPT`.
     private mutating func receiveReleaseReply(_ vote: Vote?, _ ticket: NodeTicket, from node: NodeID) {
         guard let record = leases[ticket.lease],
-            let index = record.runtime.releases.firstIndex(where: { $0.number.number == ticket.round })
+            let index = record.loopState.releases.firstIndex(where: { $0.number.number == ticket.round })
         else { return }
         switch vote {
         case .failed where ticket.kind.isEnqueue:
             // The node keeps the previous token. So this is the release to repeat, and not that of the new token, which the
             // node may reject first.
-            if record.runtime.nodesWithKey.contains(node) {
-                record.runtime.nodesWithKey.remove(node)
-                record.runtime.releases[index].recordRejection(by: node, at: environment.now())
+            if record.loopState.nodesWithKey.contains(node) {
+                record.loopState.nodesWithKey.remove(node)
+                record.loopState.releases[index].recordRejection(by: node, at: environment.now())
                 leases.reschedule(record)
             }
             // The enqueue script did not run, but a plain release may.
-            addToBatch(record.runtime.releases[index], of: record, to: NodeSet([node]))
+            addToBatch(record.loopState.releases[index], of: record, to: NodeSet([node]))
         case nil:
-            addToBatch(record.runtime.releases[index], of: record, as: .source, to: NodeSet([node]))
+            addToBatch(record.loopState.releases[index], of: record, as: .source, to: NodeSet([node]))
         case .unknown, .found:
             // The release stays pending, and is resent when the node has reconnected.
             break
         default:
             if ticket.kind == .coolDown, vote == .granted() { record.cooldown?.recordStored(on: node) }
             let rejectedAt = vote == .failed ? environment.now() : nil
-            let isSettled = record.runtime.recordReleaseReply(at: index, from: node, rejectedAt: rejectedAt)
+            let isSettled = record.loopState.recordReleaseReply(at: index, from: node, rejectedAt: rejectedAt)
             if isSettled, record.cooldown != nil { warnIfCooldownIsMissing(of: record, at: environment.now()) }
             if isSettled || rejectedAt != nil { leases.reschedule(record) }
         }
@@ -133,7 +133,7 @@ extension CoordinatorState {
     mutating func renewQueueEntries() {
         tick { state in
             for record in state.leases.all {
-                guard case .queuedAtNodes(let entry) = record.runtime.machine.state else { continue }
+                guard case .queuedAtNodes(let entry) = record.loopState.machine.state else { continue }
                 let renewal = LeaseEvent.handoverSuspected(token: entry.attempt.token, fresh: state.tokens.next())
                 state.step(record, renewal, at: state.environment.now())
             }
@@ -177,7 +177,7 @@ extension CoordinatorState {
     /// Sends a reconnected node all releases that it has not confirmed.
     private mutating func resendPendingReleases(to node: NodeID) {
         for record in leases.all {
-            for release in record.runtime.releases where release.owed.contains(node) {
+            for release in record.loopState.releases where release.owed.contains(node) {
                 addToBatch(release, of: record, to: NodeSet([node]))
             }
         }
@@ -187,7 +187,7 @@ extension CoordinatorState {
     private mutating func restoreHeldKeys(at now: Instant) {
         guard leases.openCount > 0 else { return }
         var restoreAt = now
-        for record in leases.all where record.runtime.status.isHeld {
+        for record in leases.all where record.loopState.status.isHeld {
             step(record, .nodeReturned(restoreAt: restoreAt), at: now)
             restoreAt = restoreAt + Self.restoreSpacing
         }

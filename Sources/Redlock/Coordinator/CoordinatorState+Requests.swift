@@ -40,7 +40,7 @@ extension CoordinatorState {
         case .change(let record, let event, let call):
             requestChange(event, of: record, call, at: now)
         case .release(let record, let isUnused, let call):
-            if isUnused, record.isOpen { record.runtime.isUnused = true }
+            if isUnused, record.isOpen { record.loopState.isUnused = true }
             release(record, call, at: now)
         case .drop(let record):
             guard record.isOpen else { return }
@@ -60,19 +60,19 @@ extension CoordinatorState {
     /// Admits a call: it makes an attempt at once, unless it must wait behind earlier calls for the same lock.
     private mutating func acquire(_ record: LeaseRecord, _ call: SuspendedCall<Result<Void, RedlockError>>, at now: Instant) {
         guard !shutdown.hasBegun else { return call.resume(returning: .failure(record.shutDownError)) }
-        guard !record.runtime.isCancelled else {
+        guard !record.loopState.isCancelled else {
             return call.resume(returning: .failure(nodeGroup.errors.error(.cancelled, record, at: now)))
         }
-        record.runtime.acquireCall = call
+        record.loopState.acquireCall = call
         leases.insert(record)
         metrics?.asked()
-        let turn = record.runtime.machine.parameters.queues ? leases.waitQueues.join(record) : .attempt
+        let turn = record.loopState.machine.parameters.queues ? leases.waitQueues.join(record) : .attempt
         take(turn, of: record, at: now)
     }
 
     private mutating func cancel(_ record: LeaseRecord, at now: Instant) {
         // A cancellation can overtake its request in the mailbox, so `acquire` checks this flag.
-        record.runtime.isCancelled = true
+        record.loopState.isCancelled = true
         leases.postponed.remove(record)
         step(record, .cancelled, at: now)
     }
@@ -85,7 +85,7 @@ extension CoordinatorState {
             let reason = shutdown.hasBegun ? record.shutDownError : nodeGroup.errors.error(.lost, record, at: now)
             return call.resume(returning: .failure(reason))
         }
-        record.runtime.changeRequests.append((event, call))
+        record.loopState.changeRequests.append((event, call))
         beginNextChange(of: record, at: now)
     }
 
@@ -95,7 +95,7 @@ extension CoordinatorState {
             call?.resume()
             return
         }
-        record.runtime.awaitRelease(by: call)
+        record.loopState.awaitRelease(by: call)
         record.markReleased(at: now)
         record.notifyObservers(of: nil)
         step(record, .releaseRequested, at: now)

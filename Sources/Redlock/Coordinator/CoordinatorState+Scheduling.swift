@@ -31,7 +31,7 @@ extension CoordinatorState {
 
     private mutating func beginAttempt(_ record: LeaseRecord, at now: Instant, availability: NodeAvailability? = nil) {
         let token = tokens.next()
-        let isFirst = record.runtime.machine.attempts == 0
+        let isFirst = record.loopState.machine.attempts == 0
         let event: LeaseEvent = isFirst ? .started(token: token, seed: jitter.next()) : .woke(fresh: token)
         step(record, event, at: now, availability: availability)
     }
@@ -41,18 +41,18 @@ extension CoordinatorState {
     /// Does what is due for a lease whose deadline has come: drops or resends its releases, counts its delayed grants,
     /// and begins its attempt or wakes its state machine.
     mutating func wake(_ record: LeaseRecord, at now: Instant) {
-        record.runtime.dropExpiredReleases(at: now)
+        record.loopState.dropExpiredReleases(at: now)
         resendDueReleases(of: record, at: now)
         warnIfCooldownIsMissing(of: record, at: now)
         deliverDueGrants(to: record, at: now)
         if record.isHeldBack, now >= record.waitsUntil {
             // Nobody knows yet whether the lock is taken, so the call must not give up without asking the nodes.
             attempt(record, at: now)
-        } else if record.runtime.isPostponed, now >= record.latestStart {
+        } else if record.loopState.isPostponed, now >= record.latestStart {
             leases.postponed.remove(record)
             // If the nodes are still overloaded, the attempt asks none of them and fails. It would only delay other requests.
             beginAttempt(record, at: now, availability: nodeGroup.acceptsAttempts(at: now) ? nil : .nobody)
-        } else if !record.runtime.isPostponed, let wakeAt = record.wakeAt, now >= wakeAt {
+        } else if !record.loopState.isPostponed, let wakeAt = record.wakeAt, now >= wakeAt {
             wakeMachine(of: record, at: now)
         } else {
             leases.reschedule(record)
@@ -60,7 +60,7 @@ extension CoordinatorState {
     }
 
     private mutating func wakeMachine(of record: LeaseRecord, at now: Instant) {
-        if record.runtime.status.isBackingOff {
+        if record.loopState.status.isBackingOff {
             attempt(record, at: now)
         } else if mustAskBeforeGivingUp(record, at: now) {
             promoteToHead(record, at: now)
@@ -75,10 +75,10 @@ extension CoordinatorState {
     ///
     /// A head that backs off has no entry in the nodes' queues, so the lock may have been free since its last attempt.
     private func mustAskBeforeGivingUp(_ record: LeaseRecord, at now: Instant) -> Bool {
-        guard record.runtime.status.isQueuedLocally, now >= record.waitsUntil, !shutdown.hasBegun else { return false }
-        guard let head = leases.waitQueues.head(of: record.key), !head.runtime.machine.lacksQuorum else { return false }
-        guard head.runtime.status.isBackingOff || head.runtime.machine.isGivingWay else { return false }
-        return record.runtime.machine.outage == nil && nodeGroup.health.outageSince == nil
+        guard record.loopState.status.isQueuedLocally, now >= record.waitsUntil, !shutdown.hasBegun else { return false }
+        guard let head = leases.waitQueues.head(of: record.key), !head.loopState.machine.lacksQuorum else { return false }
+        guard head.loopState.status.isBackingOff || head.loopState.machine.isGivingWay else { return false }
+        return record.loopState.machine.outage == nil && nodeGroup.health.outageSince == nil
     }
 
     /// Whether a lease is locally queued behind a head that gets errors from otherwise healthy nodes.
@@ -86,7 +86,7 @@ extension CoordinatorState {
     /// Nodes can fail for one lock alone, as when an ACL forbids its key. Their health does not show that, and a queued
     /// lease sends nothing, so it takes the head's reason for giving up.
     private mutating func isBehindRejectedHead(_ record: LeaseRecord, at now: Instant) -> Bool {
-        guard record.runtime.status.isQueuedLocally, let head = leases.waitQueues.head(of: record.key)?.runtime.machine else {
+        guard record.loopState.status.isQueuedLocally, let head = leases.waitQueues.head(of: record.key)?.loopState.machine else {
             return false
         }
         // Answers that were merely lost say nothing about the nodes now.
@@ -115,7 +115,7 @@ extension CoordinatorState {
     private mutating func resume(_ record: LeaseRecord, at now: Instant) {
         if record.isHeldBack {
             take(leases.waitQueues.turn(of: record), of: record, at: now)
-        } else if record.runtime.status.isQueuedLocally {
+        } else if record.loopState.status.isQueuedLocally {
             promoteToHead(record, at: now)
         } else {
             beginNextChange(of: record, at: now)
@@ -127,13 +127,13 @@ extension CoordinatorState {
         guard !shutdown.hasBegun else { return }
         nodeGroup.handovers.open(on: coordinator)
         // All clients order the queue by the nodes' clocks.
-        record.runtime.waitsSince = nodeTimeMs(of: record.startedAt, at: now)
+        record.loopState.waitsSince = nodeTimeMs(of: record.startedAt, at: now)
         step(record, .promotedToHead(fresh: tokens.next()), at: now)
     }
 
     /// Begins the oldest of the holder's `changeRequests`, unless one is in flight.
     mutating func beginNextChange(of record: LeaseRecord, at now: Instant) {
-        guard let next = record.runtime.changeRequests.first, !record.runtime.status.isExtending else { return }
+        guard let next = record.loopState.changeRequests.first, !record.loopState.status.isExtending else { return }
         step(record, next.event, at: now)
     }
 }

@@ -11,16 +11,16 @@ extension CoordinatorState {
 
     /// Adds a lease's new request to the batch.
     mutating func send(_ request: NodeRequest, to nodes: NodeSet, round: RoundID, of record: LeaseRecord, at now: Instant) {
-        guard let id = record.runtime.id else { return }
+        guard let id = record.loopState.id else { return }
         nodeGroup.capacity -= 1
-        nodeGroup.shortenReplacementTimeout(to: record.runtime.machine.parameters.attemptTimeout / 4)
+        nodeGroup.shortenReplacementTimeout(to: record.loopState.machine.parameters.attemptTimeout / 4)
         if case .enqueue(_, let ttl, let previousToken, _) = request {
             // One node is asked for the holder's name, which the error needs if the wait is in vain.
-            let probe = NodeTicket(.probeHolder, lease: id, round: record.runtime.machine.allocateRoundID().number)
+            let probe = NodeTicket(.probeHolder, lease: id, round: record.loopState.machine.allocateRoundID().number)
             addToBatch(.probeHolder, of: record, to: NodeSet(nodes.prefix(1)), probe, at: now)
             if let previousToken {
                 // The enqueue request itself releases the previous token. It is tracked in case that request is lost.
-                let until = record.runtime.machine.releaseDeadline(ttl: ttl, at: now)
+                let until = record.loopState.machine.releaseDeadline(ttl: ttl, at: now)
                 let release = PendingRelease(
                     token: previousToken, number: round, to: nodes, confirmedBy: until, until: until, quorum: configuration.quorum)
                 leases.track(release, of: record)
@@ -53,7 +53,7 @@ extension CoordinatorState {
 
     /// The lease's position in the nodes' wait queues; nil if it has never been enqueued there.
     private func queuePosition(of record: LeaseRecord) -> QueuePosition? {
-        guard let id = record.runtime.id, let since = record.runtime.waitsSince else { return nil }
+        guard let id = record.loopState.id, let since = record.loopState.waitsSince else { return nil }
         return QueuePosition(inbox: nodeGroup.handovers.id, lease: id, since: since)
     }
 
@@ -64,11 +64,11 @@ extension CoordinatorState {
     /// The coordinator owns the release, so neither a cancelled task nor a lost connection leaves a key behind.
     mutating func sendRelease(of token: LockToken, for record: LeaseRecord, to nodes: NodeSet, until: Instant, at now: Instant) {
         // After the connections are closed, the key can only expire.
-        guard !shutdown.isOver else { return record.runtime.resumeReleaseCall() }
+        guard !shutdown.isOver else { return record.loopState.resumeReleaseCall() }
         var release = PendingRelease(
-            token: token, number: record.runtime.machine.allocateRoundID(), to: nodes, confirmedBy: now + configuration.attemptTimeout,
+            token: token, number: record.loopState.machine.allocateRoundID(), to: nodes, confirmedBy: now + configuration.attemptTimeout,
             until: until, quorum: configuration.quorum)
-        release.wasHeld = record.runtime.heldSince != nil
+        release.wasHeld = record.loopState.heldSince != nil
         leases.track(release, of: record)
         nodeGroup.capacity -= 1
         addToBatch(release, of: record, to: nodes)
@@ -76,16 +76,16 @@ extension CoordinatorState {
 
     /// Adds a lease's releases to the batch again for the nodes that have rejected them, if that is due.
     mutating func resendDueReleases(of record: LeaseRecord, at now: Instant) {
-        for index in record.runtime.releases.indices {
-            let nodes = record.runtime.releases[index].takeDueResends(at: now)
-            addToBatch(record.runtime.releases[index], of: record, to: nodes)
+        for index in record.loopState.releases.indices {
+            let nodes = record.loopState.releases[index].takeDueResends(at: now)
+            addToBatch(record.loopState.releases[index], of: record, to: nodes)
         }
     }
 
     /// Adds all rejected releases to the batch without waiting for their timers, for a caller that has no time for those.
     mutating func resendRejectedReleases() {
         for record in leases.all {
-            for release in record.runtime.releases { addToBatch(release, of: record, to: release.rejectedBy) }
+            for release in record.loopState.releases { addToBatch(release, of: record, to: release.rejectedBy) }
         }
     }
 
@@ -94,8 +94,8 @@ extension CoordinatorState {
         _ release: PendingRelease, of record: LeaseRecord, as form: CommandBatch.ScriptForm = .digest, to nodes: NodeSet
     ) {
         let connected = nodes.intersection(nodeGroup.up)
-        guard let id = record.runtime.id, !connected.isEmpty else { return }
-        let wasUsed = release.wasHeld && !record.runtime.isUnused
+        guard let id = record.loopState.id, !connected.isEmpty else { return }
+        let wasUsed = release.wasHeld && !record.loopState.isUnused
         let hold = wasUsed ? record.cooldown?.hold(at: environment.now(), isShared: record.isShared, configuration) : nil
         nodeGroup.batch.append(
             releaseOf: release.token, queuedAs: queuePosition(of: record)?.member, keeping: hold,

@@ -47,9 +47,9 @@ extension CoordinatorState {
         nodeGroup.close()
         // Pending releases cannot be sent any more, so their keys expire.
         for record in leases.all {
-            if record.runtime.status.isHeld, let since = record.runtime.heldSince { metrics?.ended(since: since, at: now) }
-            record.runtime.resumeReleaseCall()
-            record.runtime.releases = []
+            if record.loopState.status.isHeld, let since = record.loopState.heldSince { metrics?.ended(since: since, at: now) }
+            record.loopState.resumeReleaseCall()
+            record.loopState.releases = []
             warnIfCooldownIsMissing(of: record, at: now)
             leases.reschedule(record)
         }

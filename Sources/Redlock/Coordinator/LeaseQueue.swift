@@ -3,7 +3,7 @@ import RedlockCore
 
 /// A FIFO queue of leases with removal from the middle in amortized constant time.
 ///
-/// Membership is a flag in each lease's runtime. Removing a lease only clears its flag, and its slot is skipped later.
+/// Membership is a flag in each lease's `loopState`. Removing a lease only clears its flag, and its slot is skipped later.
 struct LeaseQueue {
     /// The kinds of queues. A lease can be in one queue of each kind at a time.
     enum Kind { case postponed, waitQueue }
@@ -56,18 +56,18 @@ struct LeaseQueue {
 }
 
 extension LeaseRecord {
-    /// The flag for the lease's membership in a queue of this kind. Reading it by key path would copy the whole runtime.
+    /// The flag for the lease's membership in a queue of this kind. Reading it by key path would copy the whole state.
     fileprivate subscript(isIn kind: LeaseQueue.Kind) -> Bool {
         get {
             switch kind {
-            case .postponed: runtime.isPostponed
-            case .waitQueue: runtime.isInWaitQueue
+            case .postponed: loopState.isPostponed
+            case .waitQueue: loopState.isInWaitQueue
             }
         }
         set {
             switch kind {
-            case .postponed: runtime.isPostponed = newValue
-            case .waitQueue: runtime.isInWaitQueue = newValue
+            case .postponed: loopState.isPostponed = newValue
+            case .waitQueue: loopState.isInWaitQueue = newValue
             }
         }
     }

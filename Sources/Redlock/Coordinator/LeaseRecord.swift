@@ -6,7 +6,7 @@ import Synchronization
 /// The state of one lease, shared between the caller's `Lease` and the coordinator.
 ///
 /// Any thread can read the phase and the validity, which are atomic. Only the coordinator writes them: on its event loop,
-/// or in `CoordinatorRequest.refuse` after it has closed. All other mutable state is in `runtime`.
+/// or in `CoordinatorRequest.refuse` after it has closed. All other mutable state is in `loopState`.
 final class LeaseRecord: Sendable {
     /// The lease's state as its holder sees it. In `mustStop`, the lease is still valid but will not be extended.
     enum Phase: UInt8, AtomicRepresentable { case pending, held, mustStop, lost, released }
@@ -35,18 +35,18 @@ final class LeaseRecord: Sendable {
     /// The call of which this request is a part; nil if the request is the whole call.
     let call: CompositeCall?
 
-    @exclusivity(unchecked) nonisolated(unsafe) private var uncheckedRuntime: LeaseRuntime
+    @exclusivity(unchecked) nonisolated(unsafe) private var uncheckedLoopState: LeaseLoopState
 
     /// The lease's mutable state, which only the coordinator uses, on its event loop. The accessors yield it in place,
     /// because a getter and a setter would copy it for each vote.
-    var runtime: LeaseRuntime {
+    var loopState: LeaseLoopState {
         @inline(__always) _read {
             coordinator.eventLoop.assertInEventLoop()
-            yield uncheckedRuntime
+            yield uncheckedLoopState
         }
         @inline(__always) _modify {
             coordinator.eventLoop.assertInEventLoop()
-            yield &uncheckedRuntime
+            yield &uncheckedLoopState
         }
     }
 
@@ -65,7 +65,7 @@ final class LeaseRecord: Sendable {
         outagesCountFrom = parameters.budget?.outage?.since ?? startedAt
         self.firstAttemptBy = firstAttemptBy
         self.journal = journal
-        uncheckedRuntime = LeaseRuntime(machine: LeaseMachine(parameters: parameters))
+        uncheckedLoopState = LeaseLoopState(machine: LeaseMachine(parameters: parameters))
     }
 
     // MARK: Read by any thread
@@ -95,7 +95,7 @@ final class LeaseRecord: Sendable {
     /// Copies the lease's validity and fencing token from its state machine to where other threads can read them.
     /// Called after a grant, an extension or a raise of the fencing token.
     func publishValidity() {
-        guard let holding = runtime.machine.holding else { return }
+        guard let holding = loopState.machine.holding else { return }
         validUntilBox.store(holding.validUntil.nanoseconds, ordering: .releasing)
         stopAtBox.store(holding.stopAt.nanoseconds, ordering: .releasing)
         fenceBox.store(holding.fence, ordering: .releasing)

@@ -13,7 +13,7 @@ struct LeaseSchedule {
     /// How many leases are being acquired or are held.
     private(set) var openCount = 0
     private(set) var heldCount = 0
-    /// How many leases have `LeaseRuntime.isPatient` set.
+    /// How many leases have `LeaseLoopState.isPatient` set.
     private var patientCount = 0
     private var deadlines: DeadlineWheel
     /// The last result of `takeDue`. Kept so that the array's storage is reused.
@@ -35,13 +35,13 @@ struct LeaseSchedule {
 
     mutating func insert(_ record: LeaseRecord) {
         let slot = records.insert(record)
-        record.runtime.begin(as: slot.id, at: RoundID(slot.number))
+        record.loopState.begin(as: slot.id, at: RoundID(slot.number))
         openCount += 1
     }
 
     /// Records that a lease was granted.
     mutating func markHeld(_ record: LeaseRecord, since now: Instant) {
-        record.runtime.heldSince = now
+        record.loopState.heldSince = now
         heldCount += 1
     }
 
@@ -53,9 +53,9 @@ struct LeaseSchedule {
 
     /// Records whether a lease that has just handled an event only waits for its turn.
     mutating func updatePatience(of record: LeaseRecord, at now: Instant) {
-        let isPatient = record.runtime.hasFoundLockTaken && record.runtime.machine.waitsPatiently(at: now)
-        guard isPatient != record.runtime.isPatient else { return }
-        record.runtime.isPatient = isPatient
+        let isPatient = record.loopState.hasFoundLockTaken && record.loopState.machine.waitsPatiently(at: now)
+        guard isPatient != record.loopState.isPatient else { return }
+        record.loopState.isPatient = isPatient
         patientCount += isPatient ? 1 : -1
     }
 
@@ -63,10 +63,10 @@ struct LeaseSchedule {
     ///
     /// - Returns: how many calls wait for the lock's holder, if this one has just begun to; nil otherwise.
     mutating func settle(_ record: LeaseRecord) -> Int? {
-        if record.runtime.status.isEnded {
+        if record.loopState.status.isEnded {
             openCount -= 1
-            if record.runtime.heldSince != nil { heldCount -= 1 }
-        } else if !record.runtime.changeRequests.isEmpty {
+            if record.loopState.heldSince != nil { heldCount -= 1 }
+        } else if !record.loopState.changeRequests.isEmpty {
             unblocked.append(record)
         }
         reschedule(record)
@@ -79,8 +79,8 @@ struct LeaseSchedule {
 
     /// Schedules the lease's next deadline, or removes the lease if it has ended and has no release pending.
     mutating func reschedule(_ record: LeaseRecord) {
-        guard let id = record.runtime.id else { return }
-        if record.runtime.status.isEnded, record.runtime.releases.isEmpty {
+        guard let id = record.loopState.id else { return }
+        if record.loopState.status.isEnded, record.loopState.releases.isEmpty {
             remove(record, id: id)
         } else {
             deadlines.arm(id, at: record.nextDeadline)
@@ -88,12 +88,12 @@ struct LeaseSchedule {
     }
 
     private mutating func remove(_ record: LeaseRecord, id: UInt32) {
-        record.runtime.id = nil
+        record.loopState.id = nil
         deadlines.disarm(id)
-        records.remove(id, next: record.runtime.machine.nextRoundID.number)
-        guard record.runtime.releases.capacity > 0, releaseBuffers.count < Self.releaseBufferLimit else { return }
+        records.remove(id, next: record.loopState.machine.nextRoundID.number)
+        guard record.loopState.releases.capacity > 0, releaseBuffers.count < Self.releaseBufferLimit else { return }
         releaseBuffers.append([])
-        swap(&releaseBuffers[releaseBuffers.count - 1], &record.runtime.releases)
+        swap(&releaseBuffers[releaseBuffers.count - 1], &record.loopState.releases)
     }
 
     /// Returns the IDs of all leases whose deadline has come, and clears those deadlines.
@@ -114,35 +114,35 @@ struct LeaseSchedule {
 
     /// Keeps a release or rollback with its lease until the nodes have confirmed it.
     mutating func track(_ release: PendingRelease, of record: LeaseRecord) {
-        if record.runtime.releases.capacity == 0, let buffer = releaseBuffers.popLast() { record.runtime.releases = buffer }
-        record.runtime.releases.append(release)
+        if record.loopState.releases.capacity == 0, let buffer = releaseBuffers.popLast() { record.loopState.releases = buffer }
+        record.loopState.releases.append(release)
     }
 
     /// Whether these nodes have confirmed all releases of all leases.
     func haveBeenReleased(at nodes: NodeSet) -> Bool {
-        records.all.allSatisfy { record in record.runtime.releases.allSatisfy { $0.owed.isDisjoint(with: nodes) } }
+        records.all.allSatisfy { record in record.loopState.releases.allSatisfy { $0.owed.isDisjoint(with: nodes) } }
     }
 }
 
 extension LeaseRecord {
     /// When the call stops waiting for its lock.
-    var waitsUntil: Instant { runtime.machine.parameters.giveUpAt ?? startedAt }
+    var waitsUntil: Instant { loopState.machine.parameters.giveUpAt ?? startedAt }
 
     /// The instant until which the lease's next attempt may be postponed.
-    var latestStart: Instant { runtime.machine.attempts == 0 ? firstAttemptBy : waitsUntil }
+    var latestStart: Instant { loopState.machine.attempts == 0 ? firstAttemptBy : waitsUntil }
 
     fileprivate var nextDeadline: Instant {
         if isHeldBack { return waitsUntil }
-        let next = runtime.isPostponed ? latestStart : wakeAt ?? .distantFuture
-        guard !runtime.releases.isEmpty else { return next }
-        return min(next, runtime.releases.nextDeadline(isAwaited: runtime.isReleaseAwaited))
+        let next = loopState.isPostponed ? latestStart : wakeAt ?? .distantFuture
+        guard !loopState.releases.isEmpty else { return next }
+        return min(next, loopState.releases.nextDeadline(isAwaited: loopState.isReleaseAwaited))
     }
 }
 
 extension [PendingRelease] {
     /// When the first of these releases expires or is resent, or its caller stops waiting for it.
     ///
-    /// Not a property of `LeaseRuntime`, because reading one would copy the whole runtime.
+    /// Not a property of `LeaseLoopState`, because reading one would copy the whole state.
     fileprivate func nextDeadline(isAwaited: Bool) -> Instant {
         let next = reduce(.distantFuture) { Swift.min($0, $1.until, $1.resendAt) }
         return isAwaited ? Swift.min(next, last?.confirmedBy ?? next) : next

@@ -38,7 +38,7 @@ struct LocalWaitQueue {
 
     init(head: LeaseRecord) {
         self.head = head
-        head.runtime.isInWaitQueue = true
+        head.loopState.isInWaitQueue = true
         phase = head.isShared ? .readersAsking : .asking
     }
 
@@ -58,7 +58,7 @@ struct LocalWaitQueue {
     /// Records that a call of the queue has begun to wait for the lock's holder. The calls that can now go on are
     /// appended to `unblocked`, here and in `remove`.
     mutating func beginWaiting(_ record: LeaseRecord, unblocked: inout Deque<LeaseRecord>) {
-        record.runtime.hasFoundLockTaken = true
+        record.loopState.hasFoundLockTaken = true
         waiterCount += 1
         markTaken(unblocked: &unblocked)
         if head === record { unblocked.append(record) }
@@ -69,18 +69,18 @@ struct LocalWaitQueue {
     /// - Returns: whether the queue is empty, and must be discarded.
     mutating func remove(_ record: LeaseRecord, unblocked: inout Deque<LeaseRecord>) -> Bool {
         if head === record, others.isEmpty {
-            record.runtime.isInWaitQueue = false
+            record.loopState.isInWaitQueue = false
             return true
         }
-        if head === record, phase != .taken, record.runtime.machine.lastFailure == .unreachable {
+        if head === record, phase != .taken, record.loopState.machine.lastFailure == .unreachable {
             dissolve(unblocked: &unblocked)
             return true
         }
-        if record.runtime.hasFoundLockTaken { waiterCount -= 1 }
-        if phase == .asking, record.runtime.status.isHeld { markTaken(unblocked: &unblocked) }
+        if record.loopState.hasFoundLockTaken { waiterCount -= 1 }
+        if phase == .asking, record.loopState.status.isHeld { markTaken(unblocked: &unblocked) }
         if head === record {
             advance(unblocked: &unblocked)
-        } else if record.runtime.status.isBackingOff {
+        } else if record.loopState.status.isBackingOff {
             others.removeWithSlot(record)
         } else {
             others.remove(record)
@@ -95,7 +95,7 @@ struct LocalWaitQueue {
     }
 
     private mutating func dissolve(unblocked: inout Deque<LeaseRecord>) {
-        head.runtime.isInWaitQueue = false
+        head.loopState.isInWaitQueue = false
         while let record = others.popFirst() {
             if record.isHeldBack { unblocked.append(record) }
         }
@@ -104,7 +104,7 @@ struct LocalWaitQueue {
     /// Replaces the head. Of several queued readers, all but the last leave the queue, and enqueue at the nodes beside it.
     private mutating func advance(unblocked: inout Deque<LeaseRecord>) {
         guard var next = others.popFirst() else { return }
-        head.runtime.isInWaitQueue = false
+        head.loopState.isInWaitQueue = false
         var batchSize = 0
         while next.isQueuedReader, batchSize < Self.sharedBatchLimit, let following = others.popFirst(if: \.isQueuedReader) {
             unblocked.append(next)
@@ -112,7 +112,7 @@ struct LocalWaitQueue {
             batchSize += 1
         }
         waiterCount -= batchSize
-        next.runtime.isInWaitQueue = true
+        next.loopState.isInWaitQueue = true
         head = next
         unblocked.append(next)
     }
@@ -120,7 +120,7 @@ struct LocalWaitQueue {
 
 extension LeaseRecord {
     /// Whether the call has not asked the nodes, because its `LocalWaitQueue` awaits the result of an earlier call.
-    var isHeldBack: Bool { runtime.status.isIdle && !runtime.isPostponed }
+    var isHeldBack: Bool { loopState.status.isIdle && !loopState.isPostponed }
 
-    fileprivate var isQueuedReader: Bool { isShared && runtime.status.isQueuedLocally }
+    fileprivate var isQueuedReader: Bool { isShared && loopState.status.isQueuedLocally }
 }

@@ -28,7 +28,7 @@ struct LocalWaitQueues {
 
     /// What a call that was held back does now. If its queue was dissolved, it attempts.
     func turn(of record: LeaseRecord) -> LocalWaitQueue.Turn {
-        guard record.runtime.isInWaitQueue, let queue = queues[record.key] else { return .attempt }
+        guard record.loopState.isInWaitQueue, let queue = queues[record.key] else { return .attempt }
         return queue.turn(of: record)
     }
 
@@ -36,17 +36,17 @@ struct LocalWaitQueues {
     ///
     /// - Returns: how many calls wait for the lock's holder, if this call has just begun to; nil otherwise.
     mutating func update(after record: LeaseRecord, unblocked: inout Deque<LeaseRecord>) -> Int? {
-        let status = record.runtime.status
-        if status.isQueuedLocally, !record.runtime.hasFoundLockTaken { return beginWaiting(record, unblocked: &unblocked) }
-        guard record.runtime.isInWaitQueue else { return nil }
+        let status = record.loopState.status
+        if status.isQueuedLocally, !record.loopState.hasFoundLockTaken { return beginWaiting(record, unblocked: &unblocked) }
+        guard record.loopState.isInWaitQueue else { return nil }
         // Nobody waits behind a call whose attempts fail for a reason that may be its own, such as a short ttl.
-        let retriesAlone = status.isBackingOff && !record.runtime.hasFoundLockTaken
+        let retriesAlone = status.isBackingOff && !record.loopState.hasFoundLockTaken
         if status.isHeld || status.isEnded || retriesAlone { remove(record, unblocked: &unblocked) }
         return nil
     }
 
     private mutating func beginWaiting(_ record: LeaseRecord, unblocked: inout Deque<LeaseRecord>) -> Int? {
-        if !record.runtime.isInWaitQueue { join(record) }
+        if !record.loopState.isInWaitQueue { join(record) }
         guard let index = queues.index(forKey: record.key) else { return nil }
         if queues.values[index].phase != .taken { takenCount += 1 }
         queues.values[index].beginWaiting(record, unblocked: &unblocked)

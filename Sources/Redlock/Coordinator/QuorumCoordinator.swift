@@ -128,11 +128,11 @@ extension QuorumCoordinator: NodeClientDelegate {
     }
 
     func node(_ id: NodeID, isLockedWith value: [UInt8], _ ticket: NodeTicket) {
-        enter { $0.leases[ticket.lease]?.runtime.blockingValue = value }
+        enter { $0.leases[ticket.lease]?.loopState.blockingValue = value }
     }
 
     func node(_ id: NodeID, hasForeignKey ticket: NodeTicket) {
-        enter { $0.leases[ticket.lease]?.runtime.nodesWithForeignKey.insert(id) }
+        enter { $0.leases[ticket.lease]?.loopState.nodesWithForeignKey.insert(id) }
     }
 
     func nodeChanged(_ id: NodeID, isUp: Bool) {

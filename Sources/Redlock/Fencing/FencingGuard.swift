@@ -137,8 +137,8 @@ public final class FencingGuard: Sendable {
     /// Discards the largest token of a resource that is no longer written, to free the memory that the guard keeps for
     /// it.
     ///
-    /// A stale writer that is still paused can then write once more. So after the last write, wait for longer than any
-    /// process can be paused.
+    /// A stale writer that is still frozen can then write once more. So after the last write, wait for longer than any
+    /// process can be frozen.
     public func forget(_ resource: String) {
         fences.withLock { fences in
             if fences[resource]?.hasAsyncWrite == true {

@@ -19,7 +19,7 @@ package struct CronSchedule: Hashable, Sendable {
         self.nextStartMs = nextStartMs
     }
 
-    /// Returns this schedule as a clock reads it that is ahead by `skewMs`.
+    /// Returns this schedule as read by a clock that is `skewMs` ahead.
     ///
     /// The shift is rounded to whole seconds, which keeps a start at 02:00 from showing as 01:59:59.
     func shifted(by skewMs: Int64) -> CronSchedule {

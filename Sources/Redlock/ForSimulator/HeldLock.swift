@@ -16,7 +16,7 @@ extension Redlock {
         runtime.coordinators.flatMap { coordinator in
             let records = coordinator.withState { Array($0.leases.all) } ?? []
             return records.compactMap { record -> HeldLock? in
-                guard let holding = record.runtime.machine.holding else { return nil }
+                guard let holding = record.loopState.machine.holding else { return nil }
                 return HeldLock(
                     key: record.key, token: holding.token, validUntil: holding.validUntil, fence: holding.fence,
                     isShared: record.isShared)

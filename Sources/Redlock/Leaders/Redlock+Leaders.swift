@@ -30,7 +30,7 @@ extension Redlock {
     /// is a new leader within the `ttl` plus 1.5 s, and after an orderly end within two round trips.
     ///
     /// **Not guaranteed:** a single leader after a forced release, which the old leader notices only at its next
-    /// extension, or if the body ignores cancellation or its process is paused. Send ``LeaderTerm/fencingToken`` with
+    /// extension, or if the body ignores cancellation or its process is frozen. Send ``LeaderTerm/fencingToken`` with
     /// every write.
     ///
     /// - Parameters:
@@ -67,6 +67,6 @@ extension Redlock {
     public func leader(
         of resource: String, every interval: Duration = .seconds(1)
     ) -> some AsyncSequence<Leader?, Never> & Sendable {
-        LeaderObserver(runtime: runtime).leaders(of: resource, every: interval)
+        LeaderWatch(runtime: runtime).leaders(of: resource, every: interval)
     }
 }

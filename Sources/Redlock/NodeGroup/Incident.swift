@@ -41,13 +41,13 @@ package struct Incident: Sendable, CustomStringConvertible {
 extension NodeHealth {
     /// Describes the nodes that cannot vote, and those that have failed in `round`.
     ///
-    /// - Parameter votingNodes: how many nodes must vote for the incident to be over; by default, a quorum.
-    func incident(in round: VotingRound? = nil, until votingNodes: Int? = nil, at now: Instant) -> Incident {
+    /// - Parameter needed: how many nodes must vote for the incident to be over; by default, a quorum.
+    func incident(in round: VotingRound? = nil, until needed: Int? = nil, at now: Instant) -> Incident {
         Incident(
             symptoms: nodes.flatMap { symptoms(of: $0, in: round) },
-            pauseLeft: pauseLeft(until: votingNodes ?? configuration.quorum.needed, at: now),
+            pauseLeft: pauseLeft(until: needed ?? configuration.quorum.needed, at: now),
             isPauseSettled: settledPauseEnd(at: now) != nil,
-            hasVotingNode: !self.votingNodes.isEmpty)
+            hasVotingNode: !votingNodes.isEmpty)
     }
 
     private func symptoms(of node: NodeClient, in round: VotingRound?) -> [Symptom] {

@@ -19,7 +19,7 @@ extension NodeErrors {
     /// A sentence that blames eviction, if so many nodes were seen to evict keys within the lease's last ttl that the
     /// others are no quorum; nil otherwise.
     func likelyEviction(of record: LeaseRecord, at now: Instant) -> String? {
-        let since = max(record.runtime.heldSince ?? now, now - record.ttl)
+        let since = max(record.loopState.heldSince ?? now, now - record.ttl)
         let evicting = nodes.filter { ($0.evictions.lastRiseAt ?? .distantPast) >= since }
         guard evicting.count > configuration.quorum.spare, let node = evicting.first, let risk = node.evictionRisk else { return nil }
         return "the lock's key was probably evicted, because \(node.endpoint) ran out of memory and evicted keys "

@@ -14,11 +14,11 @@ struct NodeErrors {
     ///
     /// - Parameter wording: replaces the standard message for `code`.
     func error(_ code: RedlockError.Code, _ record: LeaseRecord, wording: ErrorWording? = nil, at now: Instant) -> RedlockError {
-        let tally = record.runtime.machine.lastTally
-        let attempts = record.runtime.machine.attempts
+        let tally = record.loopState.machine.lastTally
+        let attempts = record.loopState.machine.attempts
         let incident = code == .unreachable ? health.incident(in: tally, at: now) : nil
         var wording = wording ?? incident.map { message(for: $0, at: now) } ?? code.wording
-        if code == .unreachable, record.runtime.machine.parameters.budget?.isAbandoned == true { wording = wording.blaming(.longPause) }
+        if code == .unreachable, record.loopState.machine.parameters.budget?.isAbandoned == true { wording = wording.blaming(.longPause) }
         let listsNodes = attempts > 0 || code == .unreachable
         let isOutage = health.outageSince != nil
         let reports = listsNodes ? nodes.map { NodeReport($0, fault: health.fault(of: $0), in: tally, isOutage: isOutage) } : []
@@ -62,7 +62,7 @@ struct NodeErrors {
         if let standstill = health.lateness.standstill(over: record.stopAt, ttl: record.ttl, at: now) {
             return .paused.saying("this process did not run for \(standstill.rounded)")
         }
-        let incident = health.incident(in: record.runtime.machine.lastTally, at: now)
+        let incident = health.incident(in: record.loopState.machine.lastTally, at: now)
         guard loss == .unreachable, !incident.symptoms.isEmpty else { return loss }
         // A node that is still full after it has evicted the key cannot store it again, and answers with an error.
         let eviction = likelyEviction(of: record, at: now).map { "; \($0)" } ?? ""
@@ -79,11 +79,11 @@ extension LeaseRecord {
     /// Why a lease was lost, judged only by its last extension and its own settings, without regard to the nodes'
     /// faults or a standstill of the process.
     fileprivate func lossByOwnState(at now: Instant) -> LeaseLoss {
-        switch runtime.lastExtensionFailure {
+        switch loopState.lastExtensionFailure {
         case .refused: return .refused
         case .contended, .unreachable: return .unreachable
         case .notHeld, .underWay, nil:
-            guard let plan = runtime.machine.parameters.autoExtension else {
+            guard let plan = loopState.machine.parameters.autoExtension else {
                 return .notExtended.saying(
                     "nobody extended the lease; withLock does that by itself, and acquire does it with options: .extending")
             }

@@ -98,10 +98,10 @@ struct NodeHealth {
         return silent
     }
 
-    /// How long it will probably be until `votingNodes` nodes can vote, if only quarantines and pauses stand in the way; otherwise nil.
-    func pauseLeft(until votingNodes: Int, at now: Instant) -> Nanoseconds? {
+    /// How long it will probably be until `needed` nodes can vote, if only quarantines and pauses stand in the way; otherwise nil.
+    func pauseLeft(until needed: Int, at now: Instant) -> Nanoseconds? {
         let delays = nodes(where: \.serves, at: now).compactMap { $0.votingDelay(at: now) }
-        return delays.sorted().dropFirst(votingNodes - 1).first.flatMap { $0 > .zero ? $0 : nil }
+        return delays.sorted().dropFirst(needed - 1).first.flatMap { $0 > .zero ? $0 : nil }
     }
 
     /// Until when quarantines and pauses rule out a quorum, whatever the other nodes do; nil if they do not.

@@ -54,8 +54,8 @@ final class MetricsCollector: @unchecked Sendable {
         if failure == nil { buffer.levels.held += 1 }
         // A call with several requests reports its outcome itself, once.
         if record.call != nil { return }
-        let wasTaken = failure == .contended || record.runtime.hasFoundLockTaken
-        let attempts = record.runtime.machine.attempts
+        let wasTaken = failure == .contended || record.loopState.hasFoundLockTaken
+        let attempts = record.loopState.machine.attempts
         note(.acquired(failure: failure, after: now - record.startedAt, attempts: attempts, wasTaken: wasTaken))
     }
 

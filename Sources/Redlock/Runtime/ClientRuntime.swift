@@ -7,7 +7,8 @@ import Synchronization
 /// A client's running coordinators, and the time, randomness and reporting for code in a caller's task.
 ///
 /// All of that goes through the coordinators' `ClientEnvironment` and event loops, so that the same code runs in virtual
-/// time. `Redlock`, its leases and its semaphores keep the runtime alive, and it shuts down when the last of them is gone.
+/// time. `Redlock`, its leases, semaphores and leader streams keep the runtime alive.
+/// It shuts down when the last of them is gone.
 final class ClientRuntime: Sendable {
     /// One quorum coordinator for each of the configured `lanes`. A lock's key determines which one serves it.
     let coordinators: [QuorumCoordinator]
@@ -50,7 +51,7 @@ final class ClientRuntime: Sendable {
         for coordinator in coordinators { coordinator.submit(.shutDown(Self.graceAfterDeinit, nil)) }
     }
 
-    /// The grace period of the shutdown that begins when a client is deallocated.
+    /// The grace period of the shutdown that begins when the runtime is deallocated.
     private static let graceAfterDeinit = Nanoseconds.seconds(5)
 
     // MARK: Coordinators

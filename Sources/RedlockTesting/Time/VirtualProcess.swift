@@ -50,7 +50,7 @@ final class VirtualProcess: VirtualTimers {
         resume()
     }
 
-    func pause() {
+    func freeze() {
         guard !isKilled, !isFrozen else { return }
         isFrozen = true
         thread.frozenClients.add(self, on: thread)

@@ -5,7 +5,7 @@ import Synchronization
 /// Detects from another thread that a test's thread is stuck in one job, such as a loop that never suspends.
 final class Watchdog: Sendable {
     /// How many checks in a row must find that the test's thread has started no new job before it counts as stuck.
-    /// Counting checks instead of elapsed time keeps a process that was paused from looking stuck.
+    /// Counting checks instead of elapsed time keeps a process that was frozen from looking stuck.
     private static let checksPerLimit: Int64 = 20
 
     private let heartbeats = Atomic<Int>(0)

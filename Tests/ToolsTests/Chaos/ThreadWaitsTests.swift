@@ -33,7 +33,7 @@ import Testing
         var history: [RedlockHistory.Operation] = []
         // No CPU between 100 and 150 ms. The looks of the next 30 ms still count that wait.
         for time in Array(1...100) + Array(150...300) {
-            guard let pause = pulse.pause(at: instant(time), longestWait: .milliseconds(time == 150 ? 40 : 0)) else { continue }
+            guard let pause = pulse.stall(at: instant(time), longestWait: .milliseconds(time == 150 ? 40 : 0)) else { continue }
             history.append(Operation(at: pause.lowerBound, process: 1, .paused))
             history.append(Operation(at: pause.upperBound, process: 1, .resumed))
         }

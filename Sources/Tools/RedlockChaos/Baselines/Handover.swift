@@ -14,7 +14,7 @@ extension Stage {
     ///
     /// - Parameters:
     ///   - ttl: the TTL of the first client's lock. The second client uses `longTTL`.
-    ///   - isFrozen: whether the first client acts as if paused, and so does not extend its lock.
+    ///   - isFrozen: whether the first client acts as if frozen, and so does not extend its lock.
     /// - Returns: the observation, or nil if the lock expired before the first client reached its second release step.
     func handOver(
         _ key: String = "tickets", ttl: Duration = longTTL, caught moment: Moment = .working, isFrozen: Bool = false,

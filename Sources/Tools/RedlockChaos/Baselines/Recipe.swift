@@ -60,10 +60,10 @@ struct Hold: Sendable {
     let release: @Sendable () async throws -> Void
 }
 
-/// Hooks with which a scenario interrupts or pauses a recipe's client.
+/// Hooks with which a scenario interrupts or freezes a recipe's client.
 struct Conduct: Sendable {
     var betweenSteps: @Sendable () async throws -> Void = {}
-    /// Whether the client acts as if its process were paused while it holds the lock, so that the lock is not extended.
+    /// Whether the client acts as if its process were frozen while it holds the lock, so that the lock is not extended.
     var isFrozen = false
 }
 

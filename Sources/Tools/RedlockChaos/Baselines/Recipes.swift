@@ -149,7 +149,7 @@ extension Recipe {
     private static func redlockClient(_ configuration: RedlockConfiguration, _ conduct: Conduct) throws -> RecipeClient {
         // The library warns about servers without persistence or with replicas. These servers are like that on purpose.
         let redlock = try Redlock(configuration: configuration, logger: .silent)
-        // Extend automatically, as `withLock` does, unless the scenario simulates a paused process.
+        // Extend automatically, as `withLock` does, unless the scenario simulates a frozen process.
         let options = conduct.isFrozen ? LeaseOptions.manual : .extending
         return RecipeClient(
             acquire: { key, ttl, waiting in

@@ -17,9 +17,9 @@ enum StallDetector {
             while true {
                 usleep(step)
                 let now = BootClock.now()
-                guard let pause = pulse.pause(at: now, longestWait: waits.longestSinceLastLook()) else { continue }
-                file.note(.paused, at: pause.lowerBound)
-                file.note(.resumed, at: pause.upperBound)
+                guard let stall = pulse.stall(at: now, longestWait: waits.longestSinceLastLook()) else { continue }
+                file.note(.paused, at: stall.lowerBound)
+                file.note(.resumed, at: stall.upperBound)
             }
         }
         thread.stackSize = 256 * 1024
@@ -27,7 +27,7 @@ enum StallDetector {
     }
 }
 
-/// Decides from look to look whether the process had a pause. Pauses of a quarter of the margin count, because telling takes several
+/// Decides from look to look whether the process had a stall. Stalls of a quarter of the margin count, because telling takes several
 /// threads.
 struct PulseLooks {
     private let margin: Nanoseconds
@@ -38,8 +38,8 @@ struct PulseLooks {
 
     init(margin: Nanoseconds, from start: Instant) { (self.margin, last, lastStallEnded) = (margin, start, start) }
 
-    /// Pauses never overlap: in a history, the end of one ends all that have begun.
-    mutating func pause(at now: Instant, longestWait: Nanoseconds) -> Range<Instant>? {
+    /// Stalls never overlap: in a history, the end of one ends all that have begun.
+    mutating func stall(at now: Instant, longestWait: Nanoseconds) -> Range<Instant>? {
         defer { last = now }
         recent.append((now, longestWait))
         recent.removeAll { [margin] in now - $0.at > margin }

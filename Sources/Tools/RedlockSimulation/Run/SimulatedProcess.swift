@@ -23,8 +23,8 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
     /// Whether the client's shutdown has returned.
     var isClosed = false
     /// Whether a new process replaces this one as soon as the shutdown returns.
-    var hasHeir = false
-    /// When the process was paused; nil while it runs.
+    var hasReplacement = false
+    /// When the process was frozen; nil while it runs.
     var frozenSince: Int64?
     /// How long the machine was suspended so far. Timers do not count that time.
     var suspended: Int64 = 0
@@ -32,7 +32,7 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
     var noticesAt: Int64 = 0
     /// The instant until which keys of the process's released leases stay because of `atLeast`.
     var keepsUntil: Int64 = 0
-    /// The events that arrived while the process was paused or dead.
+    /// The events that arrived while the process was frozen or dead.
     var deferred: [() -> Void] = []
     var connections: [SimulatedConnection] = []
     /// The DNS queries under way, which connections share as they do in `HostLookup`.

@@ -220,7 +220,7 @@ extension Simulator {
     private func replace(_ process: SimulatedProcess) {
         guard processes[process.index] === process, !process.isAlive || process.isShutDown else { return }
         guard !process.isAlive || process.isClosed else {
-            process.hasHeir = true
+            process.hasReplacement = true
             return
         }
         kill(process)
@@ -241,7 +241,7 @@ extension Simulator {
         process.run { process in
             await process.redlock?.shutdown(grace: .nanoseconds(Self.grace))
             process.isClosed = true
-            if process.hasHeir { self.queue.push(at: self.now) { self.replace(process) } }
+            if process.hasReplacement { self.queue.push(at: self.now) { self.replace(process) } }
             // Holders who had time until now may still be at work, and keep their keys.
             // The locks of jobs are not among the holdings.
             guard self.options.jobs == nil else { return }

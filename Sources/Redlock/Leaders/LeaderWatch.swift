@@ -3,8 +3,8 @@ import RedlockCore
 import RedlockNode
 
 /// Follows a leader election without taking part, by polling the key of its lock on the nodes.
-struct LeaderObserver {
-    /// The shortest time between two polls of an observer, which would otherwise spin while no node can be asked.
+struct LeaderWatch {
+    /// The shortest time between two polls, which would otherwise spin while no node can be asked.
     private static let shortestPollInterval = Nanoseconds.milliseconds(1)
 
     let runtime: ClientRuntime

@@ -4,7 +4,7 @@ import RedlockCore
 ///
 /// Each suspended call is stored in exactly one property, and is removed from it before it is resumed.
 /// Small properties follow optional ones, whose padding they fill, because a client may hold a hundred thousand leases.
-struct LeaseRuntime {
+struct LeaseLoopState {
     var machine: LeaseMachine
     /// The machine's status after its latest event, which is cheaper to read than the machine itself.
     private(set) var status: LeaseMachine.Status
@@ -116,30 +116,30 @@ struct LeaseRuntime {
     }
 }
 
-// These are not members of `LeaseRuntime`, because the compiler would copy the whole runtime out of the record to call
+// These are not members of `LeaseLoopState`, because the compiler would copy the whole state out of the record to call
 // one. Only the coordinator may use them.
 extension LeaseRecord {
     /// Resumes the caller that waits for the lock. A `CompositeCall` first gets its budget back.
     func answerAcquireCall(with result: Result<Void, RedlockError>) {
-        if let call, let loan = runtime.machine.parameters.budget { call.updateBudget { $0.takeBack(loan) } }
-        runtime.acquireCall.take()?.resume(returning: result)
+        if let call, let loan = loopState.machine.parameters.budget { call.updateBudget { $0.takeBack(loan) } }
+        loopState.acquireCall.take()?.resume(returning: result)
     }
 
     /// Whether more than `span` has passed since the lock was granted.
-    func isHeld(for span: Nanoseconds, at now: Instant) -> Bool { runtime.heldSince.map { now - $0 > span } ?? false }
+    func isHeld(for span: Nanoseconds, at now: Instant) -> Bool { loopState.heldSince.map { now - $0 > span } ?? false }
 
     /// Whether the nodes refused an extension because another client may have the lock. The lease is lost from then on.
-    var wasRefusedExtension: Bool { runtime.lastExtensionFailure == .refused }
+    var wasRefusedExtension: Bool { loopState.lastExtensionFailure == .refused }
 
     /// The nodes that have yet to answer the lease's queue entry, or the rollback of its latest attempt.
     var nodesOwingReply: NodeSet {
-        if case .queuedAtNodes(let entry) = runtime.machine.state { return entry.attempt.round.outstanding }
-        return runtime.releases.last.map { $0.owed.subtracting($0.rejectedBy) } ?? .empty
+        if case .queuedAtNodes(let entry) = loopState.machine.state { return entry.attempt.round.outstanding }
+        return loopState.releases.last.map { $0.owed.subtracting($0.rejectedBy) } ?? .empty
     }
 
     /// Whether the lease is being acquired or is held.
-    var isOpen: Bool { runtime.id != nil && !runtime.status.isEnded }
+    var isOpen: Bool { loopState.id != nil && !loopState.status.isEnded }
 
     /// When the lease acts next, if no reply comes first. Its round does not time out while it has a `DelayedGrant`.
-    var wakeAt: Instant? { runtime.delayedGrants.isEmpty ? runtime.status.wakeAt : runtime.delayedGrants.map(\.dueAt).min() }
+    var wakeAt: Instant? { loopState.delayedGrants.isEmpty ? loopState.status.wakeAt : loopState.delayedGrants.map(\.dueAt).min() }
 }
