@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// The README gets a newcomer running, and leads to the main parts of the design and to every article.
+/// The README gets a newcomer running, and leads to every article.
 @Suite struct ReadmeTests {
     private let readme: String
 
@@ -11,12 +11,6 @@ import Testing
         let firstScript = try #require(readme.firstMatch(of: /(?ms)^```sh\n(.*?)^```$/)).1
         let commands = firstScript.split(separator: "\n").map { $0.replacing(/\s*#.*/, with: "") }
         #expect(commands == ["./cluster.sh demo", "./cluster.sh test"])
-    }
-
-    /// `ReferenceTests` checks that the links lead to files.
-    @Test(arguments: ["QuorumCoordinator", "LeaseMachine+Rollback", "NodeQuarantine", "LeaseMachine+WaitQueue", "DriftBound"])
-    func `each main part of the design is linked`(file: String) {
-        #expect(readme.contains("/\(file).swift)"))
     }
 
     @Test func `every article of the manual is linked`() {

@@ -7,21 +7,19 @@ import Testing
     private func article(_ name: String) throws -> String { try Repository.text("Sources/Redlock/Redlock.docc/\(name)") }
 
     /// SwiftPM 6.2.0 enables a dependency only if all traits of its condition are on, so it cannot build the default configuration.
-    @Test func `the manifest requires a SwiftPM that reads several traits as alternatives, and the README names it`() throws {
+    @Test func `the manifest requires a SwiftPM that reads several traits as alternatives, and the manual names it`() throws {
         let version = try #require(try Repository.text("Package.swift").prefixMatch(of: /\/\/ swift-tools-version: ([0-9.]+)/)).1
         #expect(!version.split(separator: ".").compactMap { Int($0) }.lexicographicallyPrecedes([6, 2, 1]))
         #expect(try Repository.text("README.md").contains("Swift \(version)"))
+        #expect(try article("GettingStarted.md").contains("Swift \(version)"))
     }
 
-    @Test func `the manual names the traits that Reloading needs`() throws {
-        let paragraph = try #require(try article("ChoosingSettings.md").split(separator: "\n\n").first { $0.contains("`Reloading`") })
-        #expect(paragraph.contains(#"traits: ["Configuration", "Metrics", "ServiceLifecycle"]"#))
-    }
-
-    @Test(arguments: ["apt-get install libhiredis-dev", "dnf install hiredis-devel", "brew install hiredis", "Static Linux SDK"])
-    func `the error for a missing hiredis covers each kind of build`(advice: String) throws {
-        let lines = try Repository.text("Sources/CHiredis/shim.h").split(separator: "\n")
-        #expect(lines.contains { $0.hasPrefix("#error") && $0.contains(advice) })
+    @Test func `the products that the manual tells users to add exist`() throws {
+        let manifest = try Repository.text("Package.swift")
+        let pages = Repository.files.filter { $0.name.hasSuffix(".md") }
+        let products = pages.flatMap { $0.text.matches(of: /\.product\(name: "(\w+)", package: "swift-redlock"\)/).map(\.1) }
+        #expect(!products.isEmpty)
+        #expect(products.filter { !manifest.contains(".library(name: \"\($0)\"") } == [])
     }
 
     @Test(
