@@ -49,7 +49,7 @@ extension Redlock {
         /// hours or days, whatever `maxTTL` is. For a shared lock, it can be at most `maxTTL`.
         ///
         /// If the process dies or loses the lease before the release, the lock stays taken for this time or for
-        /// `maxTTL`, whichever is shorter: a shorter ttl is raised to that. <doc:ScheduledJobs> says what else can make
+        /// `maxTTL`, whichever is shorter: a shorter ttl is raised to that. <doc:EdgeCases#Cooldowns> says what else can make
         /// the nodes forget the lock.
         public var atLeast: Duration?
 
