@@ -102,7 +102,7 @@ extension EndToEnd {
                 let key = TermMarker.key(prefix: "")
                 _ = try await server.cli("SET", key, server.cli("GET", key).replacing("first", with: "successor"))
                 _ = await Admission(deployment: deployment, chosen: [0], responses: responses).admit()
-                #expect(await StatusReport(of: deployment).nodes[0].pauseCause == "failover")
+                #expect(await StatusReport(of: deployment).nodes[0].pauseCause == .failover)
             }
         }
 

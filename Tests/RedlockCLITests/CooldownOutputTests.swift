@@ -42,7 +42,7 @@ struct CooldownOutputTests {
         var model = WatchModel(nodes: [], prefix: "")
         func events(at second: Int, _ values: String?..., left: Int = 10) -> [String] {
             let locks = [Array("job".utf8): Self.snapshots(values, seconds: left)]
-            return model.take(WatchSample(elapsed: .seconds(second), locks: locks)).map { $0.event + ($0.cooldown == true ? "+" : "") }
+            return model.take(WatchSample(elapsed: .seconds(second), locks: locks)).map { $0.event.name + ($0.cooldown == true ? "+" : "") }
         }
         #expect(events(at: 0, "\(token) web-1:42") == ["held"])
         #expect(events(at: 1, cooldown) == ["cooldown+"])

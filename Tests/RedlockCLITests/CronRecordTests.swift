@@ -42,7 +42,7 @@ struct CronRecordTests {
             line.run(at: start)
             let next = start + days * Self.day
             let rows = stride(from: start + 1, through: next + 1, by: 60).map { line.row(at: $0) }
-            #expect(rows.allSatisfy { $0.problem == nil && $0.outcome == "completed" && $0.missedPeriods == nil })
+            #expect(rows.allSatisfy { $0.problem == nil && $0.outcome == .completed && $0.missedPeriods == nil })
             start = next
         }
     }
@@ -51,9 +51,9 @@ struct CronRecordTests {
         var line = try Line()
         for night in 0..<6 { line.run(at: night * Self.day) }
         let early = line.row(at: 6 * Self.day + 6)
-        #expect(early.state == "unknown" && early.problem == nil && early.advice?.contains("may be overdue") == true)
+        #expect(early.state == .unknown && early.problem == nil && early.advice?.contains("may be overdue") == true)
         line.run(at: 6 * Self.day + 600)
-        #expect([-30, 1, 6].map { line.row(at: 7 * Self.day + $0).state } == ["waiting", "due", "overdue"])
+        #expect([-30, 1, 6].map { line.row(at: 7 * Self.day + $0).state } == [.waiting, .due, .overdue])
         #expect(line.row(at: 7 * Self.day + 6).remedy?.hasPrefix("check its cron line") == true)
         line.run(at: 9 * Self.day)
         #expect(line.record?.missedPeriods == 2 && line.record?.dueAtMs == nil)
@@ -63,7 +63,7 @@ struct CronRecordTests {
         var line = try Line()
         line.run(at: 0, status: nil)
         let running = line.row(at: 2 * Self.day, lock: Self.holder)
-        #expect(running.state == "running" && running.problem == nil)
+        #expect(running.state == .running && running.problem == nil)
         #expect(line.row(at: 5).problem?.contains("without a result") == true)
     }
 
@@ -78,20 +78,20 @@ struct CronRecordTests {
     @Test func `an hourly line without --at is expected at the minute of its last start`() throws {
         var line = try Line(minutes: 60, at: nil)
         line.run(at: 17)
-        #expect([76, 78, 83].map { line.row(at: $0).state } == ["waiting", "due", "overdue"])
+        #expect([76, 78, 83].map { line.row(at: $0).state } == [.waiting, .due, .overdue])
     }
 
     @Test func `a start that a long run has blocked is not awaited`() throws {
         var line = try Line(minutes: 5, at: nil)
         line.run(at: 0, lasting: 6)
-        #expect([9, 13].map { line.row(at: $0).state } == ["waiting", "overdue"])
+        #expect([9, 13].map { line.row(at: $0).state } == [.waiting, .overdue])
     }
 
     @Test func `neither an early start nor a wrong clock in the past leaves a record from the future`() throws {
         var line = try Line()
         line.run(at: 300 * Self.day)
         line.run(at: -60)
-        #expect(line.row(at: -50).state == "waiting" && line.record?.beganAtMs == Line.timeMs(-60))
+        #expect(line.row(at: -50).state == .waiting && line.record?.beganAtMs == Line.timeMs(-60))
     }
 
     @Test func `a later run that has left only a cooldown has an unknown outcome`() throws {
@@ -99,6 +99,6 @@ struct CronRecordTests {
         line.run(at: 0, status: 3)
         let cooldown = Cooldown(grantedAtMs: Line.timeMs(60), endsAtMs: Line.timeMs(117), holder: nil)
         let row = line.row(at: 90, lock: .held(token: cooldown.value, nodes: 3, atLeast: .seconds(27 * 60)))
-        #expect(row.state == "cooldown" && row.outcome == "unknown" && row.problem == nil)
+        #expect(row.state == .cooldown && row.outcome == .unknown && row.problem == nil)
     }
 }

@@ -32,9 +32,9 @@ struct JobRowTests {
         let completed = try row("completed")
         #expect(completed.cells == ["report", "waiting", "2027-01-15 03:00:00 UTC", "completed", "in 19h", "web-1:4242"])
         let running = try row("started", dueAfter: 0, lock: Self.holder)
-        #expect(running.state == "running" && running.outcome == "running")
+        #expect(running.state == .running && running.outcome == .running)
         let retired = try row("failed", hoursAgo: 99, extra: " retired=1")
-        #expect(retired.state == "retired" && retired.dueAt == nil)
+        #expect(retired.state == .retired && retired.dueAt == nil)
         #expect([completed, running, retired].allSatisfy { $0.problem == nil })
     }
 
@@ -71,7 +71,7 @@ struct JobRowTests {
         let far = "1000000000000000"
         let record = JobRecord(text: "redlock.job \(far) 1 failed 0 due=-\(far) began=-\(far) by=a\u{1B}[2J")
         let row = JobRow(JobSnapshot(name: "x\ny", record: record, timeMs: Self.now))
-        #expect(row.state == "wrong_clock" && row.json().contains("9999-12-31"))
+        #expect(row.state == .wrongClock && row.json().contains("9999-12-31"))
         #expect(row.remedy?.contains("`redlock jobs NAME --repair`") == true)
         #expect(!(row.cells + [row.sentence]).joined().contains(/[\n\u{1B}]/))
     }
@@ -80,7 +80,7 @@ struct JobRowTests {
         let cron = JobRow(JobSnapshot(name: "backup", lock: Self.cooldown(left: .seconds(17 * 3600)), timeMs: Self.now))
         let jobs = try [cron, row("completed"), row("completed", hoursAgo: 25, name: "sync")]
         var node = NodeRow("redis://10.0.0.1:6379")
-        node.state = "votes"
+        node.state = .votes
         let report = JobsReport(jobs, nodes: [node, node, node], isComplete: true, quorum: 2)
         #expect(try Golden.text("jobs.txt", is: report.lines(width: 80)) == nil)
         #expect(try Golden.text("jobs.json", is: [report.json(isPretty: true, snakeCase: true)]) == nil)

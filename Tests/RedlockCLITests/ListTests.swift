@@ -91,9 +91,9 @@ struct ListTests {
         var writer = LockListWriter(width: 80, nodes: 3)
         let text = writer.text(of: [try #require(LockList.Lock(Array("x".utf8), "", snapshots))]) + writer.end(of: list)
         #expect(try Golden.text("list-refused.txt", is: [String(text.dropLast())]) == nil)
-        #expect(list.verdict == "known")
+        #expect(list.verdict == .known)
         let incomplete = Self.list([seen, silent, silent], locks: 0)
-        #expect(incomplete.verdict == "unknown")
+        #expect(incomplete.verdict == .unknown)
         #expect(incomplete.remarks(width: 80).last == "0 locks; there may be more, because too few nodes were read")
     }
 }

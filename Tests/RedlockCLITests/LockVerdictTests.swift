@@ -39,14 +39,14 @@ struct LockVerdictTests {
             ("aa", "held"), ("a-", "split"), ("aa--", "split"), ("aaa-", "held"), ("??--", "free"),
         ] as [(String, String)])
     func examples(nodes: String, expected: String) {
-        #expect(LockVerdict(nodes.map { Self.snapshot($0) }).name == expected)
+        #expect(LockVerdict(nodes.map { Self.snapshot($0) }).name.rawValue == expected)
     }
 
     @Test("is shown as probably held if a quorum stores one value", arguments: [("QQQ", true), ("bQq", true), ("aQq", false)])
     func claim(nodes: String, isClaimed: Bool) {
         let verdict = LockVerdict(nodes.map { Self.snapshot($0) })
         #expect(verdict.label == (isClaimed ? "probably held" : "paused") && verdict.sentence(nodes: 3).hasPrefix(verdict.label))
-        #expect(verdict.name == "quarantined" && !verdict.hasHolder)
+        #expect(verdict.name == .quarantined && !verdict.hasHolder)
     }
 
     @Test("is quarantined until the remaining quarantined nodes cannot complete a quorum")
@@ -66,7 +66,7 @@ struct LockVerdictTests {
     func exhaustive(count: Int) {
         let quorum = count / 2 + 1
         for nodes in Self.words("-abh?", count) {
-            let name = LockVerdict(nodes.map { Self.snapshot($0) }).name
+            let name = LockVerdict(nodes.map { Self.snapshot($0) }).name.rawValue
             let silent = nodes.count { $0 == "?" }
             let completions = Self.words("-abc", silent).map { filling in nodes.filter { $0 != "?" } + filling }
             let canBeHeld = completions.contains { full in "abc".contains { token in full.count { $0 == token } >= quorum } }

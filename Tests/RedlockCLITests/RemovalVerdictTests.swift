@@ -34,14 +34,14 @@ struct RemovalVerdictTests {
         ] as [(String, String, String)])
     func verdicts(nodes: String, byToken: String, byForce: String) {
         let outcomes = nodes.map(Self.outcome)
-        #expect(RemovalVerdict(outcomes, anyHolder: false).name == byToken)
-        #expect(RemovalVerdict(outcomes, anyHolder: true).name == byForce)
+        #expect(RemovalVerdict(outcomes, anyHolder: false).name.rawValue == byToken)
+        #expect(RemovalVerdict(outcomes, anyHolder: true).name.rawValue == byForce)
     }
 
     @Test("does not say free while so many nodes may have forgotten the lock that they could hold it")
     func quarantined() {
         func verdict(_ nodes: String, _ quarantined: Int) -> String {
-            RemovalVerdict(nodes.map(Self.outcome), anyHolder: true, quarantined: quarantined).name
+            RemovalVerdict(nodes.map(Self.outcome), anyHolder: true, quarantined: quarantined).name.rawValue
         }
         #expect(["-", "---", "?--"].map { verdict($0, 1) } == ["unknown", "free", "unknown"])
         #expect(verdict("---", 2) == "unknown" && verdict("r--", 2) == "released")

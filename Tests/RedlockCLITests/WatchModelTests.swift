@@ -36,17 +36,17 @@ struct WatchModelTests {
                 var row = NodeRow(names[index])
                 switch letter {
                 case "?":
-                    row.state = "unreachable"
+                    row.state = .unreachable
                     row.reason = "refused the connection"
                 case "q":
-                    row.state = "quarantined"
+                    row.state = .quarantined
                     row.quarantineMs = 42_000
                     row.roundTripUs = 300
                 case "r":
-                    row.state = "unfit"
+                    row.state = .unfit
                     row.reason = "is a replica: it would lose or repeat its master's votes"
                 default:
-                    row.state = "votes"
+                    row.state = .votes
                     row.roundTripUs = [90, 250, 900, 12_000, 340_000][(index + second) % 5]
                 }
                 return row
@@ -55,7 +55,7 @@ struct WatchModelTests {
 
     private func kinds(_ samples: WatchSample...) -> [String] {
         var model = WatchModel(nodes: Self.names, prefix: "")
-        return samples.flatMap { model.take($0) }.map { "\($0.resource ?? $0.node ?? "") \($0.event)" }
+        return samples.flatMap { model.take($0) }.map { "\($0.resource ?? $0.node ?? "") \($0.event.name)" }
     }
 
     @Test("a lock in the first sample is no grant, a new holder is a grant, and an end before expiry is a release")
@@ -108,18 +108,18 @@ struct WatchModelTests {
         }
         let expired = model(
             Self.sample(0, ttl: 1900, ["x": "aaaaa"]), Self.sample(1, ttl: 900, ["x": "aaaaa"]), Self.sample(2, ["x": "-----"]))
-        #expect(expired.events.map(\.event) == ["held", "expired"] && expired.summary.lossesPerS == 0.5)
+        #expect(expired.events.map(\.event.name) == ["held", "expired"] && expired.summary.lossesPerS == 0.5)
         // The lock was extended between the first two samples, so it may have been extended again and then released.
         let extended = model(Self.sample(0, ["x": "aaaaa"]), Self.sample(60, ["x": "aaaaa"]), Self.sample(120, ["x": "-----"]))
-        #expect(extended.events.map(\.event) == ["held", "ended"] && extended.summary.lossesPerS == 0)
+        #expect(extended.events.map(\.event.name) == ["held", "ended"] && extended.summary.lossesPerS == 0)
         let lost = model(
             Self.sample(0, ["x": "aaaaa"]), Self.sample(1, ["x": "aa---"]), Self.sample(2, ["x": "aa---"]), Self.sample(3, ["x": "aa---"]))
-        #expect(lost.events.map(\.event) == ["held", "lost"] && lost.summary.lossesPerS > 0)
+        #expect(lost.events.map(\.event.name) == ["held", "lost"] && lost.summary.lossesPerS > 0)
         let handedOver = model(Self.sample(0, ["x": "aaaaa"]), Self.sample(1, ["x": "aabb-"]), Self.sample(2, ["x": "bbbbb"]))
-        #expect(handedOver.events.map(\.event) == ["held", "granted"] && handedOver.summary.lossesPerS == 0)
+        #expect(handedOver.events.map(\.event.name) == ["held", "granted"] && handedOver.summary.lossesPerS == 0)
         let stuck = model(
             Self.sample(0, [:]), Self.sample(1, ["x": "aabb-"]), Self.sample(2, ["x": "aabb-"]), Self.sample(3, ["x": "aabb-"]))
-        #expect(stuck.events.map(\.event) == ["contended"])
+        #expect(stuck.events.map(\.event.name) == ["contended"])
     }
 
     @Test("a node's change of state is reported once")

@@ -39,7 +39,7 @@ struct JSONKeysTests {
         switch command {
         case "redlock watch, event":
             let event = WatchEvent(
-                event: "held", at: .now, resource: "x", holder: "a", holderName: "b", fencingToken: 1, node: "n", detail: "is held")
+                event: .lock(.held), at: .now, resource: "x", holder: "a", holderName: "b", fencingToken: 1, node: "n", detail: "is held")
             return [event.json(snakeCase: true)]
         case "redlock watch, summary":
             let summary = WatchSummary(

@@ -83,7 +83,7 @@ struct AdmitCommand: AsyncParsableCommand {
 
     /// The error message for a node that still cannot vote after `redlock admit` has run, or nil if the node votes.
     private static func fault(of node: NodeRow) -> String? {
-        if node.state == "votes" { return nil }
+        if node.state == .votes { return nil }
         if node.pauseMs != nil { return "\(node.node) still does not vote: it has failed over or restarted; wait for its pause to end" }
         return "\(node.node) still does not vote: it "
             + (node.reason
@@ -181,7 +181,7 @@ struct Admission: Sendable {
     var riskSigns: [String] {
         guard !candidates.isEmpty else { return [] }
         let failovers = successors.map {
-            "\(deployment.nodes[$0]) is not new: \(PauseCause.explanation(isFirstUse: false))"
+            "\(deployment.nodes[$0]) is not new: \(PauseCause.failover.explanation)"
         }
         return failovers + signsInResponses
     }

@@ -71,7 +71,7 @@ struct InspectCommand: AsyncParsableCommand {
             InspectReport.Lock(name, key: deployment.key(of: name), nodes: deployment.nodes, snapshots)
         }
         // Programs pass names verbatim.
-        for index in locks.indices where !json && locks[index].verdict == "free" {
+        for index in locks.indices where !json && locks[index].verdict == .free {
             if let listed = await Self.lock(listedAs: names[index], on: connections) { locks[index] = listed }
         }
         var survey = JobSurvey(connections)
@@ -79,7 +79,7 @@ struct InspectCommand: AsyncParsableCommand {
         for (index, job) in jobs.enumerated() where survey.isComplete && job.record != nil { locks[index].job = JobRow(job) }
         let inspection = InspectReport(locks, quorum: deployment.quorum)
         try StandardOutput.write(inspection, json: json)
-        if inspection.verdict == "unknown" { throw ExitCode(ExitStatus.unavailable) }
+        if inspection.verdict == .unknown { throw ExitCode(ExitStatus.unavailable) }
     }
 
     /// The lock that `redlock list` prints as `text`, if that is an escaped or shortened name. Nil if there is none, or several.
@@ -106,13 +106,14 @@ struct InspectCommand: AsyncParsableCommand {
 
 /// The output of `redlock inspect`: the state of the requested locks on every node.
 struct InspectReport: Report {
-    let verdict: String
+    let verdict: Certainty
     let quorum: Int
     let counts: [String: Int]
     let locks: [Lock]
 
     struct Lock: Encodable {
-        let resource, key, verdict, detail: String
+        let resource, key, detail: String
+        let verdict: LockVerdict.Name
         var holder, holderName: String?
         var heldBy: Int?
         /// The least time for which the lock stays held unless it is released. Nil if it is not held or never expires.
@@ -129,8 +130,8 @@ struct InspectReport: Report {
     }
 
     init(_ locks: [Lock], quorum: Int) {
-        let verdicts = Dictionary(grouping: locks, by: \.verdict).mapValues(\.count)
-        verdict = verdicts["unknown"] == nil ? "known" : "unknown"
+        let verdicts = Dictionary(grouping: locks, by: \.verdict.rawValue).mapValues(\.count)
+        verdict = locks.contains { $0.verdict == .unknown } ? .unknown : .known
         counts = verdicts.merging(["locks": locks.count]) { $1 }
         self.quorum = quorum
         self.locks = locks
@@ -167,7 +168,7 @@ extension InspectReport.Lock {
     /// Sentences that say which client name belongs to each token in the table. Empty if the lock is held, because the
     /// summary then names the holder.
     private var tokenOwners: [String] {
-        guard verdict != "held" else { return [] }
+        guard verdict != .held else { return [] }
         return nodes.reduce(into: []) { sentences, node in
             guard let holder = node.holder, let name = node.holderName.map(Escaping.name) else { return }
             let sentence = holder == Escaping.cooldown ? "\(name) left a cooldown" : "\(holder) is \(name)"
@@ -177,9 +178,9 @@ extension InspectReport.Lock {
 
     /// A warning if nobody holds the lock, but too few nodes vote for anybody to acquire it.
     private var quorumWarning: [String] {
-        let voting = nodes.count { ["free", "held", "wrong_type"].contains($0.state) && $0.quarantineMs == nil }
+        let voting = nodes.count { [.free, .held, .wrongType].contains($0.state) && $0.quarantineMs == nil }
         let quorum = Quorum(nodes: nodes.count).needed
-        guard ["free", "split"].contains(verdict), voting < quorum else { return [] }
+        guard [.free, .split].contains(verdict), voting < quorum else { return [] }
         if nodes.count == 1 { return ["nobody can take it now: the node does not vote"] }
         return ["nobody can take it now: \(voting) of \(nodes.count) nodes vote, and \(quorum) are needed"]
     }

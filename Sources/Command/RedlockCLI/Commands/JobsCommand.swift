@@ -96,8 +96,8 @@ struct JobsCommand: AsyncParsableCommand {
         let jobs = await survey.read(wanted, expectsAll: !names.isEmpty).filter { $0.exists || !names.isEmpty }.map(JobRow.init)
         let report = JobsReport(jobs, nodes: survey.nodeRows, isComplete: survey.isComplete, quorum: deployment.quorum)
         try StandardOutput.write(report, json: json)
-        if report.verdict == "unknown" { throw ExitCode(ExitStatus.unavailable) }
-        if report.verdict == "problem" { throw ExitCode(ExitStatus.unhealthy) }
+        if report.verdict == .unknown { throw ExitCode(ExitStatus.unavailable) }
+        if report.verdict == .problem { throw ExitCode(ExitStatus.unhealthy) }
     }
 
     private func make(_ change: JobChange, to name: String, _ deployment: Deployment) async throws {
@@ -121,7 +121,9 @@ struct JobsCommand: AsyncParsableCommand {
 
 /// The output of `redlock jobs`.
 struct JobsReport: Report {
-    let verdict: String
+    enum Verdict: String, Encodable { case ok, problem, unknown }
+
+    let verdict: Verdict
     let quorum: Int
     let counts: [String: Int]
     let jobs: [JobRow]
@@ -134,7 +136,7 @@ struct JobsReport: Report {
         self.quorum = quorum
         let problems = self.jobs.count { $0.problem != nil }
         counts = ["jobs": self.jobs.count, "problems": problems]
-        verdict = !isComplete ? "unknown" : problems == 0 ? "ok" : "problem"
+        verdict = !isComplete ? .unknown : problems == 0 ? .ok : .problem
     }
 
     func lines(width: Int) -> [String] {
@@ -146,19 +148,22 @@ struct JobsReport: Report {
     }
 
     private var summary: String {
-        if verdict == "unknown" { return "unknown: too few nodes were read" }
+        if verdict == .unknown { return "unknown: too few nodes were read" }
         if jobs.isEmpty { return "no jobs; a service with a key prefix needs the same --prefix here" }
         let count = "\(jobs.count) \(jobs.count == 1 ? "job" : "jobs")"
         let problems = jobs.count { $0.problem != nil }
         if problems > 0 { return "\(count), \(problems) \(problems == 1 ? "needs" : "need") attention" }
-        let isAllKnown = !jobs.contains { $0.state == "unknown" || $0.outcome == "unknown" }
+        let isAllKnown = !jobs.contains { $0.state == .unknown || $0.outcome == .unknown }
         return "\(count), \(isAllKnown ? "no problem" : "no known problem")"
     }
 }
 
 /// The output of `redlock jobs` with `--run-now`, `--repair`, `--retire` or `--resume`.
 struct JobChangeReport: Report {
-    let job, verdict, detail: String
+    enum Verdict: String, Encodable { case changed, unchanged, missing }
+
+    let job, detail: String
+    let verdict: Verdict
     /// Whether the change is impossible, and not merely needless.
     private(set) var isRefused = false
 
@@ -170,7 +175,7 @@ struct JobChangeReport: Report {
         self.job = job
         switch outcome {
         case .changed:
-            verdict = "changed"
+            verdict = .changed
             detail =
                 switch change {
                 case .runNow: "a run is requested; a process that calls `every` starts it within a minute"
@@ -179,11 +184,11 @@ struct JobChangeReport: Report {
                 case .resume: "resumed; the job runs when its schedule says so"
                 }
         case .unchanged(let record) where change == .runNow && record.cron != nil:
-            verdict = "unchanged"
+            verdict = .unchanged
             detail = "only cron starts this job; end its cooldown with `redlock release NAME --force`, and run its cron line"
             isRefused = true
         case .unchanged:
-            verdict = "unchanged"
+            verdict = .unchanged
             detail =
                 switch change {
                 case .runNow: "a run is requested already"
@@ -192,7 +197,7 @@ struct JobChangeReport: Report {
                 case .resume: "not retired"
                 }
         case .noSuchJob:
-            verdict = "missing"
+            verdict = .missing
             detail = "the nodes have no record of it; check the name and --prefix"
             isRefused = true
         }

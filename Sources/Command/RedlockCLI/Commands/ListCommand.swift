@@ -61,13 +61,13 @@ struct ListCommand: AsyncParsableCommand {
         let list = scan.summary
         try StandardOutput.write(text: writer.end(of: list))
         if json { list.nodes.remarks.forEach(StandardError.log) }
-        guard list.verdict == "known" else { throw ExitCode(ExitStatus.unavailable) }
+        guard list.verdict == .known else { throw ExitCode(ExitStatus.unavailable) }
     }
 }
 
 /// The summary of `redlock list`. It omits the locks themselves, which ``LockListWriter`` streams as they are read.
 struct LockList: Encodable {
-    let verdict: String
+    let verdict: Certainty
     let quorum: Int
     let counts: Counts
     let nodes: [NodeRow]
@@ -77,7 +77,8 @@ struct LockList: Encodable {
     }
 
     struct Lock: Encodable {
-        let resource, key, verdict: String
+        let resource, key: String
+        let verdict: LockVerdict.Name
         /// The number of nodes that store the holder's value or, if no value has a quorum, any value.
         let heldBy: Int
         let holder: String
@@ -129,7 +130,7 @@ struct LockList: Encodable {
     init(_ names: [String], _ responses: [NodeResponse<Void>], _ counts: Counts) {
         self.counts = counts
         quorum = Quorum(nodes: names.count).needed
-        verdict = responses.count { $0.fault == nil } >= quorum ? "known" : "unknown"
+        verdict = responses.count { $0.fault == nil } >= quorum ? .known : .unknown
         nodes = zip(names, responses).map { NodeRow($0, reading: $1) }
     }
 
@@ -137,7 +138,7 @@ struct LockList: Encodable {
     func remarks(width: Int) -> [String] {
         let foreign = counts.otherKeys == 0 ? "" : "; \(counts.otherKeys) keys of other types are not shown"
         let cooldowns = counts.cooldowns == 0 ? "" : ", \(counts.cooldowns) in cooldown"
-        let unseen = verdict == "known" ? "" : "; there may be more, because too few nodes were read"
+        let unseen = verdict == .known ? "" : "; there may be more, because too few nodes were read"
         let summary = "\(counts.locks) \(counts.locks == 1 ? "lock" : "locks")\(cooldowns)\(foreign)\(unseen)"
         return (nodes.remarks + [summary]).flatMap { wrapped($0, width: width) }
     }

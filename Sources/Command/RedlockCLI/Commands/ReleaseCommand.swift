@@ -132,7 +132,8 @@ struct ReleaseCommand: AsyncParsableCommand {
 
 /// The output of `redlock release`.
 struct ReleaseReport: Report {
-    let resource, key, verdict, detail: String
+    let resource, key, detail: String
+    let verdict: RemovalVerdict.Name
     let fencingToken: UInt64?
     /// True if the release ended a cooldown, and took the lock from nobody. Otherwise nil.
     let cooldown: Bool?
@@ -149,29 +150,29 @@ struct ReleaseReport: Report {
         cooldown = outcomes.endedCooldown ? true : nil
         nodes = zip(names, outcomes).map { name, outcome in
             var row = LockSnapshot(state: outcome.state).row(of: name)
-            row.outcome = outcome.isReleased ? "released" : row.state
+            row.outcome = outcome.isReleased ? .released : row.state
             row.state = nil
             // The ttl of another holder is left to `inspect`, unless the operator saw it and declined to confirm.
             if !outcome.isReleased, verdict != .unconfirmed { row.ttlMs = nil }
             return row
         }
         // A node with another holder does not raise its fencing counter.
-        fencingToken = nodes.contains { $0.outcome == "released" || $0.outcome == "free" } ? fence : nil
+        fencingToken = nodes.contains { $0.outcome == .released || $0.outcome == .free } ? fence : nil
     }
 
     func lines(width: Int) -> [String] {
         let table = Table("NODE", "RESULT", "HOLDER", "TTL", nodes: nodes) { node in
             let result =
                 switch node.outcome {
-                case "held": "not changed"
-                case "free": "was free"
+                case .held: "not changed"
+                case .free: "was free"
                 default: "released"
                 }
             return [result, node.holder ?? "-", node.ttlMs.map { Duration.milliseconds($0).text } ?? "-"]
         }
         // After a cooldown there is no holder to name or to fence off.
         if cooldown == true { return section(resource, [detail], table, width: width) }
-        let formerHolders = Set(nodes.filter { $0.outcome == "released" }.compactMap(\.holderName).map(Escaping.name))
+        let formerHolders = Set(nodes.filter { $0.outcome == .released }.compactMap(\.holderName).map(Escaping.name))
             .sorted()
         let taken = formerHolders.isEmpty ? nil : "taken from \(formerHolders.joined(separator: ", "))"
         let fence = fencingToken.map {

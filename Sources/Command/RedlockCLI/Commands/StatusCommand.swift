@@ -88,7 +88,9 @@ struct StatusCommand: AsyncParsableCommand {
 
 /// The output of `redlock status` and `redlock admit`: the state of each node, and whether locks can be acquired.
 struct StatusReport: Report {
-    let verdict: String
+    enum Verdict: String, Encodable { case available, unavailable }
+
+    let verdict: Verdict
     let quorum: Int
     let counts: Counts
     private(set) var nodes: [NodeRow]
@@ -121,13 +123,13 @@ struct StatusReport: Report {
         }
         quorum = Quorum(nodes: nodes.count).needed
         // A server that is listed twice answers once. Voters may share a server.
-        let answering = zip(nodes, responses).filter { $0.0.state != "unreachable" }
+        let answering = zip(nodes, responses).filter { $0.0.state != .unreachable }
         let runIDs = inOneCluster ? [] : answering.compactMap { $0.1.votingStatus?.identity.runID }
         let secondNames = min(runIDs.count - Set(runIDs).count, answering.count { $0.1.refusal != nil })
         counts = Counts(
             nodes: nodes.count, answering: answering.count - secondNames,
-            voting: nodes.count { $0.state == "votes" })
-        verdict = counts.voting >= quorum ? "available" : "unavailable"
+            voting: nodes.count { $0.state == .votes })
+        verdict = counts.voting >= quorum ? .available : .unavailable
         let outliers = ClientSettingsComparison(
             responses.reduce(into: []) { $0.formUnion((try? $1.answer.get())?.clients ?? []) }, inOneCluster: inOneCluster
         ).outliers
@@ -167,7 +169,7 @@ struct StatusReport: Report {
         }
     }
 
-    var isAvailable: Bool { verdict == "available" }
+    var isAvailable: Bool { verdict == .available }
 
     func lines(width: Int) -> [String] {
         let table = Table("NODE", "STATE", "RTT", "SERVER", "UPTIME", nodes: nodes) { node in

@@ -6,10 +6,28 @@ import RedlockCore
 /// One job in the output of `jobs`, `inspect` and `doctor`. Pure. The property names are JSON keys, and what the nodes do
 /// not tell is nil.
 struct JobRow: Encodable, Sendable {
+    enum State: String, Encodable, Sendable {
+        case waiting, due, running, overdue, wrongClock = "wrong_clock", retired, unknown, cooldown, missing
+
+        init(_ status: JobStatus) {
+            switch status {
+            case .waiting: self = .waiting
+            case .due: self = .due
+            case .running: self = .running
+            case .overdue: self = .overdue
+            case .fromTheFuture: self = .wrongClock
+            case .retired: self = .retired
+            case .unknown: self = .unknown
+            }
+        }
+    }
+
+    /// How the latest run has ended.
+    enum Outcome: String, Encodable, Sendable { case completed, failed, running, abandoned, noRun = "none", unknown }
+
     let job: String
-    var state: String
-    /// How the latest run has ended: completed, failed, running, abandoned, none, or unknown.
-    var outcome = "unknown"
+    var state: State
+    var outcome = Outcome.unknown
     var attempt, missedPeriods, exitStatus: Int?
     var holderName: String?
     var periodStart, ranAt, endedAt, lastSuccessAt, dueAt, blockedUntil: Date?
@@ -27,7 +45,7 @@ struct JobRow: Encodable, Sendable {
 
     init(_ snapshot: JobSnapshot) {
         job = snapshot.name
-        state = "missing"
+        state = .missing
         if let record = snapshot.record, let status = snapshot.status, !snapshot.hasUnrecordedRun {
             describe(record, status, in: snapshot)
         } else if let cooldown = snapshot.lock.cooldown {
@@ -48,7 +66,7 @@ struct JobRow: Encodable, Sendable {
     // MARK: A run that has left only a cooldown
 
     private mutating func describe(_ cooldown: Cooldown, in snapshot: JobSnapshot) {
-        state = "cooldown"
+        state = .cooldown
         ranAt = cooldown.ranAt
         holderName = cooldown.holder
     }
@@ -56,8 +74,8 @@ struct JobRow: Encodable, Sendable {
     // MARK: A job with a record
 
     private mutating func describe(_ record: JobRecord, _ status: JobStatus, in snapshot: JobSnapshot) {
-        state = status == .fromTheFuture ? "wrong_clock" : status.rawValue
-        if status == .waiting, record.cron != nil, snapshot.lock.cooldown != nil { state = "cooldown" }
+        state = State(status)
+        if status == .waiting, record.cron != nil, snapshot.lock.cooldown != nil { state = .cooldown }
         exitStatus = record.cron?.exitStatus
         outcome = Self.outcome(of: record, lock: snapshot.lock)
         attempt = record.attempt > 0 ? record.attempt : nil
@@ -69,7 +87,7 @@ struct JobRow: Encodable, Sendable {
         lastSuccessAt = record.lastSuccessMs.map(Date.init(nodeTimeMs:))
         guard status != .retired else { return }
         next = "unknown"
-        if outcome == "running" {
+        if outcome == .running {
             next = "-"
         } else if let dueAtMs = record.dueAtMs {
             dueAt = Date(nodeTimeMs: dueAtMs)
@@ -82,11 +100,14 @@ struct JobRow: Encodable, Sendable {
         }
     }
 
-    private static func outcome(of record: JobRecord, lock: LockVerdict) -> String {
-        guard let outcome = record.lastOutcome else { return "none" }
-        guard outcome == .started else { return outcome.rawValue }
-        if case .unknown = lock { return "unknown" }
-        return lock.hasHolder ? "running" : "abandoned"
+    private static func outcome(of record: JobRecord, lock: LockVerdict) -> Outcome {
+        switch record.lastOutcome {
+        case nil: .noRun
+        case .completed: .completed
+        case .failed: .failed
+        case .started where lock.name == .unknown: .unknown
+        case .started: lock.hasHolder ? .running : .abandoned
+        }
     }
 
     private func trouble(with record: JobRecord, _ status: JobStatus, in snapshot: JobSnapshot) -> (problem: String?, remedy: String?)? {
@@ -98,21 +119,21 @@ struct JobRow: Encodable, Sendable {
         }
         if status == .overdue { return overdueTrouble(in: snapshot) }
         let log = "read the log of \(holderName.map(Escaping.name) ?? "its processes")"
-        if record.cron != nil, outcome == "failed" {
+        if record.cron != nil, outcome == .failed {
             let firstStep = snapshot.lock.cooldown == nil ? "" : "\(command("release", "--force")) and then "
             return ("has failed\(exitStatus.map { " with exit status \($0)" } ?? "")", "to repeat it, run \(firstStep)its cron line")
         }
         if record.isGivenUp {
             return ("has no completed run in this period, and gets no more attempts", "\(log), and run \(command("jobs", "--run-now"))")
         }
-        if outcome == "failed" { return ("has failed, and will be tried again", log) }
-        if outcome == "abandoned" { return ("has a run without a result, because its process died or lost the lock or the nodes", log) }
+        if outcome == .failed { return ("has failed, and will be tried again", log) }
+        if outcome == .abandoned { return ("has a run without a result, because its process died or lost the lock or the nodes", log) }
         return nil
     }
 
     private func overdueTrouble(in snapshot: JobSnapshot) -> (problem: String?, remedy: String?) {
         let lock = snapshot.lock
-        if outcome == "running" {
+        if outcome == .running {
             return (
                 "is overdue: its run has outlasted its period", "if the run hangs, end \(holderName.map(Escaping.name) ?? "its process")"
             )
@@ -147,11 +168,11 @@ struct JobRow: Encodable, Sendable {
 
     static let columns: [Table.Column] = ["JOB", "STATE", "LAST RUN", "OUTCOME", "NEXT DUE", "WHERE"]
 
-    var cells: [String] { [Escaping.name(job), state, lastRun, outcome, next, holderName.map(Escaping.name) ?? "-"] }
+    var cells: [String] { [Escaping.name(job), state.rawValue, lastRun, outcome.rawValue, next, holderName.map(Escaping.name) ?? "-"] }
 
     /// When the latest run began. Some records tell only its period.
     private var lastRun: String {
-        if outcome == "none" || state == "missing" { return "-" }
+        if outcome == .noRun || state == .missing { return "-" }
         return ranAt == nil ? "\(Self.text(periodStart)) or later" : Self.text(ranAt)
     }
 
@@ -161,7 +182,7 @@ struct JobRow: Encodable, Sendable {
     /// The row as a sentence, for `inspect`.
     var sentence: String {
         let place = holderName.map { " on \(Escaping.name($0))" } ?? ""
-        let facts = "a job: \(state); last run \(lastRun)\(place), outcome \(outcome); next due \(next)"
+        let facts = "a job: \(state.rawValue); last run \(lastRun)\(place), outcome \(outcome.rawValue); next due \(next)"
         return facts + (advice.map { ". It \($0)" } ?? "")
     }
 

@@ -89,17 +89,19 @@ extension [LockRemoval.Outcome] {
 
 /// The overall result of `redlock release`, derived from the outcomes on the nodes. Pure.
 struct RemovalVerdict: Sendable, Hashable {
-    /// The verdict in JSON: released, free, not_released or unknown.
-    let name: String
+    /// The verdict in JSON.
+    enum Name: String, Encodable, Sendable { case released, free, notReleased = "not_released", unknown }
+
+    let name: Name
     let sentence: String
 
-    static let unconfirmed = RemovalVerdict(name: "not_released", sentence: "not released: not confirmed")
+    static let unconfirmed = RemovalVerdict(name: .notReleased, sentence: "not released: not confirmed")
 
     var status: Int32 {
         switch name {
-        case "released", "free": 0
-        case "not_released": ExitStatus.notObtained
-        default: ExitStatus.unavailable
+        case .released, .free: 0
+        case .notReleased: ExitStatus.notObtained
+        case .unknown: ExitStatus.unavailable
         }
     }
 }
@@ -132,7 +134,7 @@ extension RemovalVerdict {
         let releasedOwnValue = released > 0 && !anyHolder
         // After the release, a waiting client may already have a minority of the nodes. That is not yet a held lock.
         if let other, !releasedOwnValue, released == 0 || other.value + unavailable >= quorum {
-            name = "not_released"
+            name = .notReleased
             if let cooldown = Cooldown(value: other.key) {
                 sentence =
                     "not released: the run at \(cooldown.grantedAtText) left a cooldown on \(NodeShare(other.value, of: count)); "
@@ -141,27 +143,27 @@ extension RemovalVerdict {
                 sentence = "not released: held by \(Escaping.holderInFull(other.key)), which was not changed"
             }
         } else if let foreign, !releasedOwnValue {
-            name = "not_released"
+            name = .notReleased
             sentence = "not released: the key is a \(foreign), so it is not a lock; use redis-cli DEL to delete it"
         } else if unavailable >= quorum {
-            name = "unknown"
+            name = .unknown
             sentence =
                 "unknown: \(NodeShare(unavailable, of: count)) didn't answer and may still hold the lock; try again, or wait for its ttl"
         } else if outcomes.endedCooldown {
-            name = "released"
+            name = .released
             sentence = "released: ended the cooldown on \(NodeShare(released, of: count)), so the job can run again"
         } else if released > 0 {
             // A value on fewer nodes than a quorum is not a lock, and cannot be extended.
-            name = "released"
+            name = .released
             sentence =
                 "released: deleted on \(NodeShare(released, of: count))"
                 + (released == count ? "" : "; the others are too few to hold it")
         } else if unavailable + quarantined >= quorum {
-            name = "unknown"
+            name = .unknown
             sentence =
                 "unknown: \(NodeShare(quarantined, of: count)) \(isPause ? "restarted or failed over" : "restarted") recently and may have forgotten a lock that is still held; wait for its ttl"
         } else {
-            name = "free"
+            name = .free
             sentence = "free already: no node that answered stores it"
         }
     }

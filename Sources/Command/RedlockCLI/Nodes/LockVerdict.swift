@@ -112,17 +112,19 @@ enum LockVerdict: Sendable, Hashable {
     /// The verdict as it appears in tables.
     var label: String {
         if case .quarantined(_, _, _, let claim) = self { return claim == nil ? "paused" : "probably held" }
-        return cooldown == nil ? name : "cooldown"
+        return cooldown == nil ? name.rawValue : "cooldown"
     }
 
     /// The verdict as it appears in JSON.
-    var name: String {
+    enum Name: String, Encodable, Sendable { case held, free, quarantined, split, unknown }
+
+    var name: Name {
         switch self {
-        case .held: "held"
-        case .free: "free"
-        case .quarantined: "quarantined"
-        case .split: "split"
-        case .unknown: "unknown"
+        case .held: .held
+        case .free: .free
+        case .quarantined: .quarantined
+        case .split: .split
+        case .unknown: .unknown
         }
     }
 

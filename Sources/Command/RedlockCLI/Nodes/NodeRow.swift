@@ -4,19 +4,36 @@ import RedlockNode
 
 /// One node in the output of any subcommand. The property names are JSON keys, and nil properties are omitted.
 struct NodeRow: Encodable, Sendable {
+    /// What a subcommand has found on a node. The raw value is the name in JSON.
+    enum State: String, Encodable, Sendable {
+        case votes, quarantined, unfit, unreachable
+        /// The node votes, but its locks cannot be read.
+        case unseen
+        /// What the node stores for one lock.
+        case free, held, wrongType = "wrong_type"
+        /// `redlock release` has deleted the lock on the node.
+        case released
+    }
+
+    /// What the change to a node's current primary has cost: nothing for an heir, and otherwise a pause.
+    enum FailoverCost: String, Encodable, Sendable { case heir, paused }
+
     let node: String
-    var state, outcome, holder, holderName, type, reason, flavour, version, role, mode: String?
+    /// `redlock release` reports the node's state as `outcome`, and all other subcommands as `state`.
+    var state, outcome: State?
+    var holder, holderName, type, reason, flavour, version, role, mode: String?
     var ttlMs, quarantineMs, uptimeMs, roundTripUs: Int64?
     var fencingToken: UInt64?
-    /// For a node that fails over: the address and the process of its current primary, and why it is paused.
-    var primary, runId, pauseCause: String?
+    /// For a node that fails over: the address and the process of its current primary.
+    var primary, runId: String?
+    var pauseCause: PauseCause?
     /// The configuration epoch of a Sentinel group or of a Cluster's slot. Nil while it is 0, as behind one address.
     var epoch: UInt64?
     var pauseMs: Int64?
     /// The hash slot of a voter.
     var slot: Int?
-    /// What the change to the current primary has cost: `heir` for nothing, or `paused`. Nil if it took over from no other server.
-    var lastFailover: String?
+    /// Nil if the current primary took over from no other server.
+    var lastFailover: FailoverCost?
     /// Why that primary was not proved to be an heir, as a name and as a sentence.
     var noHeirCause, noHeirReason: String?
     /// Why the server may evict locks, with the remedy. Nil if it never evicts.
@@ -37,12 +54,12 @@ struct NodeRow: Encodable, Sendable {
         quarantineMs = votingStatus?.endlessQuarantineReason == nil ? votingStatus?.quarantine?.milliseconds : nil
         if let pause = votingStatus?.pause {
             pauseMs = pause.milliseconds
-            pauseCause = votingStatus?.isFirstUse == true ? "first_use" : "failover"
+            pauseCause = votingStatus?.isFirstUse == true ? .firstUse : .failover
         }
         if let fault {
-            state = fault.isRefusal ? "unfit" : "unreachable"
+            state = fault.isRefusal ? .unfit : .unreachable
         } else {
-            state = votingStatus?.quarantine == nil ? "votes" : "quarantined"
+            state = votingStatus?.quarantine == nil ? .votes : .quarantined
         }
         reason = fault?.detail ?? votingStatus?.endlessQuarantineReason
     }
@@ -51,7 +68,7 @@ struct NodeRow: Encodable, Sendable {
     init(_ node: String, reading response: NodeResponse<Void>) {
         self.init(node, response.votingStatus, response.fault)
         // A node whose ACL denies SCAN can still vote.
-        if response.fault?.kind == .denied { state = "unseen" }
+        if response.fault?.kind == .denied { state = .unseen }
     }
 
     /// - Parameter serverWarnings: the warnings about the server that the node's URL does not accept.
@@ -74,10 +91,10 @@ struct NodeRow: Encodable, Sendable {
         slot = failover.voterSlot
         switch failover.marker.origin {
         case .heir:
-            lastFailover = "heir"
+            lastFailover = .heir
         case .candidate, .successor:
             let obstacle = failover.marker.obstacle
-            lastFailover = "paused"
+            lastFailover = .paused
             noHeirCause = obstacle?.name ?? "untried"
             noHeirReason = obstacle?.explanation ?? Self.unprovedReason
         case .first, .reset:
@@ -91,17 +108,17 @@ struct NodeRow: Encodable, Sendable {
         fencingToken = snapshot.fencing
         quarantineMs = snapshot.quarantine?.milliseconds
         switch snapshot.state {
-        case .free: state = "free"
+        case .free: state = .free
         case .held(let token, let ttl):
-            state = "held"
+            state = .held
             holder = Escaping.token(token)
             holderName = LockValue(token).name
             ttlMs = ttl?.milliseconds
         case .wrongType(let type):
-            state = "wrong_type"
+            state = .wrongType
             self.type = type
         case .unavailable(let fault):
-            state = fault.isRefusal ? "unfit" : "unreachable"
+            state = fault.isRefusal ? .unfit : .unreachable
             reason = fault.detail
         }
     }
@@ -127,10 +144,9 @@ struct NodeRow: Encodable, Sendable {
             let text = noHeirReason.map { "the last one paused this node: its primary is no heir, because \($0)" } ?? heir
             lines += wrapped(text, width: width, after: "  failover ")
         }
-        if let pauseMs {
-            let cause = PauseCause.explanation(isFirstUse: pauseCause == "first_use")
+        if let pauseMs, let pauseCause {
             let left = Duration.milliseconds(pauseMs).countdown
-            lines += wrapped("\(left) left: \(cause)", width: width, after: "  paused   ")
+            lines += wrapped("\(left) left: \(pauseCause.explanation)", width: width, after: "  paused   ")
         }
         return lines
     }
@@ -139,30 +155,34 @@ struct NodeRow: Encodable, Sendable {
     fileprivate var problem: String? {
         switch state ?? outcome {
         case nil: "not asked yet"
-        case "unseen": "votes; to see its locks the user needs +scan +getrange +pttl, and no rename-command for them"
-        case "unfit": "no vote: \(reason ?? "")"
-        case "quarantined" where reason != nil: "paused: \(reason ?? "")"
-        case "unreachable": "unreachable: \(reason ?? "")"
-        case "wrong_type" where type == LockSnapshot.State.jobRecordType: "the record of a periodic job, and not a lock"
-        case "wrong_type": "wrong type (\(type ?? "")): another program wrote this key"
+        case .unseen: "votes; to see its locks the user needs +scan +getrange +pttl, and no rename-command for them"
+        case .unfit: "no vote: \(reason ?? "")"
+        case .quarantined where reason != nil: "paused: \(reason ?? "")"
+        case .unreachable: "unreachable: \(reason ?? "")"
+        case .wrongType where type == LockSnapshot.State.jobRecordType: "the record of a periodic job, and not a lock"
+        case .wrongType: "wrong type (\(type ?? "")): another program wrote this key"
         default: nil
         }
     }
 }
 
-/// The wording for why a node that fails over grants no locks yet.
-enum PauseCause {
-    static func explanation(isFirstUse: Bool) -> String {
-        isFirstUse
-            ? "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
-            : "it has failed over or restarted, and may lack locks that are still held"
+/// Why a node that fails over grants no locks yet.
+enum PauseCause: String, Encodable, Sendable {
+    case firstUse = "first_use"
+    case failover
+
+    var explanation: String {
+        switch self {
+        case .firstUse: "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
+        case .failover: "it has failed over or restarted, and may lack locks that are still held"
+        }
     }
 }
 
 extension [NodeRow] {
     /// A sentence for each node that does not vote or whose locks cannot be read, with the reason.
     var remarks: [String] {
-        filter { $0.state != "votes" }.map { row in
+        filter { $0.state != .votes }.map { row in
             let isCountdown = row.problem == nil && row.quarantineMs != nil
             return "\(NodeRow.label(of: row.node)): \(row.vote)\(isCountdown ? " more, and grants no lock until then" : "")"
         }

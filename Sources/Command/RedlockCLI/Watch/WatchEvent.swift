@@ -4,9 +4,24 @@ import Foundation
 /// A change between two samples of `redlock watch`, printed as one line of text or JSON. The property names are JSON
 /// keys.
 struct WatchEvent: Encodable, Sendable, Hashable {
-    /// The kind of event. For a lock: held, granted, cooldown, released, expired, ended, lost, contended. For a node:
-    /// votes, quarantined, unfit, unreachable, unseen.
-    let event: String
+    enum LockChange: String, Sendable { case held, granted, cooldown, released, expired, ended, lost, contended }
+
+    /// What has happened to a lock, or the new state of a node. JSON has only its name.
+    enum Kind: Encodable, Sendable, Hashable {
+        case lock(LockChange)
+        case node(NodeRow.State)
+
+        var name: String {
+            switch self {
+            case .lock(let change): change.rawValue
+            case .node(let state): state.rawValue
+            }
+        }
+
+        func encode(to encoder: any Encoder) throws { try name.encode(to: encoder) }
+    }
+
+    let event: Kind
     let at: Date
     var resource: String?
     var holder: String?

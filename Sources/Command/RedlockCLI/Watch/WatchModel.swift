@@ -58,15 +58,15 @@ struct WatchModel: Sendable {
     var nodes: [NodeRow] { sample.nodes }
 
     var summary: WatchSummary {
-        let verdicts = locks.values.reduce(into: [:]) { $0[$1.verdict.name, default: 0] += 1 }
+        let verdicts: [LockVerdict.Name: Int] = locks.values.reduce(into: [:]) { $0[$1.verdict.name, default: 0] += 1 }
         func rate(_ times: [Duration]) -> Double {
             let span = min(max(sample.elapsed, .seconds(1)), Self.rateWindow) / .seconds(1)
             return (Double(times.count) / span * 100).rounded() / 100
         }
         return WatchSummary(
-            at: sample.date, nodes: nodes.count, voting: nodes.count { $0.state == "votes" || $0.state == "unseen" },
-            quorum: Quorum(nodes: nodes.count).needed, held: verdicts["held"] ?? 0, contended: verdicts["split"] ?? 0,
-            unknown: (verdicts["unknown"] ?? 0) + (verdicts["quarantined"] ?? 0),
+            at: sample.date, nodes: nodes.count, voting: nodes.count { $0.state == .votes || $0.state == .unseen },
+            quorum: Quorum(nodes: nodes.count).needed, held: verdicts[.held] ?? 0, contended: verdicts[.split] ?? 0,
+            unknown: (verdicts[.unknown] ?? 0) + (verdicts[.quarantined] ?? 0),
             cooldowns: locks.values.count { $0.verdict.cooldown != nil }, grantsPerS: rate(grants),
             lossesPerS: rate(losses),
             complete: sample.isComplete && !sample.isTruncated)
@@ -93,10 +93,10 @@ struct WatchModel: Sendable {
         return newEvents
     }
 
-    private func change(from before: String?, to node: NodeRow, at date: Date) -> WatchEvent? {
+    private func change(from before: NodeRow.State?, to node: NodeRow, at date: Date) -> WatchEvent? {
         // In the first sample, a node that votes is not worth an event.
-        guard let state = node.state, before != state, before != nil || state != "votes" else { return nil }
-        return WatchEvent(event: state, at: date, node: node.node, detail: node.vote)
+        guard let state = node.state, before != state, before != nil || state != .votes else { return nil }
+        return WatchEvent(event: .node(state), at: date, node: node.node, detail: node.vote)
     }
 
     /// Updates one lock from what the nodes store now, and returns an event if it has changed.
@@ -133,12 +133,12 @@ struct WatchModel: Sendable {
         guard !isSameHolder else { return nil }
         let cooldown = lock.verdict.cooldown
         let cooldownText = cooldown.map { "in its cooldown \(nodes): \($0.summary(left: atLeast))" }
-        if let cooldown, let cooldownText, isLeft(cooldown, by: old) { return event("cooldown", cooldownText, of: lock) }
+        if let cooldown, let cooldownText, isLeft(cooldown, by: old) { return event(.cooldown, cooldownText, of: lock) }
         let isExpired = hasExpired(old)
         if isExpired { losses.append(elapsed) }
         // A lock that the scan has only just discovered may have been granted long ago.
         if old == nil && (samples == 0 || !sample.knewAllLocks) {
-            return event("held", cooldownText ?? "held \(nodes)", of: lock)
+            return event(.held, cooldownText ?? "held \(nodes)", of: lock)
         }
         let detail = cooldownText.map { "granted, and already \($0)" } ?? "granted \(nodes)"
         return noteGrant(&lock, detail + (isExpired ? ", the one before expired" : ""))
@@ -156,14 +156,14 @@ struct WatchModel: Sendable {
         lock.heldSince = nil
         lock.endsAt = nil
         if old?.isCooldown == true {
-            return event(isPastExpiry(old) ? "ended" : "released", "its cooldown is over", of: lock)
+            return event(isPastExpiry(old) ? .ended : .released, "its cooldown is over", of: lock)
         }
         if hasExpired(old) {
             losses.append(sample.elapsed)
-            return event("expired", "expired: its holder did not release it", of: lock)
+            return event(.expired, "expired: its holder did not release it", of: lock)
         }
-        if isPastExpiry(old) { return event("ended", "released or expired between two looks", of: lock) }
-        if old?.holder != nil { return event("released", "released", of: lock) }
+        if isPastExpiry(old) { return event(.ended, "released or expired between two looks", of: lock) }
+        if old?.holder != nil { return event(.released, "released", of: lock) }
         guard let before = old?.fencing, let after = lock.fencing, after > before else { return nil }
         return noteGrant(&lock, "granted and released between two looks")
     }
@@ -179,15 +179,15 @@ struct WatchModel: Sendable {
             lock.holder = nil
             lock.heldSince = nil
             losses.append(sample.elapsed)
-            return event("lost", "lost its quorum: \(how)", of: lock)
+            return event(.lost, "lost its quorum: \(how)", of: lock)
         }
-        return old?.isReported == true ? nil : event("contended", how, of: lock)
+        return old?.isReported == true ? nil : event(.contended, how, of: lock)
     }
 
     private mutating func noteGrant(_ lock: inout Lock, _ detail: String) -> WatchEvent {
         lock.grants += 1
         grants.append(sample.elapsed)
-        return event("granted", detail, of: lock)
+        return event(.granted, detail, of: lock)
     }
 
     /// Whether the ttl that was last read for the lock has run out by the time of the current sample.
@@ -206,11 +206,11 @@ struct WatchModel: Sendable {
         return left < longest / 2
     }
 
-    private func event(_ kind: String, _ detail: String, of lock: Lock) -> WatchEvent {
+    private func event(_ change: WatchEvent.LockChange, _ detail: String, of lock: Lock) -> WatchEvent {
         let holder: [UInt8]? = if case .held(let token, _, _) = lock.verdict { token } else { nil }
         let cooldown = lock.verdict.cooldown
         return WatchEvent(
-            event: kind, at: sample.date, resource: lock.resource, holder: holder.map(Escaping.token),
+            event: .lock(change), at: sample.date, resource: lock.resource, holder: holder.map(Escaping.token),
             holderName: holder.flatMap(LockValue.holderName), fencingToken: lock.fencing,
             cooldown: cooldown == nil ? nil : true, ranAt: cooldown?.ranAt, detail: detail)
     }

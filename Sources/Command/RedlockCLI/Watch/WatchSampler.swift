@@ -95,7 +95,7 @@ struct WatchSampler {
                 responses[index].fault)
             guard let seen else { return row }
             row.roundTripUs = seen.roundTrip.count / 1000
-            if row.state == "votes", unseen[index] || seen.snapshots == nil { row.state = "unseen" }
+            if row.state == .votes, unseen[index] || seen.snapshots == nil { row.state = .unseen }
             return row
         }
         return WatchSample(

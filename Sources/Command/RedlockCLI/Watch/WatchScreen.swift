@@ -13,12 +13,24 @@ struct WatchScreen {
     let height: Int
     var zone = TimeZone.current
 
-    /// The colours of states and event kinds. Those not listed use the default colour.
-    private static let styles: [String: Terminal.Style] = [
-        "expired": .red, "lost": .red, "unfit": .red, "unknown": .red, "unreachable": .red, "contended": .yellow,
-        "quarantined": .yellow, "paused": .yellow, "probably held": .yellow,
-        "split": .yellow, "unseen": .yellow, "free": .faint, "cooldown": .faint,
-    ]
+    /// The colour of an event, and of a node that has entered that state. Nil is the default colour.
+    private static func style(of event: WatchEvent.Kind) -> Terminal.Style? {
+        switch event {
+        case .lock(.expired), .lock(.lost), .node(.unfit), .node(.unreachable): .red
+        case .lock(.contended), .node(.quarantined), .node(.unseen): .yellow
+        case .lock(.cooldown): .faint
+        default: nil
+        }
+    }
+
+    private static func style(of verdict: LockVerdict) -> Terminal.Style? {
+        switch verdict {
+        case .unknown: .red
+        case .quarantined, .split: .yellow
+        case .free: .faint
+        case .held: verdict.cooldown == nil ? nil : .faint
+        }
+    }
 
     /// The rendered screen: exactly `height` lines, none wider than `width`.
     var lines: [Line] {
@@ -36,7 +48,7 @@ struct WatchScreen {
         if eventCount > 0 {
             // Events stay at the bottom of the screen.
             lines += blank(height - lines.count - eventCount - 2) + [Line("EVENTS", .bold)]
-            lines += model.events.suffix(eventCount).reversed().map { Line($0.line(zone), Self.styles[$0.event]) }
+            lines += model.events.suffix(eventCount).reversed().map { Line($0.line(zone), Self.style(of: $0.event)) }
         }
         lines = Array(lines.prefix(max(0, height - 1)))
         return (lines + blank(height - 1 - lines.count) + [Line(footer, .faint)]).suffix(max(height, 0)).map {
@@ -62,8 +74,9 @@ struct WatchScreen {
             ]
         }
         // A node whose locks cannot be read still votes, so it gets no warning colour.
-        let styles = model.nodes.map { node in
-            node.state == "unseen" ? nil : node.state.map { Self.styles[$0] } ?? .faint
+        let styles = model.nodes.map { node -> Terminal.Style? in
+            guard let state = node.state else { return .faint }
+            return state == .unseen ? nil : Self.style(of: .node(state))
         }
         return zip(table.lines(), [.bold] + styles).map { Line($0, $1) }
     }
@@ -83,7 +96,7 @@ struct WatchScreen {
                 ttl = atLeast?.text ?? "never"
                 if lock.sharing > 0 { holder = "shared by \(lock.sharing)" }
             }
-            styles.append(Self.styles[lock.verdict.label])
+            styles.append(Self.style(of: lock.verdict))
             // The rest of the row needs about 65 terminal columns.
             let name = Escaping.name(lock.resource).shortened(to: max(width - 65, 12))
             table.add(
