@@ -148,6 +148,15 @@ extension EndToEnd {
             }
         }
 
+        @Test("warns of throwaway=true despite --quiet")
+        func throwawayWarning() async throws {
+            try await withRedisServer { server in
+                let program = Program(nodes: ["\(server.url)?throwaway=true"])
+                let end = try await program("run", "x", "-nq", "--no-eviction-warning", "--", "true")
+                #expect(end.status == 0 && end.errors.contains("remove throwaway=true in production"), "\(end)")
+            }
+        }
+
         @Test("warns of eviction, with --quiet only once the node has evicted, and never with --no-eviction-warning")
         func evictionWarning() async throws {
             try await withRedisServer(Self.hosted) { server in

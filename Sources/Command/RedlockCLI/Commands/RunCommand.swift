@@ -103,7 +103,9 @@ struct RunCommand: ParsableCommand, Sendable {
         valueName: "status")
     var statusIfHeld = ExitStatus.notObtained
 
-    @Flag(name: .shortAndLong, help: "Say nothing if the lock is taken, and do not warn of the nodes' settings. Errors are still printed.")
+    @Flag(
+        name: .shortAndLong,
+        help: "Say nothing if the lock is taken, and do not warn of the nodes' settings, except throwaway=true. Errors are still printed.")
     var quiet = false
 
     @Flag(help: "Do not warn of nodes that may evict locks. With --quiet, only nodes that have evicted keys are named.")

@@ -181,9 +181,12 @@ struct RunRequest: Sendable {
     ///
     /// Cron mails every line, and a warning about a server's settings is the same every night. So `--quiet` shows only
     /// news: that a node's memory has really been full. That line names the option that turns it off.
+    ///
+    /// The warning about `throwaway=true` is always shown: it is a mistake in production, where cron's mail may be its only sign.
     func message(for warning: NodeWarning, about node: NodeEndpoint, hasEvicted: Bool) -> String? {
         guard warning.topic == .eviction else {
-            return command.quiet || !warning.isShownByCommands ? nil : "warning: \(node) \(warning)"
+            let isSilenced = command.quiet && warning.topic != .throwaway
+            return isSilenced || !warning.isShownByCommands ? nil : "warning: \(node) \(warning)"
         }
         if command.noEvictionWarning || command.quiet && !hasEvicted { return nil }
         let history = hasEvicted ? "has evicted keys, " : ""
