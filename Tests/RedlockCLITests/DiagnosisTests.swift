@@ -79,6 +79,19 @@ struct DiagnosisTests {
         #expect(Set(findings.map(\.check)) == Set(Self.plainChecks))
     }
 
+    @Test("the checks that could not be made are those that say so in JSON")
+    func unknownChecks() {
+        let findings = diagnosis { all in
+            for index in all.indices {
+                all[index].roundTrips = []
+                all[index].clock = nil
+                all[index].leftovers = nil
+            }
+        }.findings
+        #expect(findings.filter(\.isUnknown).map(\.check) == [.roundTrip, .budget, .clock, .clients, .leftovers])
+        #expect(findings.allSatisfy { $0.isUnknown == $0.json().contains("not known") })
+    }
+
     @Test("nodes that share a server are not said to survive a loss")
     func sharedServer() {
         let findings = diagnosis(nodes: 3) { $0[1].server?.runID = "run1" }.findings

@@ -91,6 +91,7 @@ struct WitnessDiagnosisTests {
         let other = "b 10.0.0.2:6379@16379 master - 0 0 2 connected 100-16383\nc 10.0.0.3:6379@16379 \(replicaFlags) b 0 0 2 connected\n"
         let found = try #require(try finding(own + other, isRequired))
         #expect(found.level == level && found.detail.contains("not known") == (isRequired == nil))
+        #expect(found.isUnknown == (isRequired == nil))
         #expect(try finding(own + other, false) == nil)
         #expect(try finding(own, isRequired) == nil)
     }

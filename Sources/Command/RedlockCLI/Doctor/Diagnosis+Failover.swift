@@ -37,7 +37,7 @@ extension Diagnosis {
         }
         let survey = failover.witnesses
         guard let named = survey.primary else {
-            return Finding(.failover, .ok, "not known: no majority of its \(settings.witnessNoun) names one primary")
+            return Finding.unknown(.failover, "not known: no majority of its \(settings.witnessNoun) names one primary")
         }
         // Of the addresses that a Cluster has for a server, a client uses one that it can reach.
         let primary = failover.status?.failover?.location.address ?? named.addresses[0]
@@ -75,7 +75,7 @@ extension Diagnosis {
         let effect = "all locks stop while any other shard has no primary"
         let why = "A Cluster that requires full coverage refuses every key while one hash slot is not served."
         guard let isRequired = failover.requiresFullCoverage else {
-            return Finding(.failover, .ok, "\(setting) is not known (+config|get); if it is yes, \(effect)", why: why)
+            return Finding.unknown(.failover, "\(setting) is not known (+config|get); if it is yes, \(effect)", why: why)
         }
         guard isRequired else { return nil }
         let exposed = shards.othersWithoutReplica
@@ -116,7 +116,7 @@ extension Diagnosis {
         guard node.server != nil else { return nil }
         let least = Self.leastBacklogSeconds
         guard let seconds = failover.backlogTTL else {
-            return Finding(.failover, .ok, "repl-backlog-ttl is not known (+config|get); it must be 0, or \(least) or more")
+            return Finding.unknown(.failover, "repl-backlog-ttl is not known (+config|get); it must be 0, or \(least) or more")
         }
         guard (1..<least).contains(seconds) else { return nil }
         return Finding(

@@ -8,7 +8,7 @@ extension Diagnosis {
         let summary = failsOver ? "all are masters, and only those that fail over have replicas" : "all are masters without replicas"
         let plainServers = facts.filter { $0.failover == nil }.compactMap(\.server)
         let isCertain = plainServers.allSatisfy { $0.replicas == 0 }
-        return checkEachNode(.role, otherwise: isCertain ? summary : "not known: see mode") { node in
+        return checkEachNode(.role, otherwise: isCertain ? summary : "not known: see mode", isKnown: isCertain) { node in
             guard let server = node.server else { return nil }
             // The mode check has the remedy for a Cluster node behind another kind of URL.
             if server.mode == "cluster", server.clusterNodes == nil { return nil }
@@ -96,7 +96,7 @@ extension Diagnosis {
                     Self.configRemedy("maxmemory-policy noeviction"))
             }
             guard node.memory != nil, server.maxmemory != nil else {
-                return Finding(.memory, .ok, "does not evict; how near it is to its limit is not known")
+                return Finding.unknown(.memory, "does not evict; how near it is to its limit is not known")
             }
             // Report from 90 % of maxmemory on. Both sides are divided, so that nothing overflows.
             guard let memory = node.memory, limit > 0, memory.used / 9 >= limit / 10 else { return nil }
@@ -194,7 +194,8 @@ extension Diagnosis {
         let encryptsWitnesses = deployment.endpoints.flatMap(\.witnessEndpoints).contains { $0.tls != nil }
         let withoutCertificate = encryptsWitnesses ? "not known: no primary has shown a certificate" : "not in use"
         return checkEachNode(
-            .tls, otherwise: first.map { "the first certificate ends in \(($0 - now) / day) days" } ?? withoutCertificate
+            .tls, otherwise: first.map { "the first certificate ends in \(($0 - now) / day) days" } ?? withoutCertificate,
+            isKnown: first != nil || !encryptsWitnesses
         ) { node in
             guard let end = node.certificateEnd, end - now < 14 * day else { return nil }
             let left = max(end - now, 0)
@@ -226,6 +227,7 @@ extension Diagnosis {
                     : "`redlock inspect` shows who holds it; `DEL` the keys that nobody holds")
         }
         return ok(
-            .leftovers, scans.isEmpty ? "not known" : "none without a ttl among \(extent)", unless: left + foreignKeys)
+            .leftovers, scans.isEmpty ? "not known" : "none without a ttl among \(extent)", isKnown: !scans.isEmpty,
+            unless: left + foreignKeys)
     }
 }

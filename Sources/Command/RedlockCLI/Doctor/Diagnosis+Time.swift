@@ -7,7 +7,8 @@ extension Diagnosis {
     var uptime: [Finding] {
         let servers = known.compactMap(\.server)
         let least = Duration.seconds(servers.map(\.uptimeSeconds).min() ?? 0).text
-        let age = servers.contains { $0.impossibleUptime != nil } ? "not known" : "up for \(least) or more"
+        let isKnown = servers.allSatisfy { $0.impossibleUptime == nil }
+        let age = isKnown ? "up for \(least) or more" : "not known"
         let summary = "\(age)\(deployment.quarantine == nil ? "; there is no quarantine" : "")"
         let unknown = nodeFindings { findingOfHidden(.uptime, .uptime, on: $0) }
         let young = nodeFindings { node in
@@ -21,7 +22,7 @@ extension Diagnosis {
                 .uptime, .warning, "\(start) and votes in \(left.countdown)",
                 "wait; only if the server is new and replaces no other, run `redlock admit`")
         }
-        return ok(.uptime, summary, unless: unknown + young)
+        return ok(.uptime, summary, isKnown: isKnown, unless: unknown + young)
     }
 
     /// The finding for a node that fails over and is paused. The pause takes the place of its restart quarantine.
@@ -36,7 +37,7 @@ extension Diagnosis {
 
     var clock: [Finding] {
         let clocks = facts.compactMap(\.clock).sorted()
-        guard let least = clocks.first, let most = clocks.last else { return ok(.clock, "not known") }
+        guard let least = clocks.first, let most = clocks.last else { return ok(.clock, "not known", isKnown: false) }
         let median = clocks[clocks.count / 2]
         let apart = most - least < .milliseconds(1) ? "less than 1ms" : "at most \((most - least).duration.text)"
         let summary = (clocks.count == 1 ? "" : "\(apart) apart, and ") + "not set while we looked"
@@ -63,7 +64,7 @@ extension Diagnosis {
 
     var roundTrip: [Finding] {
         let measured = facts.compactMap(\.latency)
-        guard let slowest = measured.max(by: { $0.p99 < $1.p99 }) else { return ok(.roundTrip, "not known") }
+        guard let slowest = measured.max(by: { $0.p99 < $1.p99 }) else { return ok(.roundTrip, "not known", isKnown: false) }
         let count = measured.map(\.count).min() ?? 0
         let summary = "p50 \(slowest.p50.duration.latency), p99 \(slowest.p99.duration.latency) over \(count)"
         let scope = measured.count == 1 ? "" : " at the slowest node"
@@ -79,7 +80,7 @@ extension Diagnosis {
     /// Checks how much validity remains of the ttl after the acquisition time and the drift allowance are subtracted.
     var budget: [Finding] {
         let trips = facts.compactMap(\.latency?.p99).sorted()
-        guard trips.count >= needed else { return ok(.budget, "not known: no quorum answers") }
+        guard trips.count >= needed else { return ok(.budget, "not known: no quorum answers", isKnown: false) }
         // An acquisition ends when a quorum has answered. It needs a second round trip if the fencing counters differ.
         let cost = trips[needed - 1] * 2
         let drift = deployment.drift.allowance(for: ttl)

@@ -14,7 +14,7 @@ extension Diagnosis {
             return [Finding(.nodes, .warning, detail, remedy)]
         }
         if !deployment.hasVoters, Set(known.compactMap(\.server?.runID)).count < known.count {
-            return ok(.nodes, "not known: some share a server, see distinct")
+            return ok(.nodes, "not known: some share a server, see distinct", isKnown: false)
         }
         if let finding = shortHostListFinding { return [finding] }
         let survives = "\(count) \(deployment.hasVoters ? "voters" : "nodes") survive the loss of \(count - needed)"
@@ -130,7 +130,7 @@ extension Diagnosis {
 
     var clients: [Finding] {
         let lists = facts.compactMap(\.clients)
-        guard !lists.isEmpty else { return ok(.clients, "not known: no node answered CLIENT LIST (+client|list)") }
+        guard !lists.isEmpty else { return ok(.clients, "not known: no node answered CLIENT LIST (+client|list)", isKnown: false) }
         let comparison = ClientSettingsComparison(
             lists.reduce(into: []) { $0.formUnion($1) }, inOneCluster: deployment.endpoints.isOneCluster)
         var problems = comparison.outliers.map { outliers in

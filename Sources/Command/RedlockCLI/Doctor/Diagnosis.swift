@@ -31,8 +31,10 @@ struct Diagnosis: Sendable {
     }
 
     /// Runs a check on every node. If no node has a finding, the result is one ok finding with `detail`.
-    func checkEachNode(_ check: Finding.Check, otherwise detail: String, _ judge: (NodeFacts) -> Finding?) -> [Finding] {
-        ok(check, detail, unless: nodeFindings(judge))
+    func checkEachNode(_ check: Finding.Check, otherwise detail: String, isKnown: Bool = true, _ judge: (NodeFacts) -> Finding?)
+        -> [Finding]
+    {
+        ok(check, detail, isKnown: isKnown, unless: nodeFindings(judge))
     }
 
     /// The findings of `judge` about each node, labelled with that node.
@@ -52,11 +54,15 @@ struct Diagnosis: Sendable {
     ///
     /// If fewer than a quorum of the nodes answered, the absence of findings proves nothing, and the detail is "not
     /// known".
-    func ok(_ check: Finding.Check, _ detail: String, unless findings: [Finding] = []) -> [Finding] {
+    ///
+    /// - Parameter isKnown: false if the check could not be made, and `detail` says so.
+    func ok(_ check: Finding.Check, _ detail: String, isKnown: Bool = true, unless findings: [Finding] = []) -> [Finding] {
         guard findings.isEmpty else { return findings }
-        let isKnown = known.count >= needed || [.nodes, .reachable].contains(check)
-        let answering = known.isEmpty ? "no node answers" : "only \(known.count) of \(facts.count) nodes answer"
-        return [Finding(check, .ok, isKnown ? detail : "not known: \(answering)")]
+        guard known.count >= needed || [.nodes, .reachable].contains(check) else {
+            let answering = known.isEmpty ? "no node answers" : "only \(known.count) of \(facts.count) nodes answer"
+            return [.unknown(check, "not known: \(answering)")]
+        }
+        return [isKnown ? Finding(check, .ok, detail) : .unknown(check, detail)]
     }
 
     /// A remedy that changes settings with `CONFIG SET` and also in redis.conf.

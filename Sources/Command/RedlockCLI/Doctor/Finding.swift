@@ -8,6 +8,10 @@ struct Finding: Encodable, Sendable, Hashable {
     let why: String
     /// How to fix the problem, with commands and configuration lines in backticks. Nil if nothing is wrong.
     var remedy: String?
+    /// Whether the check could not be made. This is no level, because programs that read the JSON expect only three.
+    private(set) var isUnknown = false
+
+    enum CodingKeys: CodingKey { case check, level, nodes, detail, why, remedy }
 
     init(_ check: Check, _ level: Level, _ detail: String, _ remedy: String? = nil, why: String? = nil) {
         self.check = check
@@ -17,8 +21,12 @@ struct Finding: Encodable, Sendable, Hashable {
         self.why = why ?? check.why
     }
 
-    /// Whether the check could not be made. Programs that read the JSON expect only three levels, so the detail says that.
-    var isUnknown: Bool { level == .ok && detail.contains("not known") }
+    /// The finding of a check that could not be made. Its detail must say "not known", which is the only sign in JSON.
+    static func unknown(_ check: Check, _ detail: String, why: String? = nil) -> Finding {
+        var finding = Finding(check, .ok, detail, why: why)
+        finding.isUnknown = true
+        return finding
+    }
 
     var title: String { check.rawValue.replacing("_", with: " ") }
 
