@@ -35,6 +35,8 @@ public final class RedisFencingGuard: Sendable {
     /// In a Redis Cluster, the prefix of the key that stores a protected key's largest fencing token. Braces around
     /// the protected key's name put both keys into the same hash slot.
     private static let clusterFencePrefix = "redlock.guard{"
+    /// Every fence begins with one of these prefixes.
+    package static let fencePrefixes = [fencePrefix, clusterFencePrefix]
 
     /// The Lua script that checks a fencing token, stores it as the largest, and optionally writes the value.
     ///
@@ -134,7 +136,7 @@ public final class RedisFencingGuard: Sendable {
     /// if there is none, returns the key's value.
     private func access(_ key: String, writing value: String?, token: UInt64) async throws -> RESPValue {
         guard token > 0 else { throw StaleFencingToken(resource: key, token: 0, largest: nil) }
-        for prefix in [Self.fencePrefix, Self.clusterFencePrefix] where key.utf8.starts(with: prefix.utf8) {
+        for prefix in Self.fencePrefixes where key.utf8.starts(with: prefix.utf8) {
             throw RedlockError(
                 .invalidConfiguration, "keys that begin with \(prefix) hold fencing tokens; choose another key", resource: key)
         }

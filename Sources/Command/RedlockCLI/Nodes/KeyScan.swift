@@ -1,3 +1,4 @@
+import Redlock
 import RedlockCore
 import RedlockNode
 
@@ -37,7 +38,7 @@ struct KeyScan: Sendable {
 
     /// A `RedisFencingGuard` may keep its fences on the same server. They never expire, and nobody must be told to delete them.
     private static func isSkipped(_ key: [UInt8]) -> Bool {
-        LockKey.isReserved(key) || key.starts(with: "redlock.guard:".utf8) || key.starts(with: "redlock.guard{".utf8)
+        LockKey.isReserved(key) || RedisFencingGuard.fencePrefixes.contains { key.starts(with: $0.utf8) }
     }
 }
 
