@@ -109,16 +109,31 @@ extension EndToEnd {
                 #expect(await holder.process.end.status == 3)
                 let failed = try await program("jobs", "x", "--json")
                 #expect(failed.status == 2 && failed["jobs.state"] == ["cooldown"] && failed["jobs.0.exit_status"] == 3, "\(failed)")
-                #expect(try await program("jobs", "x", "--run-now").status == 75)
+                let requested = try await program("jobs", "x", "--run-now")
+                #expect(requested.status == 75 && requested.output.contains("`redlock release x --force`"), "\(requested)")
 
                 #expect(try await program("release", "x", "--force", "--yes").status == 0)
-                #expect(try await program("jobs", "x", "--retire").status == 0)
+                let retired = try await program("jobs", "x", "--retire", "--json")
+                #expect(retired.status == 0 && retired.output.contains(/--once-per` skips it.*older versions may/), "\(retired)")
                 let refused = try await program.start(Self.nightly).end
                 #expect(refused.status == 75 && refused.output.isEmpty && refused.errors.isEmpty, "\(refused)")
                 #expect(try await program("jobs", "x", "--resume").status == 0)
                 #expect(try await program.start(Self.nightly).end.output == "ran\n")
                 let repeated = try await program("jobs", "x", "--json")
                 #expect(repeated.status == 0 && repeated["jobs.outcome"] == ["completed"], "\(repeated)")
+            }
+        }
+
+        @Test("prints a remedy that a shell can run as it is", arguments: ["Ann's $HOME  report", "-x", "a'\u{301}b"])
+        func copiedRemedy(job: String) async throws {
+            try await withRedisServer { server in
+                _ = try await server.cli("SET", "redlock.job:\(job)", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
+                let program = Program(trusting: [server.url])
+                let shown = try await program("jobs").output
+                let arguments = try #require(shown.firstMatch(of: /`redlock ([^`]*--retire[^`]*)`/), "\(shown)").1
+                let end = try await program.shell("'\(Program.path)' \(arguments)")
+                #expect(end.status == 0, "\(end)")
+                #expect(try await program("jobs", "--json")["jobs.state"] == ["retired"])
             }
         }
 
@@ -147,7 +162,7 @@ extension EndToEnd {
                 let before = try await server.cli("GET", "redlock.job:x")
                 let end = try await cron([server.url]).start(Self.nightly).end
                 #expect(end.status == 0 && end.output == "ran\n", "\(end)")
-                #expect(write[0] == "SET" ? end.errors.contains("--resume") : end.errors.isEmpty, "\(end)")
+                #expect(write[0] == "SET" ? end.errors.contains("`redlock jobs x --resume`") : end.errors.isEmpty, "\(end)")
                 #expect(try await server.cli("GET", "redlock.job:x") == before)
                 let clash = try await cron([server.url])("run", "redlock.job:y", "--", "true")
                 #expect(clash.status == 0 && clash.errors.contains("give the lock another name"), "\(clash)")

@@ -59,6 +59,16 @@ package enum Escaping {
             ? "\"\(shown.replacing("\"", with: "\\\""))\"" : shown
     }
 
+    /// Quotes a word if a shell would interpret it.
+    package static func shellWord(_ word: String) -> String {
+        // A shell sees a quote even if a combining mark follows it, so scalars are compared, and not characters.
+        let scalars = word.unicodeScalars
+        let isPlain = scalars.allSatisfy { $0.properties.isAlphabetic || "0123456789-_./,:=".unicodeScalars.contains($0) }
+        if isPlain, !word.isEmpty { return word }
+        let escaped = scalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined()
+        return "'\(escaped)'"
+    }
+
     /// Decodes bytes as UTF-8, or formats them in hexadecimal if they are not valid UTF-8.
     package static func text(_ bytes: some Collection<UInt8>) -> String {
         String(validating: bytes, as: UTF8.self) ?? "0x\(hexadecimal(bytes))"

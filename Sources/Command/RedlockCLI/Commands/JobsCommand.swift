@@ -21,7 +21,7 @@ struct JobsCommand: AsyncParsableCommand {
               running      a run is under way
               overdue      due, or running beyond its period, for too long
               wrong_clock  its record is from the future, which may stop it
-              retired      it does not run until --resume
+              retired      it is skipped until --resume
               unknown      its record does not say when it is due
               cooldown     cron has run it with --once-per or --at-least
               missing      the nodes know nothing of it
@@ -65,7 +65,7 @@ struct JobsCommand: AsyncParsableCommand {
     @Flag(help: "Reset a record that is from the future. Correct the nodes' clocks first.")
     var repair = false
 
-    @Flag(help: "Stop the job in all processes, so that it is never overdue. A run under way finishes.")
+    @Flag(help: "Have the job skipped, and never overdue. A run under way finishes, and older versions may still start one.")
     var retire = false
 
     @Flag(help: "End a retirement. The job runs when its schedule says so.")
@@ -174,18 +174,20 @@ struct JobChangeReport: Report {
     init(_ job: String, _ change: JobChange, _ outcome: JobChange.Outcome) {
         self.job = job
         switch outcome {
-        case .changed:
+        case .changed(let record):
+            let starter = record.cron == nil ? "`every`" : "`redlock run --once-per`"
             verdict = .changed
             detail =
                 switch change {
                 case .runNow: "a run is requested; a process that calls `every` starts it within a minute"
                 case .repair: "the record is repaired; the job runs when its next period begins, or with --run-now"
-                case .retire: "retired; no process runs it until --resume"
+                case .retire: "retired; \(starter) skips it until --resume, but older versions may still run it"
                 case .resume: "resumed; the job runs when its schedule says so"
                 }
         case .unchanged(let record) where change == .runNow && record.cron != nil:
             verdict = .unchanged
-            detail = "only cron starts this job; end its cooldown with `redlock release NAME --force`, and run its cron line"
+            detail =
+                "only cron starts this job; end its cooldown with \(Escaping.command("release", job, "--force")), and run its cron line"
             isRefused = true
         case .unchanged:
             verdict = .unchanged

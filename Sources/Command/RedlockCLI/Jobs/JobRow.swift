@@ -157,12 +157,7 @@ struct JobRow: Encodable, Sendable {
         return ("is overdue, although nothing blocks its lock", "\(check); if the job is no longer wanted, run \(retire)")
     }
 
-    /// A command about this job, for copying. A name that a shell or the parser would interpret is left to the operator.
-    private func command(_ verb: String, _ option: String? = nil) -> String {
-        let name = job.wholeMatch(of: /[A-Za-z0-9_][A-Za-z0-9_.:@#=+\/-]*/) == nil ? "NAME" : job
-        let words = ["redlock", verb, name, option].compactMap(\.self)
-        return "`\(words.joined(separator: " "))`"
-    }
+    private func command(_ verb: String, _ option: String) -> String { Escaping.command(verb, job, option) }
 
     // MARK: Text
 

@@ -35,12 +35,7 @@ struct ServicePlan: Sendable {
         if timeout != Self.defaultTimeout { words += ["--timeout", timeout.argument] }
         if server != RedisServer.Options.defaultProgram { words += ["--server", server] }
         words += ["--seed", "\(plan.seed)", "--check", check, "--"] + command
-        return words.map(Self.quoted).joined(separator: " ")
-    }
-
-    private static func quoted(_ word: String) -> String {
-        let isPlain = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./,:=".contains($0) }
-        return isPlain ? word : "'\(word.replacing("'", with: #"'\''"#))'"
+        return words.map(Escaping.shellWord).joined(separator: " ")
     }
 }
 
