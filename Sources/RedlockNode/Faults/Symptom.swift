@@ -28,7 +28,7 @@ package struct Symptom: Hashable, Sendable {
     package private(set) var server: String?
     /// The rest of a sentence that begins with the server.
     let fact: String
-    /// The same fact about several servers; nil for a rare one.
+    /// `fact` worded for several servers; nil if several servers rarely have this symptom at once.
     let plural: String?
     package let remedy: Remedy
     /// A guess at a mistake in the configuration. It is dropped for a node that has worked.

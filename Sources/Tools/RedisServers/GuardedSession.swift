@@ -4,8 +4,8 @@ import Synchronization
 
 /// A user's program with all that it starts, which is frozen, stopped and killed as one, like a container.
 ///
-/// Its process group is not enough, because `redlock run` and `timeout` make groups of their own. These stay in the program's
-/// session. Only a daemon that calls `setsid` leaves it.
+/// Signalling the program's process group is not enough, because `redlock run` and `timeout` make groups of their own. Those
+/// groups stay in the program's session, which only a daemon that calls `setsid` leaves.
 package final class GuardedSession: Sendable {
     private let leader: GuardedProcess
     private let members: SessionMembers

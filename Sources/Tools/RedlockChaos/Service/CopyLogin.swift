@@ -9,8 +9,9 @@ struct CopyLogin {
 
     /// The line for redis.conf.
     ///
-    /// It leaves out `CLIENT LIST`. Each copy reaches the nodes through its own ports, so our library would conclude from that list
-    /// that the others use other nodes, and warn. Redis 6 cannot forbid a single subcommand.
+    /// The user may not run `CLIENT LIST`. Each copy reaches the nodes through its own ports, so our library would conclude from
+    /// that list that the other copies use other nodes, and warn. Redis 6 cannot forbid a single subcommand, so the line forbids
+    /// `CLIENT` and allows the subcommands that libraries need.
     var configuration: String {
         let allowed = ["setname", "getname", "id", "info", "tracking", "caching"].map { "+client|\($0)" }
         return "user \(user) on >\(Self.password) ~* &* +@all -client \(allowed.joined(separator: " "))"
