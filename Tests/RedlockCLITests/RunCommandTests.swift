@@ -152,9 +152,13 @@ extension EndToEnd {
                 let waited = try await run("free", "x", "-w", "0.3")
                 #expect(waited.status == 75)
                 #expect(waited.errors == "redlock: the lock on x is held by nightly@web-3:4711; --wait 300ms is over\n")
-                #expect(try await run("endless", "-n").errors.contains("never expires, so another program wrote it"))
+                #expect(
+                    try await run("endless", "-n").errors.hasSuffix("never expires, so another program wrote it, and may still use it\n"))
                 #expect(try await run("hash", "-n").errors.contains("a key of another type"))
-                #expect(try await run("endless", "-nq").errors.contains("is the key of another program"))
+                // The key may be another library's lock, so nobody must be advised to delete it.
+                let foreign = try await run("endless", "-nq")
+                #expect(foreign.status == 75 && foreign.errors.contains("is the key of another program"), "\(foreign)")
+                #expect(foreign.errors.hasSuffix("that program may still use it, so lock another name\n"), "\(foreign)")
 
                 let patient = try program.start(["run", "x", "--wait", "forever", "--", "true"])
                 try await Task.sleep(for: .milliseconds(300))
