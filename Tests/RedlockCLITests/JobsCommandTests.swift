@@ -153,6 +153,33 @@ extension EndToEnd {
             }
         }
 
+        @Test("has the cooldown and the outcome of a job of cron whose lock was lost after its command had ended")
+        func lateLoss() async throws {
+            try await withRedisServer { server in
+                var program = cron([server.url])
+                program.variables["REDLOCK_MAX_TTL"] = "8s"
+                let holder = try await Holder(
+                    program, "-nq", "--once-per=24h", "--at=02:00", "--ttl=8s", "--timeout=20s", script: Self.gatedJob)
+                defer { holder.remove() }
+                // The outcome is written before the release, so paused writes hold `redlock` up between the two.
+                _ = try await server.cli("CLIENT", "PAUSE", "600000", "WRITE")
+                holder.log.append("go")
+                try await eventually("redlock to reap its command") { kill(holder.group, 0) != 0 }
+                try await eventually("a blocked write") { try await !server.cli("INFO", "clients").contains("blocked_clients:0") }
+                holder.process.signal(SIGSTOP)
+                defer { holder.process.signal(SIGCONT) }
+                await server.kill()
+                try await server.restart(wiping: true)
+                // The lease cannot outlast its ttl.
+                try await Task.sleep(for: .seconds(8))
+                holder.process.signal(SIGCONT)
+                let end = await holder.process.end
+                #expect(end.status == 3 && end.errors.isEmpty, "\(end)")
+                #expect(try await server.cli("GET", "x").hasPrefix("redlock.cooldown"))
+                #expect(try await program("jobs", "x", "--json")["jobs.outcome"] == ["failed"])
+            }
+        }
+
         @Test(
             "lets cron run a job whose record is out of reach, or that of a retired job of every",
             arguments: [["LPUSH", "data"], ["SET", "redlock.job 0 1 completed 0 revision=1 retired=1"]])

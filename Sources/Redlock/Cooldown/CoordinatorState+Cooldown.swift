@@ -18,7 +18,8 @@ extension CoordinatorState {
 
     /// Warns if a lease's last pending release has just ended without storing its cooldown on a quorum.
     func warnIfCooldownIsMissing(of record: LeaseRecord, at now: Instant) {
-        guard record.loopState.releases.isEmpty, !record.loopState.isUnused, record.hasUnconfirmedCooldown(at: now) else { return }
+        guard record.phase == .released, record.loopState.releases.isEmpty, !record.loopState.isUnused else { return }
+        guard record.hasUnconfirmedCooldown(at: now) else { return }
         logger.log(
             .warning, "too few nodes have confirmed a lock's cooldown; another client may get the lock before atLeast is over",
             resource: record.resource)
@@ -26,9 +27,9 @@ extension CoordinatorState {
 }
 
 extension LeaseRecord {
-    /// Whether the lease was released within its `atLeast`, and too few nodes have confirmed that. A reader leaves no cooldown.
+    /// Whether the lease has ended within its `atLeast`, and too few nodes have confirmed its cooldown. A reader leaves none.
     func hasUnconfirmedCooldown(at now: Instant) -> Bool {
-        guard let cooldown, phase == .released, !isShared else { return false }
+        guard let cooldown, phase == .released || phase == .lost, !isShared else { return false }
         return cooldown.isUnconfirmed(by: coordinator.configuration.quorum, at: now)
     }
 }

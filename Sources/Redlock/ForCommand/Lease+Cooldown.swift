@@ -20,7 +20,7 @@ extension Lease {
         for record in records { record.cooldown?.end(by: deadline) }
     }
 
-    /// Whether the lease was released within its `atLeast`, and too few nodes have confirmed the cooldown of one of its locks.
+    /// Whether the lease has ended within its `atLeast`, and too few nodes have confirmed the cooldown of one of its locks.
     package var hasUnconfirmedCooldown: Bool { records.contains { $0.hasUnconfirmedCooldown(at: runtime.now) } }
 
     /// Returns when a quorum stores the cooldown of each lock of this released lease, or the cooldown is over.

@@ -26,6 +26,8 @@ final class RunSession: @unchecked Sendable {
     /// The explanation to print if the lock ends before the command.
     private var lossExplanation: String
     private var isLost = false
+    /// Whether the lock was still held when the command ended. The lease may expire after that, while the outcome is written.
+    private var hasEndedUnderLock = false
     private var letsLockExpire = false
     private var outcome: RunMachine.Outcome?
     private var isOver = false
@@ -74,7 +76,7 @@ final class RunSession: @unchecked Sendable {
             } else if request.leavesCooldown {
                 await lease.release()
                 // A command that was ended for a lost lock has not done its work.
-                if !isLost { await storeCooldown(of: lease) }
+                if hasEndedUnderLock { await storeCooldown(of: lease) }
             } else if request.configuration.waitsForRelease {
                 await lease.release()
             } else {
@@ -139,7 +141,7 @@ final class RunSession: @unchecked Sendable {
     }
 
     private func lose(_ reason: String) {
-        // A loss after the command has ended must not keep its cooldown from being stored.
+        // A loss after the command has ended must not cut short the tries to store its outcome.
         guard !isLost, outcome == nil else { return }
         isLost = true
         lossExplanation = "the lock on \(request.name) is lost: \(reason)"
@@ -246,7 +248,9 @@ final class RunSession: @unchecked Sendable {
             RunMessages.log(
                 "programs of the command still run after SIGKILL; the lock on \(request.name) is not released, it expires within its ttl"
             )
-        case .finish(let outcome): self.outcome = outcome
+        case .finish(let outcome):
+            self.outcome = outcome
+            hasEndedUnderLock = !isLost && lease?.isValid == true
         }
     }
 
