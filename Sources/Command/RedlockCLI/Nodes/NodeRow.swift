@@ -140,8 +140,8 @@ struct NodeRow: Encodable, Sendable {
         var lines = [node] + wrapped("\(primary), \(term)", width: width, after: "  primary  ")
         if let slot { lines.append("  slot     \(slot)") }
         if lastFailover != nil {
-            let heir = "the last one lost nothing, so this primary is an heir and did not pause"
-            let text = noHeirReason.map { "the last one paused this node: its primary is no heir, because \($0)" } ?? heir
+            let heir = "the last one lost nothing, so this primary did not pause"
+            let text = noHeirReason.map { "the last one paused this node, because \($0)" } ?? heir
             lines += wrapped(text, width: width, after: "  failover ")
         }
         if let pauseMs, let pauseCause {
