@@ -1,4 +1,5 @@
 import Foundation
+import Logging
 import RedisServers
 import Redlock
 import TestSupport

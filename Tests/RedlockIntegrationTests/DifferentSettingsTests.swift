@@ -1,3 +1,4 @@
+import Logging
 import RedisServers
 import Redlock
 import TestSupport

@@ -1,3 +1,4 @@
+import Logging
 import Redlock
 import TestSupport
 import Testing

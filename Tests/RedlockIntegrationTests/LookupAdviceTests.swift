@@ -1,4 +1,5 @@
 import FaultyLinks
+import Logging
 import RedisServers
 import Redlock
 import RedlockNode
