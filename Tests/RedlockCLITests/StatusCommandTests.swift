@@ -50,7 +50,7 @@ extension EndToEnd {
                 let program = Program(nodes: fleet.urls)
                 let status = try await program("status", "--json")
                 #expect(status.status == 69 && status["nodes.state"] == Array(repeating: "quarantined", count: 3), "\(status)")
-                #expect((status["nodes.quarantine_ms"] as [Int]?)?.allSatisfy((1...64_000).contains) == true, "\(status)")
+                #expect((status["nodes.quarantine_ms"] as [Int]?)?.count(where: (1...64_000).contains) == 3, "\(status)")
                 let text = try await program("status")
                 #expect(text.status == 69 && text.output.contains("paused") && text.output.contains("no lock can be taken"))
                 #expect(text.output.split(separator: "\n").allSatisfy { $0.count <= 80 } && !text.output.contains("\u{1B}"))

@@ -1,3 +1,4 @@
+import Logging
 import RedisServers
 import Redlock
 import TestSupport
@@ -164,7 +165,8 @@ import Testing
             try clock.set([0], milliseconds: -3_600_000)
             try await withRedlock(fleet.urls, configure) { first in
                 try await withRedlock(fleet.urls, configure) { early in
-                    await #expect(throws: RedlockError.self) { try await early.tryAcquire("r", ttl: .seconds(1)) }
+                    let error = await #expect(throws: RedlockError.self) { try await early.tryAcquire("r", ttl: .seconds(1)) }
+                    #expect(error?.code == .unreachable)
                 }
                 await (try await first.acquire("r", ttl: .seconds(3), waiting: .seconds(60))).release()
             }
@@ -182,7 +184,8 @@ import Testing
         let configure: (inout RedlockConfiguration) -> Void = { $0.quarantinesRestartedNodes = true }
         try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in
             try await withRedlock(fleet.urls, configure) { first in
-                _ = try? await first.tryAcquire("r", ttl: .seconds(5))
+                let error = await #expect(throws: RedlockError.self) { try await first.tryAcquire("r", ttl: .seconds(5)) }
+                #expect(error?.code == .unreachable)
                 for server in fleet.servers {
                     try await eventually("its clock was read", every: .milliseconds(50)) { try await readings(of: server) > 0 }
                 }

@@ -27,9 +27,10 @@ import Testing
     /// The reason why the node cannot be used, as the error of a caller has it.
     private func reason(_ redlock: Redlock) async throws -> String? {
         do throws(RedlockError) {
-            try await redlock.tryAcquire("r", ttl: .seconds(10))?.release()
+            guard let lease = try await redlock.tryAcquire("r", ttl: .seconds(10)) else { return "the lock is taken" }
+            await lease.release()
             return nil
-        } catch { return error.nodes.first?.reason }
+        } catch { return error.nodes.first?.reason ?? error.message }
     }
 
     @Test func `a rotated password is used by the next connection`() async throws {

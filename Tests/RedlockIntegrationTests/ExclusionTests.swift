@@ -1,34 +1,38 @@
 import RedisServers
 import Redlock
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(3))) struct ExclusionTests {
     /// Reads a value and writes one more. Updates are lost as soon as two clients do that at once.
     final class Account: Sendable {
-        private let balance = Mutex(0)
-        private let inside = Mutex(0)
-        private let seenOverlaps = Mutex(0)
-        private let seenTokens = Mutex<[UInt64]>([])
-
-        var overlaps: Int { seenOverlaps.withLock { $0 } }
-        /// The fencing tokens of those who were inside, in their order.
-        var tokens: [UInt64] { seenTokens.withLock { $0 } }
-
-        func deposit(_ token: UInt64 = 0) async {
-            seenTokens.withLock { $0.append(token) }
-            if inside.withLock({
-                $0 += 1; return $0
-            }) > 1 {
-                seenOverlaps.withLock { $0 += 1 }
-            }
-            let seen = balance.withLock { $0 }
-            await Task.yield()
-            balance.withLock { $0 = seen + 1 }
-            inside.withLock { $0 -= 1 }
+        private struct State {
+            var balance = 0
+            var inside = 0
+            var overlaps = 0
+            var tokens: [UInt64] = []
         }
 
-        var total: Int { balance.withLock { $0 } }
+        private let state = Mutex(State())
+
+        var total: Int { state.withLock { $0.balance } }
+        var overlaps: Int { state.withLock { $0.overlaps } }
+        /// The fencing tokens of those who were inside, in their order.
+        var tokens: [UInt64] { state.withLock { $0.tokens } }
+
+        /// This must be all that a holder does, because an overlap with any other work would go unnoticed.
+        func deposit(_ token: UInt64, taking duration: Duration) async throws {
+            let balance = state.withLock { state in
+                if state.inside > 0 { state.overlaps += 1 }
+                state.inside += 1
+                state.tokens.append(token)
+                return state.balance
+            }
+            defer { state.withLock { $0.inside -= 1 } }
+            try await Task.sleep(for: duration)
+            state.withLock { $0.balance = balance + 1 }
+        }
     }
 
     @Test(arguments: [true, false]) func `only one of hundreds of tasks in several clients holds the lock at a time`(fencing: Bool)
@@ -44,7 +48,7 @@ import Testing
                                 for _ in 0..<60 {
                                     group.addTask {
                                         try await redlock.withLock("account", ttl: .seconds(10), waiting: .seconds(120)) { lease in
-                                            await account.deposit(lease.fencingToken)
+                                            try await account.deposit(lease.fencingToken, taking: .milliseconds(3))
                                         }
                                     }
                                 }
@@ -75,17 +79,17 @@ import Testing
                     group.addTask {
                         try await withRedlock(fleet.urls, configure) { redlock in
                             for _ in 0..<10 {
-                                try await redlock.withLock("account", ttl: .seconds(2), waiting: .seconds(120)) { _ in
-                                    await account.deposit()
-                                    try await Task.sleep(for: .milliseconds(20))
+                                try await redlock.withLock("account", ttl: .seconds(2), waiting: .seconds(120)) { lease in
+                                    try await account.deposit(lease.fencingToken, taking: .milliseconds(20))
                                 }
                             }
                         }
                     }
                 }
                 group.addTask {
-                    for index in [0, 3, 1] {
-                        try await Task.sleep(for: .seconds(1))
+                    // Restarts follow the deposits, because a timer would spend them on the first quarantine, when nobody locks.
+                    for (index, deposits) in [(0, 10), (3, 30), (1, 50)] {
+                        try await eventually("\(deposits) deposits", within: .seconds(120)) { account.tokens.count >= deposits }
                         await fleet.servers[index].kill()
                         try await fleet.servers[index].restart()
                     }

@@ -1,4 +1,5 @@
 import Dispatch
+import Logging
 import RedisServers
 import Redlock
 import Synchronization
@@ -92,7 +93,8 @@ import Testing
                 #expect(try await redlock.tryAcquire("r", ttl: .seconds(1)) == nil, "it never queues")
                 // Only now: calls that ask before the nodes have refused the first one can overtake each other.
                 waiting += (1..<50).map(ask)
-                await Task(executorPreference: executor) { _ = try? await redlock.tryAcquire("r", ttl: .seconds(1)) }.value
+                let last = Task(executorPreference: executor) { try await redlock.tryAcquire("r", ttl: .seconds(1)) }
+                #expect(try await last.value == nil)
                 try await expect(["one"], in: fleet)
                 await first.release()
                 for task in waiting { try await task.value }
@@ -128,7 +130,10 @@ import Testing
                 }
                 for task in waiting.dropFirst(100) { task.cancel() }
                 await first.release()
-                for task in waiting { _ = await task.result }
+                for task in waiting.prefix(100) { try await task.value }
+                for task in waiting.dropFirst(100) {
+                    do { try await task.value } catch RedlockError.cancelled {}
+                }
                 #expect(order.names.count >= 100)
                 #expect(try await fleet[0].cli("EXISTS", "r", Self.key) == "0")
             }

@@ -43,7 +43,7 @@ import Testing
     func `a server without IFEQ is refused, and the error says so`() async throws {
         try await withClientWithoutScripts { _, redlock in
             let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("a", ttl: .seconds(10)) }
-            #expect(error?.code == .unreachable)
+            #expect(error?.code == .unreachable && error?.nodes.isEmpty == false)
             #expect(error?.nodes.allSatisfy { $0.reason?.contains("does not know SET with IFEQ") == true } == true)
         }
     }

@@ -77,7 +77,8 @@ import Testing
     @Test func `Sentinels that spell the address differently agree by the run id, which the server must then have`() throws {
         let first = witness("a", names: "p", runID: "r")
         #expect(try tally(of: 3, "Sentinels", [first, witness("b", names: "alias", runID: "r")]).outcome?.get().id == .process(runID: "r"))
-        #expect(try tally(of: 3, "Sentinels", [first, witness("b", names: "p", runID: "older")]).outcome?.get().id == nil)
+        let byAddress = try #require(tally(of: 3, "Sentinels", [first, witness("b", names: "p", runID: "older")]).outcome)
+        #expect(try byAddress.get().id == nil)
         #expect(tally(of: 3, "Sentinels", [first, witness("b", names: "alias", runID: "other")]).outcome == nil)
         #expect(tally(of: 3, "Sentinels", [first, witness("b", names: "alias", epoch: 2, runID: "r")]).outcome == nil)
     }

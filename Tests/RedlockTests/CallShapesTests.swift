@@ -69,9 +69,14 @@ struct CallShapesTests {
             results = [try await redlock.withLock("a", ttl: .seconds(10), take), try await leased(redlock, bank.load)]
             #expect(results == [3, 3])
             #expect(try await locked(redlock) { try await bank.load() } == 2)
-            if let value = try await redlock.withLockIfAvailable("a", { try await bank.load() }) { #expect(value == 2) }
-            try await redlock.withLockIfAvailable("a", .shared) { #expect($0.mode == .shared) }
-            try await redlock.withLockIfAvailable(["a", "b"], .shared) {}
+            let value = try await redlock.withLockIfAvailable("a", { try await bank.load() })
+            #expect(value == 2)
+            try await confirmation("bodies whose result is discarded", expectedCount: 2) { hasRun in
+                try await redlock.withLockIfAvailable("a", .shared) { if $0.mode == .shared { hasRun() } }
+                try await redlock.withLockIfAvailable(["a", "b"], .shared) { hasRun() }
+            }
+            let empty: Void? = try await redlock.withLockIfAvailable(["a", "b"], .shared) {}
+            #expect(empty != nil)
             try await redlock.withLock("a") {}
         }
     }

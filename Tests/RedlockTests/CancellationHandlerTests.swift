@@ -38,7 +38,8 @@ import Testing
         let extendedWhileBlocked = isExtended && handlerResult.withLock { $0 == nil }
         gate.signal()
         #expect(extendedWhileBlocked)
-        _ = await waiter.result
+        let error = await #expect(throws: RedlockError.self) { try await waiter.value }
+        #expect(error?.code == .cancelled)
         await held.release()
         await redlock.shutdown()
         try await loops.shutdownGracefully()

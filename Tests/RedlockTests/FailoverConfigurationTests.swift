@@ -63,7 +63,7 @@ import Testing
         node.sentinelAuthentication = .password("new")
         let endpoint = try node.endpoint.get()
         #expect(node.description == "redis+sentinel://s1:1,s2:2,s3:3/locks" && endpoint.credentials?.password == "data")
-        #expect(endpoint.witnessEndpoints.allSatisfy { $0.credentials?.password == "new" && $0.tls?.caFile == "/ca.pem" })
+        #expect(endpoint.witnessEndpoints.count { $0.credentials?.password == "new" && $0.tls?.caFile == "/ca.pem" } == 3)
         let encrypted = RedlockConfiguration.Node(sentinels: [("s1", 1), ("s2", 2), ("s3", 3)], primaryName: "locks", tls: .files())
         #expect(try encrypted.endpoint.get().witnessEndpoints.map { $0.tls != nil } == [true, true, true])
         #expect(throws: NodeEndpointError.self) { try RedlockConfiguration.Node(sentinels: [], primaryName: "locks").endpoint.get() }

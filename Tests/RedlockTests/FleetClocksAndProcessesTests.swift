@@ -81,7 +81,7 @@ import Testing
 
     @Test(arguments: [false, true]) func `a killed client releases nothing, and its body is cancelled`(wasPaused: Bool) async throws {
         try await withTwoVirtualClients { fleet, dying, other in
-            await #expect(throws: RedlockError.self) {
+            let end = await #expect(throws: RedlockError.self) {
                 try await dying.withLock("job", ttl: .seconds(30)) {
                     if wasPaused { await fleet.pause(dying) }
                     await fleet.kill(dying)
@@ -89,6 +89,7 @@ import Testing
                     try Task.checkCancellation()
                 }
             }
+            #expect(end?.code == .shutDown)
             let commands = await fleet.commands()
             let error = await #expect(throws: RedlockError.self) { try await dying.acquire("another") }
             #expect(error?.code == .shutDown)

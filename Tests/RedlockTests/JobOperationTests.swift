@@ -232,10 +232,11 @@ import Testing
             let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             for names in [["single"], ["single"], ["double", "double"]] {
-                await withThrowingTaskGroup(of: Void.self) { group in
+                try await withThrowingTaskGroup(of: Void.self) { group in
                     for name in names { group.addTask { try await redlock.every(.seconds(60), name) {} } }
                     await fleet.advance(by: .seconds(1))
                     group.cancelAll()
+                    try await group.waitForAll()
                 }
             }
             try await log.wait(for: "double", in: fleet)

@@ -262,9 +262,10 @@ struct LockTypesTests {
             let held = try await other.acquire("b", ttl: ttl)
             let none = try await one.tryAcquire(["a", "b"], ttl: ttl, options: options)
             #expect(none == nil)
-            await #expect(throws: RedlockError.self) {
+            let error = await #expect(throws: RedlockError.self) {
                 try await one.acquire(["a", "b"], ttl: ttl, waiting: .milliseconds(100), options: options)
             }
+            #expect(error?.code == .contended)
             try await other.withLock("a", ttl: ttl, waiting: .seconds(40)) { _ in }
             await held.release()
             // While all permits are taken, this waits for all of them. When two come free, it keeps one.

@@ -56,7 +56,7 @@ import Testing
             let redlock = try await fleet.connectedClient()
             await fleet.complain(Self.outOfMemory)
             await fleet.advance(by: .seconds(3))
-            #expect(redlock.outage?.nodes.allSatisfy { $0.reason?.contains("out of memory") == true } == true)
+            #expect(redlock.outage?.nodes.count { $0.reason?.contains("out of memory") == true } == 3)
             await fleet.complain(nil)
             await fleet.advance(by: .seconds(3))
             #expect(redlock.outage == nil)

@@ -105,7 +105,8 @@ import Testing
             for node in 1...2 { await fleet.kill(node: node) }
             try await fleet.advance(until: "it is unreachable") { await askBehind() == .unreachable }
             first.cancel()
-            _ = await first.result
+            let error = await #expect(throws: RedlockError.self) { try await first.value }
+            #expect(error?.code == .cancelled)
             await lease.release()
         }
     }

@@ -210,8 +210,8 @@ import MetricsTestKit
             let redlock = try withMetricsFactory(metrics) {
                 try Redlock(configuration: fleet.configuration, logger: RecordedLog().logger)
             }
-            async let blocked: Void = redlock.every(.seconds(60), "blocked") {}
-            async let living: Void = redlock.every(.seconds(10), "living") {}
+            let blocked = Task { try await redlock.every(.seconds(60), "blocked") {} }
+            let living = Task { try await redlock.every(.seconds(10), "living") {} }
             await fleet.advance(by: .seconds(30))
             await fleet.take("blocked", for: .seconds(600))
             await fleet.advance(by: .seconds(95))
@@ -229,7 +229,10 @@ import MetricsTestKit
             #expect(gauge("redlock_job_overdue", "blocked", cause: "held") == 1)
             #expect(gauge("redlock_job_overdue", "living", cause: "held") == 0)
             await redlock.shutdown()
-            _ = (try? await blocked, try? await living)
+            for job in [blocked, living] {
+                let error = await #expect(throws: RedlockError.self) { try await job.value }
+                #expect(error?.code == .shutDown)
+            }
         }
     }
     #endif

@@ -77,7 +77,7 @@ import Testing
                 let outage = try #require(client.outage)
                 #expect(outage.code == .unreachable && outage.message.contains("cannot lock anything") && outage.nodes.count == 3)
                 #expect(outage.message.contains("throwaway") == isTold, "the same words as in the error")
-                #expect(error?.code == .unreachable && error?.nodes.allSatisfy { $0.outcome == .notAsked } == true)
+                #expect(error?.code == .unreachable && error?.nodes.count { $0.outcome == .notAsked } == 3)
                 #expect(text.contains(/are paused .*; wait [56]\d s/) && fleet.urls.allSatisfy { text.contains($0) }, "\(text)")
                 await client.shutdown()
             }

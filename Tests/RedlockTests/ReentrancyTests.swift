@@ -54,11 +54,13 @@ import Testing
             }
             #expect(error?.code == .nested && error?.message.contains("if its body waits for this call") == true)
             // What is locked in between does not hide who waits for whom. This would take an hour.
-            await #expect(throws: RedlockError.self) {
+            let indirect = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("r") {
                     try await redlock.withLock("s") { try await redlock.withUninterruptedLock("r", waiting: .seconds(3_600)) {} }
                 }
             }
+            #expect(indirect?.code == .nested)
+            #expect(fleet.elapsed < .seconds(60))
         }
     }
 

@@ -30,7 +30,8 @@ import Testing
             let acquiring = Task { try await redlock.tryAcquire("a", ttl: .seconds(60)) }
             await fleet.advance(by: .milliseconds(50))
             await fleet.complain("BUSY Redis is busy running a script.")
-            await #expect(throws: RedlockError.self) { try await acquiring.value }
+            let error = await #expect(throws: RedlockError.self) { try await acquiring.value }
+            #expect(error?.code == .unreachable)
             await fleet.advance(by: .seconds(1))
             #expect(await fleet.nodes(holding: "a") == 1)
             await fleet.complain(nil)
@@ -68,7 +69,8 @@ import Testing
         try await withVirtualClient { fleet, redlock in
             try await redlock.withLock("warm") { _ in }
             await fleet.complain(Self.clusterDown)
-            await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("a") }
+            let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("a") }
+            #expect(error?.code == .unreachable)
             let failedAt = fleet.elapsed
             await redlock.shutdown()
             #expect(fleet.elapsed == failedAt)

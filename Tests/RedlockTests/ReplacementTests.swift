@@ -23,8 +23,12 @@ import Testing
             if order != .oldServerRunsOn { await fleet.kill(node: 3) }
             if order == .asDocumented { try await fleet.restartNow(node: 4) }
             return try await withClient(of: fleet, { $0.nodes.remove(at: 2) }) { new in
-                let second = try? await new.acquire("r", ttl: .seconds(10), waiting: .seconds(1))
-                return first.isValid && second?.isValid == true
+                defer { #expect(first.isValid) }
+                do {
+                    return try await new.acquire("r", ttl: .seconds(10), waiting: .seconds(1)).isValid
+                } catch RedlockError.contended {
+                    return false
+                }
             }
         }
     }

@@ -25,9 +25,11 @@ struct ServiceTests {
             await fleet.settle()
             await group.triggerGracefulShutdown()
             try await running.value
-            await #expect(throws: RedlockError.self) { try await work.value }
+            let error = await #expect(throws: RedlockError.self) { try await work.value }
+            #expect(error?.code == .shutDown)
             #expect(fleet.nodesRightNow(holding: "job") == 0)
-            await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("job", ttl: .seconds(1)) }
+            let refusal = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("job", ttl: .seconds(1)) }
+            #expect(refusal?.code == .shutDown)
         }
     }
 
@@ -55,7 +57,10 @@ struct ServiceTests {
                     }
                     #expect(error?.code == .cancelled && error?.message.contains("shutting down") == true)
                 },
-                Worker { _ = try? await semaphore.acquire(ttl: .seconds(60), waiting: wait) },
+                Worker {
+                    let error = await #expect(throws: RedlockError.self) { try await semaphore.acquire(ttl: .seconds(60), waiting: wait) }
+                    #expect(error?.code == .cancelled)
+                },
                 Worker { try await redlock.lead("held", ttl: .seconds(60)) { _ in } },
                 // A leader's work has no end.
                 Worker { try await redlock.lead("scheduler") { _ in try await fleet.clock.sleep(for: .seconds(3600)) } },

@@ -17,13 +17,14 @@ import Testing
             let others = leases.count { $0.record.fence < largest }
             try #require(others > 1)
             for node in 1...3 { await fleet.pause(node: node) }
-            let raising = Task { [leases] in try? await Lease(leases).agreeOnFencingToken() }
+            let raising = Task { [leases] in try await Lease(leases).agreeOnFencingToken() }
             let coordinator = redlock.runtime.coordinators[0]
             await fleet.settle()
             let asking = coordinator.withState { $0.leases.all.count { $0.loopState.status.isExtending } } ?? 0
             #expect(asking >= others, "all ask before the first has an answer")
             for node in 1...3 { await fleet.resume(node: node) }
-            await raising.value
+            try await raising.value
+            #expect(leases.map(\.record.fence) == Array(repeating: largest, count: 8))
             for lease in leases { await lease.release() }
         }
     }

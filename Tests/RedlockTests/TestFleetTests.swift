@@ -76,7 +76,8 @@ struct TestFleetTests {
             await fleet.delay(node: 3, by: .milliseconds(20))
             try await redlock.withLock("job", ttl: .seconds(10)) { #expect($0.isValid) }
             await fleet.kill(node: 4)
-            await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("job", ttl: .seconds(1)) }
+            let outage = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("job", ttl: .seconds(1)) }
+            #expect(outage?.code == .unreachable)
             await fleet.resume(node: 2)
             try await redlock.withLock("job", ttl: .seconds(10), waiting: .seconds(30)) { #expect($0.isValid) }
             // A restarted node may have forgotten locks, so its vote does not count yet.

@@ -105,13 +105,17 @@ struct WarningTests {
         try await inEachOrder { fleet in
             let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
-            let result = try? await redlock.withLock("job", ttl: .seconds(2)) { _ in
-                for node in 1...2 { await fleet.kill(node: node) }
-                try? await fleet.clock.sleep(for: .seconds(60))
-                if overstays { await fleet.advance(by: .seconds(1)) }
-                return "partial"
+            do {
+                let result = try await redlock.withLock("job", ttl: .seconds(2)) { _ in
+                    for node in 1...2 { await fleet.kill(node: node) }
+                    try? await fleet.clock.sleep(for: .seconds(60))
+                    if overstays { await fleet.advance(by: .seconds(1)) }
+                    return "partial"
+                }
+                #expect(result == "partial" && !overstays)
+            } catch RedlockError.lost {
+                #expect(overstays)
             }
-            #expect(result == (overstays ? nil : "partial"))
             #expect(redlock.statistics.lost == 1)
             try await log.wait(for: "a holder was told to stop", in: fleet)
             if overstays { try await log.wait(for: "a lease ended before", in: fleet) }
@@ -125,15 +129,18 @@ struct WarningTests {
         try await inEachOrder { fleet in
             let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
-            async let candidacy: Void? = try? redlock.lead("scheduler", ttl: .seconds(2)) { _ in
-                for node in 1...2 { await fleet.kill(node: node) }
-                try await fleet.clock.sleep(for: .seconds(60))
+            let candidacy = Task {
+                try await redlock.lead("scheduler", ttl: .seconds(2)) { _ in
+                    for node in 1...2 { await fleet.kill(node: node) }
+                    try await fleet.clock.sleep(for: .seconds(60))
+                }
             }
             await fleet.advance(by: .seconds(3))
             #expect(redlock.statistics.lost == 1)
             try await log.wait(for: "a holder was told to stop", in: fleet)
             await redlock.shutdown()
-            await candidacy
+            let error = await #expect(throws: RedlockError.self) { try await candidacy.value }
+            #expect(error?.code == .shutDown)
         }
     }
 
