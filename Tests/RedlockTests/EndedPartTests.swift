@@ -11,7 +11,7 @@ import Testing
             let lease = Lease([lasting, ending])
             #expect(await ending.waitForLoss() == .notExtended)
             #expect(lease.isValid)
-            let error = await #expect(throws: RedlockError.self) { _ = try await redlock.enter(lease, .manual) }
+            let error = await #expect(throws: RedlockError.self) { _ = try await redlock.bodies.enter(lease, .manual) }
             #expect(error?.code == .lost && error?.resource == "b")
         }
     }
