@@ -24,7 +24,7 @@ from pathlib import Path
 # A figure may be worse by this factor.
 TOLERANCE = 1.05
 # The quantities of redlock-bench for which more is better, besides those that are counted per second.
-FAIRNESS = {"fewest holds of a task", "fewest to most holds"}
+FAIRNESS = {"fewest holds of a task", "fewest to most holds", "share of clients served"}
 # These follow from the settings and from other figures, so neither direction is better.
 NEUTRAL = {"most holds of a task", "extensions"}
 

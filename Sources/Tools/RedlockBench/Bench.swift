@@ -11,7 +11,7 @@ import Redlock
 final class Bench {
     /// Whether the whole run is limited to about two minutes, with fewer and shorter turns.
     let isQuick: Bool
-    /// The programs that measure further libraries for PEERS.
+    /// The programs that measure further libraries for PEERS and W15.
     let peerPrograms: [String]
     /// The name of the running workload, such as `W1`.
     var workload = ""

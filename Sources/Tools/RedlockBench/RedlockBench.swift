@@ -38,10 +38,14 @@ struct RedlockBench: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Add another library to PEERS, on five nodes and on one. Can be repeated.",
+            "Add another library to PEERS, on five nodes and on one, and to W15. Can be repeated.",
             discussion: """
-                The program gets the arguments CALLERS 0.0 SECONDS PORT..., and lets each caller acquire and release a lock of its own \
-                in a loop. Its last line is JSON: cycles, seconds, clientCPU (µs), holds ([]), and samples, each with acquire and cycle (ns).
+                The program gets the arguments CALLERS HOLD SECONDS PORT... If HOLD is 0.0, each caller acquires and releases a lock of \
+                its own in a loop. The last line is JSON: cycles, seconds, clientCPU (µs), holds ([]), and samples, each with acquire and \
+                cycle (ns).
+
+                In W15, each caller is a separate client, and holds the same lock for HOLD seconds. The JSON then also has failures and \
+                overlaps, and a count for each caller in holds. Fixtures/speed/README.md has the rules.
                 """, valueName: "program"))
     var peer: [String] = []
 

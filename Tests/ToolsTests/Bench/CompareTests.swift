@@ -32,6 +32,7 @@ struct CompareTests {
             (.rate, [119, 120, 121], "within     0.83"),
             (.rate, [79, 80, 81], "worse      1.25"),
             (.share, [79, 80, 81], "worse      1.25"),
+            (.served, [79, 80, 81], "worse      1.25"),
             (.fewestHolds, [79, 80, 81], "worse      1.25"),
             (.clientCPU, [101, 102, 103], "within     1.02"),
             (.clientCPU, [90, 120, 160], "undecided  1.20"),

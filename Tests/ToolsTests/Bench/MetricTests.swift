@@ -8,7 +8,7 @@ struct MetricTests {
     func absent() {
         let all = [
             Metric.acquireP50, .acquireP99, .acquireMax, .cycleP50, .clientCPU, .serverCPU, .allocations, .fewestHolds, .mostHolds, .share,
-            .memoryBeyondHealthy, .memoryPerLease, .roundTrips, .elapsed, .peakMemory,
+            .memoryBeyondHealthy, .memoryPerLease, .roundTrips, .elapsed, .peakMemory, .served, .failures, .overlaps,
         ]
         for metric in all { #expect(Spread([metric.value(Trial())])?.median == nil, "\(metric.name)") }
         #expect(Metric.rate.value(Trial(cycles: 0, seconds: 1)) == 0)

@@ -17,11 +17,16 @@ struct CycleContestant: Contestant {
     let cycle: Cycle
 
     func run(seconds: Double) async throws -> Trial {
-        let deadline = BootClock.now() + Nanoseconds(Int64(seconds * 1e9))
+        let start = BootClock.now()
+        return try await run(from: start, until: start + Nanoseconds(Int64(seconds * 1e9)))
+    }
+
+    /// Begins cycles from now until the deadline, and waits for those under way. Locks acquired before `start` do not count.
+    func run(from start: Instant, until deadline: Instant) async throws -> Trial {
         var holds: [Int] = []
         var trial = try await meter.measure {
             try await withThrowingTaskGroup(of: (samples: [Trial.Sample], holds: Int).self) { group in
-                for task in 0..<tasks { group.addTask(executorPreference: executor) { try await work(task, until: deadline) } }
+                for task in 0..<tasks { group.addTask(executorPreference: executor) { try await work(task, from: start, until: deadline) } }
                 return try await group.reduce(into: []) { samples, work in
                     samples += work.samples
                     holds.append(work.holds)
@@ -33,7 +38,7 @@ struct CycleContestant: Contestant {
     }
 
     /// Runs the loop of one task. Returns a sample for each cycle, and the number of acquisitions before the deadline.
-    private func work(_ task: Int, until deadline: Instant) async throws -> (samples: [Trial.Sample], holds: Int) {
+    private func work(_ task: Int, from start: Instant, until deadline: Instant) async throws -> (samples: [Trial.Sample], holds: Int) {
         var samples = [Trial.Sample]()
         var holds = 0
         // Reserved in advance, so that the growth of the array is not measured.
@@ -42,9 +47,11 @@ struct CycleContestant: Contestant {
         while begun < deadline {
             let held = try await cycle(task, samples.count, &begun)
             let done = BootClock.now()
-            samples.append(Trial.Sample(acquire: (held - begun).count, cycle: (done - begun).count))
+            if held >= start {
+                samples.append(Trial.Sample(acquire: (held - begun).count, cycle: (done - begun).count))
+                if held < deadline { holds += 1 }
+            }
             begun = done
-            if held < deadline { holds += 1 }
         }
         return (samples, holds)
     }

@@ -28,6 +28,11 @@ struct Metric: Sendable {
     /// Fairness under contention: 1 if all tasks got the lock equally often, 0 if one task starved.
     static let share = Metric("fewest to most holds", .count) { fewestHolds.value($0) / max(mostHolds.value($0), 1) }
 
+    // Metrics of one busy lock. A client is served if it got the lock at least once during the turn.
+    static let served = Metric("share of clients served", .count) { Double($0.holds.count { $0 > 0 }) / Double($0.holds.count) }
+    static let failures = Metric("failed calls", .count) { $0.failures.map(Double.init) ?? .nan }
+    static let overlaps = Metric("overlapping holds", .count) { $0.overlaps.map(Double.init) ?? .nan }
+
     // Metrics of self-extending leases, and of the memory that an unresponsive node costs.
     static let extensions = Metric("extensions", .perSecond, rate.value)
     static let extensionClientCPU = Metric("client CPU/extension", .microseconds, clientCPU.value)

@@ -12,6 +12,10 @@ struct Trial: Sendable, Decodable {
     var serverReads: Int?
     /// The growth of resident memory, or the peak of a child process, in bytes, if it was measured.
     var memory: Int?
+    /// The number of calls that ended with an error, if they were counted.
+    var failures: Int?
+    /// The number of holds that began during another hold of the same lock, if that was checked.
+    var overlaps: Int?
     /// The number of acquisitions of each task.
     var holds: [Int] = []
     var samples: [Sample] = []

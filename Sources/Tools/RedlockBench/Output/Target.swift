@@ -22,7 +22,7 @@ struct Target: Sendable {
         limits = least...most
     }
 
-    /// The performance that the library should have. Comparison.md#where-the-time-goes explains the targets that it misses.
+    /// The performance that the library should have. Fixtures/speed/README.md explains the targets that it misses.
     static let all: [Target] =
         [
             // The default call.

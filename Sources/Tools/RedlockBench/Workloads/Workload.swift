@@ -31,6 +31,7 @@ struct Workload: Sendable {
             run: { bench, _ in try await bench.failoverNodes() }),
         Workload(name: "W13", title: "the first wait of 16 and 64 new clients that want one lock") { try await $0.firstWait(on: $1) },
         Workload(name: "W14", title: "redlock list of 200,000 locks") { bench, _ in try await bench.listing() },
+        Workload(name: "W15", title: "one busy lock: 16 to 1,000 clients, beside each --peer") { try await $0.oneBusyLock(on: $1) },
         Workload(name: "PEERS", title: "redlock-py, pottery, redis-py's lock, and each --peer") { try await $0.peers(on: $1) },
     ]
 }
