@@ -22,9 +22,9 @@ struct BusyLockContestant: Contestant {
             let lock = BusyLock(clientCount: clientCount) { client, body in
                 try await clients[client].withLock("bench/busy") { _ in try await body() }
             }
-            // A client makes its connections for handovers only when it first waits.
-            _ = try await lock.contend(seconds: Bench.clockWarmUp)
-            return try await lock.contend(seconds: seconds, after: .seconds(1))
+            // A client makes its connections for handovers only when it first waits, so a larger crowd settles later.
+            let leadIn = Duration.seconds(1) + .milliseconds(10 * clientCount)
+            return try await lock.contend(seconds: seconds, after: leadIn)
         }
     }
 }
@@ -38,7 +38,7 @@ final class BusyLock: Sendable {
     private let call: Call
     private let holders = Atomic(0)
     private let failures = Atomic(0)
-    /// The holds that began during another. This is never reset, so that an overlap in a warm-up is reported, too.
+    /// The holds that began during another, at any time: an overlap outside a turn is just as wrong.
     private let overlaps = Atomic(0)
 
     init(clientCount: Int, call: @escaping Call) {
