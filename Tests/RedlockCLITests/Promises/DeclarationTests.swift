@@ -55,7 +55,7 @@ struct DeclarationTests {
         }
     }
 
-    @Test("are still there", arguments: ["Redlock", "RedlockTesting"])
+    @Test("are still there", arguments: ["Redlock", "RedlockCalendar", "RedlockTesting"])
     func areThere(module: String) throws {
         let present = try declarations(of: module)
         let promised = try Promises.lines("\(module).txt").map { $0.replacing(" { get set }", with: "") }
@@ -77,8 +77,10 @@ struct DeclarationTests {
         try BuiltModules.run(
             "swift-symbolgraph-extract",
             ["-module-name", module, "-output-dir", output.path, "-minimum-access-level", "public", "-skip-synthesized-members"])
-        let data = try Data(contentsOf: output.appending(path: "\(module).symbols.json"))
-        return try JSONDecoder().decode(Graph.self, from: data).declarations
+        // A module's extensions of another one have a graph of their own.
+        let files = try FileManager.default.contentsOfDirectory(at: output, includingPropertiesForKeys: nil)
+        let graphs = try files.map { try JSONDecoder().decode(Graph.self, from: Data(contentsOf: $0)) }
+        return Set(graphs.flatMap(\.declarations))
     }
 
     /// A function signature, parsed from a recorded declaration.
