@@ -26,7 +26,7 @@ struct EventLoopAssertionTests {
         let lease = try await redlock.acquire("a", waiting: .seconds(60))
         let coordinator = lease.record.coordinator
         switch state {
-        case .lease: lease.record.loopState.blockingValue = []
+        case .lease: lease.record.publishValidity()
         case .nodeClient: _ = coordinator.nodes[0].takeRoundTrip()
         case .link: coordinator.nodes[0].link.check(at: redlock.runtime.now)
         case .lateness: coordinator.lateness.recordRun(at: redlock.runtime.now)

@@ -9,9 +9,7 @@ import Testing
 @testable import Redlock
 
 /// The order in which a coordinator's leases act, tested without a network.
-///
-/// The main actor keeps the tests on the thread that created their embedded event loop.
-@Suite @MainActor struct LeaseScheduleTests {
+@Suite struct LeaseScheduleTests {
     private let coordinator: QuorumCoordinator
     private let now = Instant(nanoseconds: 1_000_000_000)
     private var leases = LeaseSchedule(startingAt: Instant(nanoseconds: 0))
@@ -20,7 +18,7 @@ import Testing
         var configuration = RedlockConfiguration(nodes: ["redis://a", "redis://b", "redis://c"])
         configuration.fencing = false
         coordinator = try QuorumCoordinator(
-            ValidatedConfiguration(configuration), on: EmbeddedEventLoop(), in: .real, logger: LogQueue(Logger(label: "test")))
+            ValidatedConfiguration(configuration), on: CoordinatorThread().eventLoop, in: .real, logger: LogQueue(Logger(label: "test")))
     }
 
     private mutating func insert(_ name: String = "r", _ mode: LockMode = .exclusive) throws -> LeaseRecord {

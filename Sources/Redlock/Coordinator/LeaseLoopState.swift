@@ -1,3 +1,4 @@
+import NIOCore
 import RedlockCore
 
 /// The part of a lease that only its coordinator touches: its state machine, the suspended calls, and pending releases.
@@ -121,6 +122,7 @@ struct LeaseLoopState {
 extension LeaseRecord {
     /// Resumes the caller that waits for the lock. A `CompositeCall` first gets its budget back.
     func answerAcquireCall(with result: Result<Void, RedlockError>) {
+        coordinator.eventLoop.assertInEventLoop()
         if let call, let loan = loopState.machine.parameters.budget { call.updateBudget { $0.takeBack(loan) } }
         loopState.acquireCall.take()?.resume(returning: result)
     }

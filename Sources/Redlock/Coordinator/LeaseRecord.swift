@@ -35,20 +35,8 @@ final class LeaseRecord: Sendable {
     /// The call of which this request is a part; nil if the request is the whole call.
     let call: CompositeCall?
 
-    @exclusivity(unchecked) nonisolated(unsafe) private var uncheckedLoopState: LeaseLoopState
-
-    /// The lease's mutable state, which only the coordinator uses, on its event loop. The accessors yield it in place,
-    /// because a getter and a setter would copy it for each vote.
-    var loopState: LeaseLoopState {
-        @inline(__always) _read {
-            coordinator.eventLoop.assertInEventLoop()
-            yield uncheckedLoopState
-        }
-        @inline(__always) _modify {
-            coordinator.eventLoop.assertInEventLoop()
-            yield &uncheckedLoopState
-        }
-    }
+    /// The lease's mutable state, which only the coordinator uses, on its event loop. The box around `CoordinatorState` checks that.
+    @exclusivity(unchecked) nonisolated(unsafe) var loopState: LeaseLoopState
 
     init(
         _ request: LockRequest, coordinator: QuorumCoordinator, parameters: LeaseParameters, startedAt: Instant, firstAttemptBy: Instant,
@@ -65,7 +53,7 @@ final class LeaseRecord: Sendable {
         outagesCountFrom = parameters.budget?.outage?.since ?? startedAt
         self.firstAttemptBy = firstAttemptBy
         self.journal = journal
-        uncheckedLoopState = LeaseLoopState(machine: LeaseMachine(parameters: parameters))
+        loopState = LeaseLoopState(machine: LeaseMachine(parameters: parameters))
     }
 
     // MARK: Read by any thread
@@ -95,6 +83,7 @@ final class LeaseRecord: Sendable {
     /// Copies the lease's validity and fencing token from its state machine to where other threads can read them.
     /// Called after a grant, an extension or a raise of the fencing token.
     func publishValidity() {
+        coordinator.eventLoop.assertInEventLoop()
         guard let holding = loopState.machine.holding else { return }
         validUntilBox.store(holding.validUntil.nanoseconds, ordering: .releasing)
         stopAtBox.store(holding.stopAt.nanoseconds, ordering: .releasing)
