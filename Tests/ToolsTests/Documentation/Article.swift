@@ -8,8 +8,10 @@ struct Article {
     /// The rules (C1, F1, …) and assumptions (A1, A2, …) that the article defines, by setting their names in bold.
     let definitions: Set<String>
 
-    /// All articles by the name of their file.
-    static let all = Dictionary(uniqueKeysWithValues: Repository.files.filter { $0.path.hasSuffix(".md") }.map { ($0.name, Article($0)) })
+    /// All articles by the name of their file. Several folders have a README.
+    static let all = Dictionary(grouping: Repository.files.filter { $0.path.hasSuffix(".md") }, by: \.name).mapValues {
+        $0.map(Article.init)
+    }
 
     private init(_ file: Repository.File) {
         path = file.path

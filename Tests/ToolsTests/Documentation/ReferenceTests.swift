@@ -7,8 +7,8 @@ import Testing
     @Test func articlesAndHeadingsExist() {
         expectNone { file in
             file.text.replacing(/https:\/\/\S+/, with: "").matches(of: /([A-Za-z0-9-]+\.md)(?:#([a-z0-9_-]+))?/).filter { match in
-                guard let article = Article.all[String(match.1)] else { return true }
-                return match.2.map { !article.anchors.contains(String($0)) } ?? false
+                guard let articles = Article.all[String(match.1)] else { return true }
+                return match.2.map { anchor in !articles.contains { $0.anchors.contains(String(anchor)) } } ?? false
             }.map(\.0)
         }
     }
@@ -22,7 +22,8 @@ import Testing
 
     /// `C5` or `F3` for a rule, `A2` for an assumption.
     @Test func rulesAndAssumptionsAreDefined() throws {
-        let defined = try #require(Article.all["Protocol.md"]).definitions.union(#require(Article.all["Guarantees.md"]).definitions)
+        let articles = try ["Protocol.md", "Guarantees.md"].flatMap { name in try #require(Article.all[name]) }
+        let defined = Set(articles.flatMap(\.definitions))
         #expect(defined.isSuperset(of: ["A1", "C1", "C11b", "F1", "F4b"]))
         expectNone { file in
             // The optional first character excludes matches inside a longer word, and escaped bytes in a URL.
