@@ -10,8 +10,9 @@ extension EndToEnd {
         func slowDNS() async throws {
             try await Preload.with("slow-dns") { library in
                 try await withRedisServer { server in
-                    var program = Program(trusting: ["redis://slow.test:\(server.port)"])
-                    program.variables["LD_PRELOAD"] = library
+                    var preloaded = Program(trusting: ["redis://slow.test:\(server.port)"])
+                    preloaded.variables["LD_PRELOAD"] = library
+                    let program = preloaded
                     async let patient = program("status")
                     let hasty = try await program("status", "--timeout", "500ms")
                     #expect(hasty.status == 69 && hasty.output.replacing(/\s+/, with: " ").contains("the DNS has not resolved"), "\(hasty)")
