@@ -64,7 +64,8 @@ package enum Escaping {
         // A shell sees a quote even if a combining mark follows it, so scalars are compared, and not characters.
         let scalars = word.unicodeScalars
         let isPlain = scalars.allSatisfy { $0.properties.isAlphabetic || "0123456789-_./,:=".unicodeScalars.contains($0) }
-        if isPlain, !word.isEmpty { return word }
+        // zsh expands `=ls` to the path of that command.
+        if isPlain, !word.isEmpty, scalars.first != "=" { return word }
         let escaped = scalars.map { $0 == "'" ? #"'\''"# : String($0) }.joined()
         return "'\(escaped)'"
     }
