@@ -159,7 +159,7 @@ extension EndToEnd {
                 var program = cron([server.url])
                 program.variables["REDLOCK_MAX_TTL"] = "8s"
                 let holder = try await Holder(
-                    program, "-nq", "--once-per=24h", "--at=02:00", "--ttl=8s", "--timeout=20s", script: Self.gatedJob)
+                    program, "-nq", "--once-per=24h", "--at=02:00", "--ttl=8s", "--timeout=20s", "--on-lost=kill", script: Self.gatedJob)
                 defer { holder.remove() }
                 // The outcome is written before the release, so paused writes hold `redlock` up between the two.
                 _ = try await server.cli("CLIENT", "PAUSE", "600000", "WRITE")
