@@ -1,3 +1,4 @@
+import NIOCore
 import RedisServers
 import RedlockCore
 import RedlockNode
@@ -158,9 +159,10 @@ struct WaitQueueScriptTests {
     func proof() async throws {
         try await withServerAndNode { server, node async throws in
             let listener = Listener()
-            let subscription = node.client.makeSubscriber(to: 7, delegate: listener)
-            subscription.link.start()
-            defer { withExtendedLifetime(listener) { subscription.link.close() } }
+            let subscription = try await node.onLoop { NIOLoopBound($0.makeSubscriber(to: 7, delegate: listener), eventLoop: $0.eventLoop) }
+            let link = try await node.onLoop { _ in subscription.value.link }
+            link.start()
+            defer { withExtendedLifetime((listener, subscription)) { link.close() } }
             try await eventually("a subscriber") { try await server.cli("PUBSUB", "CHANNELS").contains("redlock.inbox:") }
 
             func handOver(kind: String) async throws -> Handover {
