@@ -10,6 +10,8 @@ final class LockAcquirer: Sendable {
     static let defaultTTL = Duration.seconds(30)
 
     let runtime: ClientRuntime
+    /// Stored here too, because reading it through `runtime` makes the compiler copy all of it for each request.
+    private let configuration: ValidatedConfiguration
     let jobNames = JobNames()
     #if Services || Tracing
     /// Creates the spans of lock requests; nil if the client is not traced.
@@ -18,8 +20,9 @@ final class LockAcquirer: Sendable {
 
     init(in runtime: ClientRuntime, isTraced: Bool) {
         self.runtime = runtime
+        configuration = runtime.configuration
         #if Services || Tracing
-        tracer = isTraced ? LeaseTracer(nodes: runtime.configuration.endpoints) : nil
+        tracer = isTraced ? LeaseTracer(nodes: configuration.endpoints) : nil
         #endif
     }
 
@@ -32,9 +35,9 @@ final class LockAcquirer: Sendable {
     ) throws(RedlockError) -> LockRequest {
         jobNames.check(lock: resource, in: runtime)
         return LockRequest(
-            resource: resource, key: try runtime.configuration.key(resource), mode: mode,
-            ttl: ttl ?? min(Self.defaultTTL, runtime.configuration.maxTTL.duration), waiting: waiting, options: options,
-            onGracefulShutdown: runtime.configuration.settings.waitsThroughShutdown ? .keepsWaiting : .takesOnlyFreeLock)
+            resource: resource, key: try configuration.key(resource), mode: mode,
+            ttl: ttl ?? min(Self.defaultTTL, configuration.maxTTL.duration), waiting: waiting, options: options,
+            onGracefulShutdown: configuration.settings.waitsThroughShutdown ? .keepsWaiting : .takesOnlyFreeLock)
     }
 
     /// Acquires the lock that `request` names, and waits for its holder for up to the request's `waiting`.
@@ -42,7 +45,7 @@ final class LockAcquirer: Sendable {
         try nesting.refuseNesting(request)
         let startedAt = runtime.now
         do {
-            let giveUpAt = startedAt + (try runtime.configuration.waiting(request.waiting))
+            let giveUpAt = startedAt + (try configuration.waiting(request.waiting))
             return try await requestLease(request, startedAt: startedAt, giveUpAt: giveUpAt)
         } catch  where isEndedByGracefulShutdown(error, request) {
             guard let lease = try await acquireIfFree(request) else { throw error }
@@ -89,7 +92,7 @@ final class LockAcquirer: Sendable {
 
     /// How long a request of `call` may be postponed while the client connects or is overloaded.
     func postponementLimit(within call: CompositeCall) -> Nanoseconds {
-        call.budget.waiting(at: runtime.now) + runtime.configuration.attemptTimeout / 2
+        call.budget.waiting(at: runtime.now) + configuration.attemptTimeout / 2
     }
 
     /// Creates the `LeaseRecord` for a request, submits it to its coordinator, and waits for the grant.
@@ -121,7 +124,7 @@ final class LockAcquirer: Sendable {
         let stopsWaitingAtShutdown = request.onGracefulShutdown != .keepsWaiting
         let mustNotWait = stopsWaitingAtShutdown && GracefulShutdown.hasBegun
         let giveUpAt = giveUpAt.map { mustNotWait ? startedAt : $0 }
-        var parameters = try runtime.configuration.leaseParameters(request, startedAt: startedAt, giveUpAt: giveUpAt)
+        var parameters = try configuration.leaseParameters(request, startedAt: startedAt, giveUpAt: giveUpAt)
         if mustNotWait { parameters.budget?.stopWaitingForNodes(at: startedAt) }
 
         let waitsForHolder = giveUpAt != nil && !mustNotWait
@@ -129,7 +132,7 @@ final class LockAcquirer: Sendable {
         let watchesShutdown = stopsWaitingAtShutdown && (waitsForHolder || waitsForNodes)
 
         // A first attempt must end one attempt timeout after `giveUpAt`. Postponing it may use up half of that time.
-        let waiting = try runtime.configuration.waiting(request.waiting)
+        let waiting = try configuration.waiting(request.waiting)
         let firstAttemptBy = giveUpAt.map { $0 + parameters.attemptTimeout / 2 } ?? startedAt + waiting
 
         let record = LeaseRecord(

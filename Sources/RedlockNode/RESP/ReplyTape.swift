@@ -73,8 +73,11 @@ final class ReplyTape {
 
     /// Whether the bytes of `token` are exactly `text`.
     func isText(_ token: Token, _ text: [UInt8]) -> Bool {
-        guard token.isString else { return false }
-        return bytes[token.offset..<token.offset + Int(token.value)].elementsEqual(text)
+        guard token.isString, token.value == text.count else { return false }
+        // Each role check compares a whole reply, for which `elementsEqual` needs more than twice the instructions.
+        return bytes[token.offset..<token.offset + text.count].withUnsafeBufferPointer { own in
+            own.indices.allSatisfy { own[$0] == text[$0] }
+        }
     }
 
     /// The reply read as that of TIME: the server's wall clock since 1970. It is nil for a reply of another form.
