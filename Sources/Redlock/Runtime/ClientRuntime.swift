@@ -8,7 +8,7 @@ import Synchronization
 ///
 /// All of that goes through the coordinators' `ClientEnvironment` and event loops, so that the same code runs in virtual
 /// time. `Redlock`, its leases, semaphores and leader streams keep the runtime alive.
-/// It shuts down when the last of them is gone.
+/// The runtime shuts down when the last of them is gone.
 final class ClientRuntime: Sendable {
     /// One quorum coordinator for each of the configured `lanes`. A lock's key determines which one serves it.
     let coordinators: [QuorumCoordinator]
