@@ -141,4 +141,16 @@ struct RunMachineTests {
         #expect(hanging.handle(.graceOver) == [.finish(.signal(SIGTERM))], "although the client never answers")
         #expect(machine.handle(isLocked ? .locked(isUsable: true) : .failed(status: 75)) == [.finish(.signal(SIGTERM))])
     }
+
+    @Test(arguments: [[], [RunMachine.Event.signalled(SIGTERM)], [.timeOver(grace: second)]], [false, true])
+    func `the lease at the command's end decides whether it ran under the lock`(events: [RunMachine.Event], lockIsValid: Bool) {
+        var machine = RunMachine()
+        for event in [.locked(isUsable: true)] + events { _ = machine.handle(event) }
+        #expect(!machine.hasEndedUnderLock)
+        _ = machine.handle(.childEnded(.status(0), lockIsValid: lockIsValid))
+        _ = machine.handle(.continued(lockIsValid: false))
+        _ = machine.handle(.groupGone)
+        #expect(machine.state == .finished)
+        #expect(machine.hasEndedUnderLock == lockIsValid)
+    }
 }

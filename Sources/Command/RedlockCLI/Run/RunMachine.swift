@@ -35,6 +35,8 @@ struct RunMachine: Hashable {
     private(set) var usesTerminal = false
     /// Whether one of the `endingSignals` was forwarded to the command.
     private(set) var isAskedToEnd = false
+    /// Whether the lease was still valid when the command ended. It may expire after that, while the outcome is written.
+    private(set) var hasEndedUnderLock = false
 
     /// The signals that ask a process to end.
     static let endingSignals = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
@@ -98,7 +100,8 @@ struct RunMachine: Hashable {
             return onLost == .ignore ? continueWithoutLock() : [.armGrace(grace), .announceLoss]
 
         case (.running, .childEnded(let end, let lockIsValid)): return childEnded(end, lockIsValid)
-        case (.ending(nil, let isKilled), .childEnded):
+        case (.ending(nil, let isKilled), .childEnded(_, let lockIsValid)):
+            hasEndedUnderLock = lockIsValid
             // The command's descendants get the rest of the same grace period.
             state = .ending(.status(ExitStatus.lost), isKilled: isKilled)
             return (isKilled ? [.armGrace(Self.killTimeout)] : []) + [.watchGroup]
@@ -136,6 +139,7 @@ struct RunMachine: Hashable {
     }
 
     private mutating func childEnded(_ end: Outcome, _ lockIsValid: Bool) -> [Effect] {
+        hasEndedUnderLock = lockIsValid
         let announcement: [Effect] = lockIsValid ? [] : [.announceLateEnd]
         let outcome = lockIsValid ? end : .status(ExitStatus.lost)
         // If the command exits by itself, the processes that it leaves in the background are meant to keep running.

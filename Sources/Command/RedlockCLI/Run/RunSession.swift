@@ -26,8 +26,6 @@ final class RunSession: @unchecked Sendable {
     /// The explanation to print if the lock ends before the command.
     private var lossExplanation: String
     private var isLost = false
-    /// Whether the lock was still held when the command ended. The lease may expire after that, while the outcome is written.
-    private var hasEndedUnderLock = false
     private var letsLockExpire = false
     private var outcome: RunMachine.Outcome?
     private var isOver = false
@@ -76,7 +74,7 @@ final class RunSession: @unchecked Sendable {
             } else if request.leavesCooldown {
                 await lease.release()
                 // A command that was ended for a lost lock has not done its work.
-                if hasEndedUnderLock { await storeCooldown(of: lease) }
+                if machine.hasEndedUnderLock, !isLost { await storeCooldown(of: lease) }
             } else if request.configuration.waitsForRelease {
                 await lease.release()
             } else {
@@ -248,9 +246,7 @@ final class RunSession: @unchecked Sendable {
             RunMessages.log(
                 "programs of the command still run after SIGKILL; the lock on \(request.name) is not released, it expires within its ttl"
             )
-        case .finish(let outcome):
-            self.outcome = outcome
-            hasEndedUnderLock = !isLost && lease?.isValid == true
+        case .finish(let outcome): self.outcome = outcome
         }
     }
 
