@@ -181,7 +181,7 @@ struct Admission: Sendable {
     var riskSigns: [String] {
         guard !candidates.isEmpty else { return [] }
         let failovers = successors.map {
-            "\(deployment.nodes[$0]) is not new: \(PauseCause.failover.explanation)"
+            "\(deployment.nodes[$0]) is not new: \(NodeRow.PauseCause.failover.explanation)"
         }
         return failovers + signsInResponses
     }

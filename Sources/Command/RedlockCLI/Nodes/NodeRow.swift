@@ -166,15 +166,17 @@ struct NodeRow: Encodable, Sendable {
     }
 }
 
-/// Why a node that fails over grants no locks yet.
-enum PauseCause: String, Encodable, Sendable {
-    case firstUse = "first_use"
-    case failover
+extension NodeRow {
+    /// Why a node that fails over grants no locks yet.
+    enum PauseCause: String, Encodable, Sendable {
+        case firstUse = "first_use"
+        case failover
 
-    var explanation: String {
-        switch self {
-        case .firstUse: "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
-        case .failover: "it has failed over or restarted, and may lack locks that are still held"
+        var explanation: String {
+            switch self {
+            case .firstUse: "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
+            case .failover: "it has failed over or restarted, and may lack locks that are still held"
+            }
         }
     }
 }
