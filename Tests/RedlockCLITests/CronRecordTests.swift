@@ -30,7 +30,7 @@ struct CronRecordTests {
         }
 
         func row(at minute: Int, lock: LockVerdict = .free) -> JobRow {
-            JobRow(JobSnapshot(name: "job", record: record, lock: lock, timeMs: Self.timeMs(minute)))
+            JobRow(JobSnapshot(name: "job", record: record, lock: lock, timeMs: Self.timeMs(minute)), template: CommandTemplate())
         }
     }
 

@@ -25,7 +25,7 @@ struct JobRowTests {
         let times = "from=\(start) until=\(start + 24 * Self.hour) due=\(start + dueAfter * Self.hour) began=\(start)"
         let end = state == "started" ? "" : " ended=\(start + 9_000)"
         let record = try #require(JobRecord(text: "redlock.job \(start) 1 \(state) \(start) \(times)\(end)\(extra) by=web-1:4242"))
-        return JobRow(JobSnapshot(name: name, record: record, lock: lock, timeMs: Self.now))
+        return JobRow(JobSnapshot(name: name, record: record, lock: lock, timeMs: Self.now), template: CommandTemplate())
     }
 
     @Test func `a job without a problem shows its last run`() throws {
@@ -62,7 +62,7 @@ struct JobRowTests {
 
     @Test func `what a record with five fields does not say is unknown`() {
         let record = JobRecord(text: "redlock.job \(Self.now - Self.hour) 1 completed 0")
-        let row = JobRow(JobSnapshot(name: "old", record: record, timeMs: Self.now))
+        let row = JobRow(JobSnapshot(name: "old", record: record, timeMs: Self.now), template: CommandTemplate())
         #expect(row.cells == ["old", "unknown", "2027-01-15 07:00:00 UTC or later", "completed", "unknown", "-"])
         #expect(row.ranAt == nil && row.dueAt == nil && row.problem == nil)
     }
@@ -70,14 +70,15 @@ struct JobRowTests {
     @Test func `extreme times and control characters do no harm`() {
         let far = "1000000000000000"
         let record = JobRecord(text: "redlock.job \(far) 1 failed 0 due=-\(far) began=-\(far) by=a\u{1B}[2J")
-        let row = JobRow(JobSnapshot(name: "x\ny", record: record, timeMs: Self.now))
+        let row = JobRow(JobSnapshot(name: "x\ny", record: record, timeMs: Self.now), template: CommandTemplate())
         #expect(row.state == .wrongClock && row.json().contains("9999-12-31"))
         #expect(row.remedy?.contains("`redlock jobs NAME --repair`") == true)
         #expect(!(row.cells + [row.sentence]).joined().contains(/[\n\u{1B}]/))
     }
 
     @Test func `the report is as recorded`() throws {
-        let cron = JobRow(JobSnapshot(name: "backup", lock: Self.cooldown(left: .seconds(17 * 3600)), timeMs: Self.now))
+        let cron = JobRow(
+            JobSnapshot(name: "backup", lock: Self.cooldown(left: .seconds(17 * 3600)), timeMs: Self.now), template: CommandTemplate())
         let jobs = try [cron, row("completed"), row("completed", hoursAgo: 25, name: "sync")]
         var node = NodeRow("redis://10.0.0.1:6379")
         node.state = .votes

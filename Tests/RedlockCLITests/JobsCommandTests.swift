@@ -137,6 +137,24 @@ extension EndToEnd {
             }
         }
 
+        @Test("prints a remedy that spares another prefix's job of the same name", arguments: ["shop:", "-it's ", ""])
+        func copiedRemedy(prefix: String) async throws {
+            try await withRedisServer { server in
+                for owner in [prefix, "other:"] {
+                    _ = try await server.cli("SET", "\(owner)redlock.job:x", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
+                }
+                var program = Program(trusting: [server.url])
+                program.variables["REDLOCK_PREFIX"] = "other:"
+                let option = prefix.isEmpty ? ["--prefix", ""] : ["--prefix=\(prefix)"]
+                let shown = try await program.start(["jobs"] + option).end.output
+                let arguments = try #require(shown.firstMatch(of: /`redlock ([^`]*--retire[^`]*)`/), "\(shown)").1
+                let end = try await program.shell("'\(Program.path)' \(arguments)")
+                #expect(end.status == 0, "\(end)")
+                #expect(try await program.start(["jobs", "--json"] + option).end["jobs.state"] == ["retired"])
+                #expect(try await program("jobs", "--json")["jobs.state"] == ["overdue"])
+            }
+        }
+
         @Test("shows the outcome of a job of cron that ended while the server was down")
         func lateOutcome() async throws {
             try await withRedisServer { server in

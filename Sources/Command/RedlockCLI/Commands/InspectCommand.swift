@@ -76,7 +76,9 @@ struct InspectCommand: AsyncParsableCommand {
         }
         var survey = JobSurvey(connections)
         let jobs = await survey.read(names)
-        for (index, job) in jobs.enumerated() where survey.isComplete && job.record != nil { locks[index].job = JobRow(job) }
+        for (index, job) in jobs.enumerated() where survey.isComplete && job.record != nil {
+            locks[index].job = JobRow(job, template: deployment.commandTemplate)
+        }
         let inspection = InspectReport(locks, quorum: deployment.quorum)
         try StandardOutput.write(inspection, json: json)
         if inspection.verdict == .unknown { throw ExitCode(ExitStatus.unavailable) }

@@ -93,7 +93,8 @@ struct JobsCommand: AsyncParsableCommand {
         var survey = JobSurvey(NodeConnections(deployment))
         let wanted = names.isEmpty ? await survey.findNames() : names
         // Only a job that was asked for is reported as missing.
-        let jobs = await survey.read(wanted, expectsAll: !names.isEmpty).filter { $0.exists || !names.isEmpty }.map(JobRow.init)
+        let snapshots = await survey.read(wanted, expectsAll: !names.isEmpty).filter { $0.exists || !names.isEmpty }
+        let jobs = snapshots.map { JobRow($0, template: deployment.commandTemplate) }
         let report = JobsReport(jobs, nodes: survey.nodeRows, isComplete: survey.isComplete, quorum: deployment.quorum)
         try StandardOutput.write(report, json: json)
         if report.verdict == .unknown { throw ExitCode(ExitStatus.unavailable) }
@@ -113,7 +114,7 @@ struct JobsCommand: AsyncParsableCommand {
             throw CommandFailure(status: ExitStatus.unavailable, messages: [error.message] + reasons)
         }
         await redlock.shutdown()
-        let report = JobChangeReport(name, change, outcome)
+        let report = JobChangeReport(name, change, outcome, template: deployment.commandTemplate)
         try StandardOutput.write(report, json: json)
         if report.isRefused { throw ExitCode(ExitStatus.notObtained) }
     }
@@ -171,7 +172,7 @@ struct JobChangeReport: Report {
         case job, verdict, detail
     }
 
-    init(_ job: String, _ change: JobChange, _ outcome: JobChange.Outcome) {
+    init(_ job: String, _ change: JobChange, _ outcome: JobChange.Outcome, template: CommandTemplate) {
         self.job = job
         switch outcome {
         case .changed(let record):
@@ -187,7 +188,7 @@ struct JobChangeReport: Report {
         case .unchanged(let record) where change == .runNow && record.cron != nil:
             verdict = .unchanged
             detail =
-                "only cron starts this job; end its cooldown with \(Escaping.command("release", job, "--force")), and run its cron line"
+                "only cron starts this job; end its cooldown with \(template.command("release", job, "--force")), and run its cron line"
             isRefused = true
         case .unchanged:
             verdict = .unchanged

@@ -139,7 +139,7 @@ struct NodeFactCollector: Sendable {
         var survey = JobSurvey(NodeConnections(deployment))
         let jobs = await survey.read(names.sorted())
         // A cooldown may have ended since the scan, or be left on a minority.
-        return survey.isComplete ? jobs.filter(\.exists).map(JobRow.init) : []
+        return survey.isComplete ? jobs.filter(\.exists).map { JobRow($0, template: deployment.commandTemplate) } : []
     }
 
     /// For each node, what its Sentinels or Cluster nodes say. This needs no connection to the primary.

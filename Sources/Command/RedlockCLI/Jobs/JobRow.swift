@@ -37,13 +37,15 @@ struct JobRow: Encodable, Sendable {
     var doubt: String?
     /// The table's text for when the job runs next.
     private var next = "-"
+    private let template: CommandTemplate
 
     enum CodingKeys: CodingKey {
         case job, state, outcome, attempt, missedPeriods, holderName, periodStart, ranAt, endedAt, lastSuccessAt, dueAt, blockedUntil
         case exitStatus, problem, remedy, doubt
     }
 
-    init(_ snapshot: JobSnapshot) {
+    init(_ snapshot: JobSnapshot, template: CommandTemplate) {
+        self.template = template
         job = snapshot.name
         state = .missing
         if let record = snapshot.record, let status = snapshot.status, !snapshot.hasUnrecordedRun {
@@ -157,7 +159,7 @@ struct JobRow: Encodable, Sendable {
         return ("is overdue, although nothing blocks its lock", "\(check); if the job is no longer wanted, run \(retire)")
     }
 
-    private func command(_ verb: String, _ option: String) -> String { Escaping.command(verb, job, option) }
+    private func command(_ verb: String, _ option: String) -> String { template.command(verb, job, option) }
 
     // MARK: Text
 

@@ -12,6 +12,7 @@ struct Deployment: Sendable {
     /// The environment variables that the configuration file names as passwords. `redlock run` hides them from its
     /// command.
     let passwordVariables: [String]
+    var commandTemplate = CommandTemplate()
 
     var nodes: [String] { endpoints.map(\.description) }
     var quorum: Int { Quorum(nodes: endpoints.count).needed }

@@ -74,7 +74,8 @@ struct NodeOptions: ParsableArguments, Sendable {
             if let text { try settings.set(name, to: text, at: "--\(name)") }
         }
         if noQuarantine { try settings.set("quarantine", to: "false", at: "--no-quarantine") }
-        let deployment = try settings.deployment()
+        var deployment = try settings.deployment()
+        deployment.commandTemplate = CommandTemplate(config: config, nodeCount: node.count, prefix: prefix)
         for node in deployment.endpoints where warnsOfCertificates {
             if let warning = NodeWarning(aboutCertificateOf: node), !node.accepts(warning) { StandardError.log("\(node) \(warning)") }
         }

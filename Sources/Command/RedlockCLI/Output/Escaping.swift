@@ -20,16 +20,6 @@ extension Escaping {
         return "0x\(hexadecimal(bytes.prefix(min(4, bytes.count / 2))))…"
     }
 
-    /// A `redlock` command about one lock or job, in backticks, for copying into a shell.
-    ///
-    /// A name that cannot be printed verbatim between backticks is left to the operator, as `NAME`.
-    static func command(_ verb: String, _ name: String, _ option: String) -> String {
-        guard visible(name) == name, !name.unicodeScalars.contains("`") else { return "`redlock \(verb) NAME \(option)`" }
-        let looksLikeOption = name.unicodeScalars.first == "-"
-        let arguments = looksLikeOption ? "\(option) -- \(shellWord(name))" : "\(shellWord(name)) \(option)"
-        return "`redlock \(verb) \(arguments)`"
-    }
-
     /// A lock's holder for a table cell: the client's name, or the token's prefix if it has no name.
     static func holder(_ value: [UInt8]) -> String {
         LockValue.holderName(in: value).map(name) ?? token(value)

@@ -18,7 +18,7 @@ struct RunRecorder: Sendable {
         for name in Set(command.resources).sorted() {
             // The lock is held, so its name is valid.
             guard var run = try? CronRun(of: name, on: schedule, machineTimeMs: time.milliseconds, in: redlock) else { continue }
-            let resume = Escaping.command("jobs", name, "--resume")
+            let resume = request.deployment.commandTemplate.command("jobs", name, "--resume")
             if await run.isRetired() {
                 let message = "\(Escaping.name(name)) is retired, so it does not run; \(resume) ends that"
                 throw CommandFailure(status: command.statusIfHeld, messages: isQuiet ? [] : [message])

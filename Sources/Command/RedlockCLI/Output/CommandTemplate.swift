@@ -1,0 +1,38 @@
+import CommandOutput
+
+/// Writes the `redlock` commands that remedies offer for copying into a shell.
+///
+/// A command repeats the options that chose the nodes and the prefix. Without them it would fall back on the environment,
+/// and `release --force` could free another service's lock of the same name.
+struct CommandTemplate: Sendable {
+    private var sharedOptions: [String] = []
+
+    /// The arguments are the options of this process, as far as they were given.
+    init(config: String? = nil, nodeCount: Int = 0, prefix: String? = nil) {
+        if let config { sharedOptions.append(Self.option("--config", config, placeholder: "FILE")) }
+        // A URL may have a password in it.
+        sharedOptions += Array(repeating: "--node URL", count: nodeCount)
+        if let prefix { sharedOptions.append(Self.option("--prefix", prefix, placeholder: "PREFIX")) }
+    }
+
+    /// A command about one lock or job, in backticks.
+    func command(_ verb: String, _ name: String, _ option: String) -> String {
+        let options = ([option] + sharedOptions).joined(separator: " ")
+        let word = Self.word(name, placeholder: "NAME")
+        let arguments = Self.looksLikeOption(name) ? "\(options) -- \(word)" : "\(word) \(options)"
+        return "`redlock \(verb) \(arguments)`"
+    }
+
+    private static func option(_ name: String, _ value: String, placeholder: String) -> String {
+        let separator = looksLikeOption(value) ? "=" : " "
+        return name + separator + word(value, placeholder: placeholder)
+    }
+
+    /// A text that cannot be printed verbatim between backticks is left to the operator, as a placeholder.
+    private static func word(_ text: String, placeholder: String) -> String {
+        let isPrintable = Escaping.visible(text) == text && !text.unicodeScalars.contains("`")
+        return isPrintable ? Escaping.shellWord(text) : placeholder
+    }
+
+    private static func looksLikeOption(_ text: String) -> Bool { text.unicodeScalars.first == "-" }
+}
