@@ -1,3 +1,4 @@
+import ArgumentParser
 import Testing
 
 @testable import RedlockCLI
@@ -13,6 +14,12 @@ struct CommandTemplateTests {
         let template = CommandTemplate(config: "a\nb", nodeCount: 2, prefix: "`")
         let options = "--config FILE --node URL --node URL --prefix PREFIX"
         #expect(template.command("jobs", "\u{1B}", "--resume") == "`redlock jobs NAME --resume \(options)`")
+    }
+
+    @Test func `a command repeats the settings, and no password`() throws {
+        let options = try NodeOptions.parse(["--node", "redis://:secret@127.0.0.1:1", "--max-ttl", "10m", "--failover", "30s"])
+        let template = try options.deployment().commandTemplate
+        #expect(template.command("admit") == "`redlock admit --node URL --max-ttl 10m --failover 30s`")
     }
 
     @Test func `a word that zsh would expand is quoted`() {

@@ -12,7 +12,7 @@ extension Diagnosis {
         let summary = "\(age)\(deployment.quarantine == nil ? "; there is no quarantine" : "")"
         let unknown = nodeFindings { findingOfHidden(.uptime, .uptime, on: $0) }
         let young = nodeFindings { node in
-            if let failover = node.failover { return failover.status.flatMap(Self.pauseFinding) }
+            if let failover = node.failover { return failover.status.flatMap(pauseFinding) }
             guard let server = node.server, !server.wasReplica, let left = deployment.quarantineLeft(of: server) else {
                 return nil
             }
@@ -20,18 +20,20 @@ extension Diagnosis {
             let start = server.impossibleUptime == nil ? "started \(age)" : "may have just started"
             return Finding(
                 .uptime, .warning, "\(start) and votes in \(left.countdown)",
-                "wait; only if the server is new and replaces no other, run `redlock admit`")
+                "wait; only if the server is new and replaces no other, run \(admitCommand)")
         }
         return ok(.uptime, summary, isKnown: isKnown, unless: unknown + young)
     }
 
+    private var admitCommand: String { deployment.commandTemplate.command("admit") }
+
     /// The finding for a node that fails over and is paused. The pause takes the place of its restart quarantine.
-    private static func pauseFinding(_ status: NodeVotingStatus) -> Finding? {
+    private func pauseFinding(_ status: NodeVotingStatus) -> Finding? {
         guard let pause = status.pause else { return nil }
         return Finding(
             .uptime, .warning,
             "is paused \(status.isFirstUse ? "at first use" : "after a failover or a restart") and votes in \(pause.countdown)",
-            status.isFirstUse ? "wait; only if the node is new and replaces no other, run `redlock admit`" : "wait",
+            status.isFirstUse ? "wait; only if the node is new and replaces no other, run \(admitCommand)" : "wait",
             why: "A new primary may lack locks, so its votes are ignored until all of them have expired.")
     }
 

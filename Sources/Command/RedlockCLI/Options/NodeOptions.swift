@@ -75,7 +75,8 @@ struct NodeOptions: ParsableArguments, Sendable {
         }
         if noQuarantine { try settings.set("quarantine", to: "false", at: "--no-quarantine") }
         var deployment = try settings.deployment()
-        deployment.commandTemplate = CommandTemplate(config: config, nodeCount: node.count, prefix: prefix)
+        deployment.commandTemplate = CommandTemplate(
+            config: config, nodeCount: node.count, prefix: prefix, maxTTL: maxTtl, failover: failover)
         for node in deployment.endpoints where warnsOfCertificates {
             if let warning = NodeWarning(aboutCertificateOf: node), !node.accepts(warning) { StandardError.log("\(node) \(warning)") }
         }

@@ -2,17 +2,25 @@ import CommandOutput
 
 /// Writes the `redlock` commands that remedies offer for copying into a shell.
 ///
-/// A command repeats the options that chose the nodes and the prefix. Without them it would fall back on the environment,
-/// and `release --force` could free another service's lock of the same name.
+/// A command repeats the options that chose the nodes and their settings. Without them it would fall back on the environment:
+/// `release --force` could free another service's lock of the same name, and `admit` could end the quarantine of other nodes.
 struct CommandTemplate: Sendable {
     private var sharedOptions: [String] = []
 
     /// The arguments are the options of this process, as far as they were given.
-    init(config: String? = nil, nodeCount: Int = 0, prefix: String? = nil) {
+    init(config: String? = nil, nodeCount: Int = 0, prefix: String? = nil, maxTTL: String? = nil, failover: String? = nil) {
         if let config { sharedOptions.append(Self.option("--config", config, placeholder: "FILE")) }
         // A URL may have a password in it.
         sharedOptions += Array(repeating: "--node URL", count: nodeCount)
         if let prefix { sharedOptions.append(Self.option("--prefix", prefix, placeholder: "PREFIX")) }
+        if let maxTTL { sharedOptions.append(Self.option("--max-ttl", maxTTL, placeholder: "DURATION")) }
+        if let failover { sharedOptions.append(Self.option("--failover", failover, placeholder: "DURATION")) }
+    }
+
+    /// A command about all nodes, in backticks.
+    func command(_ verb: String) -> String {
+        let arguments = ([verb] + sharedOptions).joined(separator: " ")
+        return "`redlock \(arguments)`"
     }
 
     /// A command about one lock or job, in backticks.
