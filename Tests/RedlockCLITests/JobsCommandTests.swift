@@ -137,7 +137,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("prints a remedy that spares another prefix's job of the same name", arguments: ["shop:", "-it's ", ""])
+        @Test("prints a remedy that spares another prefix's job of the same name", arguments: ["shop:", "-it's mine:", ""])
         func copiedRemedy(prefix: String) async throws {
             try await withRedisServer { server in
                 for owner in [prefix, "other:"] {
