@@ -36,7 +36,10 @@ final class LeaseRecord: Sendable {
     let call: CompositeCall?
 
     /// The lease's mutable state, which only the coordinator uses, on its event loop. The box around `CoordinatorState` checks that.
-    @exclusivity(unchecked) nonisolated(unsafe) var loopState: LeaseLoopState
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    nonisolated(unsafe) var loopState: LeaseLoopState
 
     init(
         _ request: LockRequest, coordinator: QuorumCoordinator, parameters: LeaseParameters, startedAt: Instant, firstAttemptBy: Instant,

@@ -21,7 +21,10 @@ final class MetricsCollector: @unchecked Sendable {
     private let queue = SerialUserQueue()
     /// Whether the backend is still processing the previous report.
     private let isBackendBusy = Atomic(false)
-    @exclusivity(unchecked) private var buffer: MetricsReport
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var buffer: MetricsReport
 
     /// Creates a collector that passes each report to `record`, outside the event loop.
     init(nodes: Int, on eventLoop: any EventLoop, record: @escaping @Sendable (MetricsReport) -> Void) {

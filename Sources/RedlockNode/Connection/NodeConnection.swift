@@ -38,10 +38,19 @@ package final class NodeConnection {
     // Properties that are used for every reply skip the run-time check for overlapping accesses.
 
     /// Where bytes are written; nil before the connection is accepted, and after it is closed.
-    @exclusivity(unchecked) private var wire: (any NodeWire)?
-    @exclusivity(unchecked) private(set) var pipeline: RequestPipeline
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var wire: (any NodeWire)?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private(set) var pipeline: RequestPipeline
     /// Set from the start of the handshake until the connection is closed, so that the reader may refer to the connection.
-    @exclusivity(unchecked) private(set) var reader: (any ConnectionReader)?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private(set) var reader: (any ConnectionReader)?
 
     init(of link: NodeLink, to destination: Destination) throws(NodeFault) {
         guard let decoder = RESPDecoder() else { throw NodeFault(.notConnected, "cannot be connected to: out of memory") }

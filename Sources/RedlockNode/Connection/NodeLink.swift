@@ -23,8 +23,14 @@ package final class NodeLink: @unchecked Sendable {
     private let handshakeKind: Handshake.Kind
     private(set) weak var owner: (any NodeLinkOwner)?
     // Properties that are used for every batch or reply skip the run-time check for overlapping accesses.
-    @exclusivity(unchecked) private var state = ConnectionState.idle
-    @exclusivity(unchecked) private var stallMonitor: StallMonitor
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var state = ConnectionState.idle
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var stallMonitor: StallMonitor
     private var backoff: ReconnectBackoff
     /// Why the link has no usable connection; nil while it has one.
     private(set) var fault: NodeFault? = .notConnectedYet

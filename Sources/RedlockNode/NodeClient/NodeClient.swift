@@ -19,18 +19,39 @@ package final class NodeClient: @unchecked Sendable {
     // Properties that are used for every batch or reply skip the run-time check for overlapping accesses.
 
     /// The session of the connection that takes requests; nil while the link is down.
-    @exclusivity(unchecked) private(set) var session: VotingSession?
-    @exclusivity(unchecked) var quarantine: NodeQuarantine
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private(set) var session: VotingSession?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    var quarantine: NodeQuarantine
     /// Why this server is unfit to be a node, and so gets no lock requests; nil if it is fit.
-    @exclusivity(unchecked) package private(set) var refusal: NodeFault?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    package private(set) var refusal: NodeFault?
     /// The last error with which the node answered a lock request or a role check on this connection.
-    @exclusivity(unchecked) package private(set) var lastLockError: NodeFault?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    package private(set) var lastLockError: NodeFault?
     /// Why the server refuses every write; nil if it accepts them. Kept across connections until a write succeeds.
-    @exclusivity(unchecked) package private(set) var writeFault: NodeFault?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    package private(set) var writeFault: NodeFault?
     /// The round-trip time of the latest `TIME` command, until `takeRoundTrip` returns it.
-    @exclusivity(unchecked) private var roundTrip: Nanoseconds?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var roundTrip: Nanoseconds?
     /// The shortest round trip that was ever measured, which shows how far away the node is.
-    @exclusivity(unchecked) package private(set) var shortestRoundTrip: Nanoseconds?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    package private(set) var shortestRoundTrip: Nanoseconds?
     /// Whether the server has lately evicted keys, which explains a lost lock.
     package internal(set) var evictions = EvictionCounter()
     /// When this client last wrote the `AdmissionMark`.

@@ -18,13 +18,25 @@ final class VotingSession: ConnectionReader {
 
     // Properties that are used for every reply skip the run-time check for overlapping accesses.
 
-    @exclusivity(unchecked) private var verifier: VoteVerifier
-    @exclusivity(unchecked) private var waiters = VerificationWaiters()
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var verifier: VoteVerifier
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var waiters = VerificationWaiters()
     /// False while the latest reply to a lock request was an error. Replies to releases are disregarded, and an error from
     /// joining the wait queue counts as a vote here.
-    @exclusivity(unchecked) private(set) var givesVotes = true
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private(set) var givesVotes = true
     /// When enqueue requests may be sent again after the server answered one with an error.
-    @exclusivity(unchecked) private(set) var allowsEnqueueFrom = Instant.distantPast
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private(set) var allowsEnqueueFrom = Instant.distantPast
     /// False once the server has said that this user lacks the ACL permission for the write probe.
     private(set) var mayProbeWrites = true
     /// The term that was established on this connection, from then until the connection is put into use.

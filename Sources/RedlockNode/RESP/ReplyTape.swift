@@ -24,8 +24,14 @@ final class ReplyTape {
     static let byteLimit = 8 << 20
     static let tokenLimit = 1 << 20
 
-    @exclusivity(unchecked) private(set) var tokens: ContiguousArray<Token> = []
-    @exclusivity(unchecked) private var bytes: ContiguousArray<UInt8> = []
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private(set) var tokens: ContiguousArray<Token> = []
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var bytes: ContiguousArray<UInt8> = []
     /// Whether the decoder has stopped at a RESP3 type, which a node must not send.
     var hasRESP3 = false
 
