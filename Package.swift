@@ -165,11 +165,11 @@ let package = Package(
         // Helpers that several test targets share.
         .target(name: "TestSupport", dependencies: ["RedisServers", logging], path: "Tests/Support", swiftSettings: settings),
         // Tests without servers: of the algorithm, of the node client, and of the tools.
-        .testTarget(name: "RedlockCoreTests", dependencies: ["RedlockCore"], swiftSettings: settings),
+        .testTarget(name: "RedlockCoreTests", dependencies: ["RedlockCore", "TestSupport"], swiftSettings: settings),
         .testTarget(
             name: "RedlockNodeTests",
             dependencies: [
-                "RedisServers", "RedlockCore", "RedlockNode", "RedlockNodeModel", nioCore, nioSSL,
+                "RedisServers", "RedlockCore", "RedlockNode", "RedlockNodeModel", "TestSupport", nioCore, nioSSL,
                 .product(name: "NIOEmbedded", package: "swift-nio"),
             ],
             swiftSettings: settings),

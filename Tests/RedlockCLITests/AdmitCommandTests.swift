@@ -9,7 +9,7 @@ import Testing
 @testable import RedlockCLI
 
 extension EndToEnd {
-    @Suite("redlock admit", .timeLimit(.minutes(2)))
+    @Suite("redlock admit", .takesTurns, .timeLimit(.minutes(2)))
     struct AdmitCommandTests {
         private func marker(of server: RedisServer) async throws -> String { try await server.cli("GET", "redlock.admitted") }
 

@@ -1,9 +1,10 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("redlock bench and completions", .timeLimit(.minutes(2)))
+    @Suite("redlock bench and completions", .takesTurns, .timeLimit(.minutes(2)))
     struct BenchCommandTests {
         private func keys(_ fleet: RedisFleet) async throws -> String {
             var left = ""

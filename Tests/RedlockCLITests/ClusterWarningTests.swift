@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("Warnings about a Cluster on which locks work", .timeLimit(.minutes(3)))
+    @Suite("Warnings about a Cluster on which locks work", .takesTurns, .timeLimit(.minutes(3)))
     struct ClusterWarningTests {
         private func admitted(_ url: String) async throws -> Program {
             let program = Program(nodes: [url], variables: ["REDLOCK_TIMEOUT": "10s"])

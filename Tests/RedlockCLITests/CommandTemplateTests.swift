@@ -1,9 +1,10 @@
 import ArgumentParser
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The commands in remedies")
+@Suite("The commands in remedies", .takesTurns)
 struct CommandTemplateTests {
     @Test func `a command repeats the options that chose the lock`() {
         let template = CommandTemplate(config: "my locks.yml", prefix: "shop:")

@@ -3,12 +3,13 @@ import Foundation
 import Redlock
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
 /// Parsing of configuration files and variables, and their error messages. No server is needed.
-@Suite("The configuration file")
+@Suite("The configuration file", .takesTurns)
 struct ConfigurationFileTests {
     private static let directory = FileManager.default.temporaryDirectory
 

@@ -2,6 +2,7 @@ import Foundation
 import RedisServers
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
@@ -10,7 +11,7 @@ private let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
 /// The cooldown of a job that ran at 2026-03-01 03:00:02 UTC.
 private let cooldown = String(decoding: Cooldown(grantedAtMs: 1_772_334_002_000, holder: "web-1:42").value, as: UTF8.self)
 
-@Suite("Cooldowns in the operators' commands")
+@Suite("Cooldowns in the operators' commands", .takesTurns)
 struct CooldownOutputTests {
     /// One snapshot for each value. Nil stands for a node without the key.
     private static func snapshots(_ values: [String?], seconds: Int = 3600) -> [LockSnapshot] {
@@ -76,7 +77,7 @@ struct CooldownOutputTests {
 }
 
 extension EndToEnd {
-    @Suite("Cooldowns and job records on real servers", .timeLimit(.minutes(2)))
+    @Suite("Cooldowns and job records on real servers", .takesTurns, .timeLimit(.minutes(2)))
     struct CooldownCommandTests {
         @Test("the commands tell a cooldown from a held lock, and a job's record from a lock")
         func commands() async throws {

@@ -1,9 +1,10 @@
 import Redlock
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The periods of --once-per")
+@Suite("The periods of --once-per", .takesTurns)
 struct CronPeriodTests {
     private static func minutes(_ hours: Int, _ minutes: Double = 0) -> Duration { .seconds(hours * 3600) + .seconds(minutes * 60) }
     private static let someMidnight = Duration.seconds(20_833 * 86_400)

@@ -1,10 +1,11 @@
 import Redlock
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("What redlock jobs says about a job of cron")
+@Suite("What redlock jobs says about a job of cron", .takesTurns)
 struct CronRecordTests {
     private static let day = 24 * 60
     private static let holder = LockVerdict.held(token: Array("token".utf8), nodes: 3, atLeast: .seconds(20))

@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEnd {
     /// `redlock run --try --quiet` gets one chance, and its standard error becomes a mail.
-    @Suite("redlock run from cron", .timeLimit(.minutes(3)))
+    @Suite("redlock run from cron", .takesTurns, .timeLimit(.minutes(3)))
     struct CronTests {
         /// A hosted server as it often comes: it evicts, and forbids `CONFIG`.
         private static let hosted = RedisServer.Options(

@@ -6,7 +6,7 @@ import Yams
 
 extension EndToEnd {
     /// Tests the configuration files and commands that DeployingNodes.md offers for copying.
-    @Suite struct DeployingNodesTests {
+    @Suite(.takesTurns) struct DeployingNodesTests {
         private let article = try? MarkdownArticle("DeployingNodes.md")
 
         @Test func `redlock doctor finds nothing wrong with servers that run with redis.conf`() async throws {

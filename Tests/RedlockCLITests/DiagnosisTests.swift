@@ -2,12 +2,13 @@ import CommandOutput
 import Redlock
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
 /// Tests how ``Diagnosis`` turns facts into findings, without a server.
-@Suite("The doctor's diagnosis")
+@Suite("The doctor's diagnosis", .takesTurns)
 struct DiagnosisTests {
     /// The checks that apply if no node fails over.
     private static let plainChecks = Finding.Check.allCases.filter { $0 != .failover && $0 != .jobs }

@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEnd {
     /// Runs the doctor against real servers with each kind of misconfiguration.
-    @Suite("redlock doctor", .timeLimit(.minutes(3)))
+    @Suite("redlock doctor", .takesTurns, .timeLimit(.minutes(3)))
     struct DoctorCommandTests {
         private struct Report: Decodable {
             let verdict: String

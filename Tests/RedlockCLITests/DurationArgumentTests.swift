@@ -1,9 +1,10 @@
 import ArgumentParser
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("Durations on the command line")
+@Suite("Durations on the command line", .takesTurns)
 struct DurationArgumentTests {
     @Test(
         "are exact",

@@ -6,7 +6,7 @@ import Testing
 extension EndToEnd {
     /// Watches the system calls of a whole client, so that file I/O on an event loop is noticed whichever library does
     /// it.
-    @Suite("File access on event loops", .timeLimit(.minutes(3)), .enabled(if: Machine.canTrace, "needs strace"))
+    @Suite("File access on event loops", .takesTurns, .timeLimit(.minutes(3)), .enabled(if: Machine.canTrace, "needs strace"))
     struct EventLoopFileAccessTests {
         /// Runs `redlock` under strace.
         ///

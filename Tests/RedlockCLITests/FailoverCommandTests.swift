@@ -6,7 +6,7 @@ import Testing
 
 extension EndToEnd {
     /// Runs the subcommands on each kind of node that fails over.
-    @Suite("Commands on nodes that fail over", .timeLimit(.minutes(3)))
+    @Suite("Commands on nodes that fail over", .takesTurns, .timeLimit(.minutes(3)))
     struct FailoverCommandTests {
         /// Admits a new node, and expects every subcommand to work on it.
         private func useEverySubcommand(_ program: Program, primary: RedisServer) async throws {

@@ -6,7 +6,7 @@ import Testing
 extension EndToEnd {
     /// After a failover, a node's address leads to the promoted replica, while the former primary still serves a
     /// connected holder.
-    @Suite("The advice for a former replica", .timeLimit(.minutes(3)))
+    @Suite("The advice for a former replica", .takesTurns, .timeLimit(.minutes(3)))
     struct FormerReplicaAdviceTests {
         private static let maxTTL = 3
 

@@ -7,7 +7,7 @@ import Testing
 
 extension EndToEnd {
     /// Follows the advice for servers whose `INFO` hides what clients must check, behind a proxy that edits it.
-    @Suite("Servers that hide fields of INFO", .timeLimit(.minutes(3)))
+    @Suite("Servers that hide fields of INFO", .takesTurns, .timeLimit(.minutes(3)))
     struct HostedServerTests {
         private static let replicationFields = ["connected_slaves", "slave0", "master_", "second_repl", "repl_", "total_net_repl"]
 

@@ -5,8 +5,8 @@ import Testing
 
 /// Plays the common incidents on each kind of deployment, and compares all that a service and `redlock run` say with
 /// Fixtures/cli/incidents. The kinds run side by side, because they mostly wait for pauses to end.
-@Suite(.timeLimit(.minutes(10))) struct IncidentTests {
-    /// Not a parameterized test, because `./cluster.sh test` would run its cases one after another.
+@Suite(.takesTurns, .timeLimit(.minutes(10))) struct IncidentTests {
+    /// Not a parameterized test, because its cases would run one after another.
     @Test func `incidents read as in their transcript`() async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for kind in IncidentSite.Kind.allCases { group.addTask { try await compareTranscript(of: kind) } }

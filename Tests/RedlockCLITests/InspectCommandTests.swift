@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("redlock inspect", .timeLimit(.minutes(2)))
+    @Suite("redlock inspect", .takesTurns, .timeLimit(.minutes(2)))
     struct InspectCommandTests {
         private func inspect(_ program: Program, _ resources: String...) async throws -> Program.Result {
             try await program.start(["inspect", "--json", "--timeout", "1s"] + resources).end

@@ -1,11 +1,12 @@
 import CommandOutput
 import Redlock
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The rows of redlock jobs")
+@Suite("The rows of redlock jobs", .takesTurns)
 struct JobRowTests {
     /// 2027-01-15 08:00:00 UTC.
     private static let now: Int64 = 1_800_000_000_000

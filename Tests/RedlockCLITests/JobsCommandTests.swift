@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("redlock jobs", .timeLimit(.minutes(3)))
+    @Suite("redlock jobs", .takesTurns, .timeLimit(.minutes(3)))
     struct JobsCommandTests {
         private final class Counter: Sendable {
             let runs = Atomic(0)

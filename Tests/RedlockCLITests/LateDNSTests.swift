@@ -1,9 +1,10 @@
 import RedisServers
 import RedlockNode
+import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("A late DNS answer", .timeLimit(.minutes(2)))
+    @Suite("A late DNS answer", .takesTurns, .timeLimit(.minutes(2)))
     struct LateDNSTests {
         @Test("starts no term if it is older than a lookup may be", .enabled(if: Preload.isPossible, "needs Linux and a C compiler"))
         func expiredAnswer() async throws {

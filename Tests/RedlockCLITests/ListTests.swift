@@ -2,12 +2,13 @@ import Foundation
 import RedisServers
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
 /// Tests the aggregation and formatting of `redlock list`, without a server.
-@Suite("The list of locks")
+@Suite("The list of locks", .takesTurns)
 struct ListTests {
     private static let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
 
@@ -99,7 +100,7 @@ struct ListTests {
 }
 
 extension EndToEnd {
-    @Suite("redlock list", .timeLimit(.minutes(2)))
+    @Suite("redlock list", .takesTurns, .timeLimit(.minutes(2)))
     struct ListCommandTests {
         @Test("finds locks by pattern across several SCAN pages, and tolerates a paused and a dead node")
         func list() async throws {

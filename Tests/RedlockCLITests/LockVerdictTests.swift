@@ -1,10 +1,11 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The verdict on a lock")
+@Suite("The verdict on a lock", .takesTurns)
 struct LockVerdictTests {
     private static let a = Array("aaaaaaaaaaaaaaaa".utf8)
     private static let b = Array("bbbbbbbbbbbbbbbb".utf8)

@@ -6,7 +6,7 @@ import Yams
 
 extension EndToEnd {
     /// Tests the Compose file for development, which DeployingNodes.md describes.
-    @Suite(.timeLimit(.minutes(2))) struct NewServersTests {
+    @Suite(.takesTurns, .timeLimit(.minutes(2))) struct NewServersTests {
         private struct Compose: Decodable {
             struct Services: Decodable {
                 let lock1, lock2, lock3: Node

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("Commands that only look", .timeLimit(.minutes(3)))
+    @Suite("Commands that only look", .takesTurns, .timeLimit(.minutes(3)))
     struct ObserverTests {
         @Test("watch with too small a maxTTL does not end a pause into which a lossless failover falls")
         func watch() async throws {

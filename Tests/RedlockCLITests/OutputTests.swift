@@ -1,12 +1,13 @@
 import CommandOutput
 import Foundation
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 @testable import RedlockNode
 
-@Suite("The output of the subcommands")
+@Suite("The output of the subcommands", .takesTurns)
 struct OutputTests {
     @Test("only a prefix of a token is shown")
     func tokens() {

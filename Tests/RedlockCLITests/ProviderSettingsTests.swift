@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockCLI
 
 /// What the command says about the variables and URLs of a hosting provider.
-@Suite struct ProviderSettingsTests {
+@Suite(.takesTurns) struct ProviderSettingsTests {
     private func deployment(_ environment: [String: String]) throws -> Deployment {
         var settings = Settings()
         try settings.read(environment: environment)
@@ -37,7 +37,7 @@ import Testing
 }
 
 extension EndToEnd {
-    @Suite(.timeLimit(.minutes(2))) struct UnverifiedCertificateTests {
+    @Suite(.takesTurns, .timeLimit(.minutes(2))) struct UnverifiedCertificateTests {
         @Test func `a command runs under an unverified certificate, with one warning`() async throws {
             let authority = try await CertificateAuthority()
             try await withRedisServer(.init(tls: try await authority.certificate())) { server in

@@ -1,9 +1,10 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("redlock release", .timeLimit(.minutes(2)))
+    @Suite("redlock release", .takesTurns, .timeLimit(.minutes(2)))
     struct ReleaseCommandTests {
         private static let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
 

@@ -1,10 +1,11 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The verdict on a release")
+@Suite("The verdict on a release", .takesTurns)
 struct RemovalVerdictTests {
     /// An outcome from a letter: `r` released, `b` another holder, `h` a hash, `?` unreachable, `!` unfit, `-` free.
     private static func outcome(_ letter: Character) -> LockRemoval.Outcome {

@@ -1,11 +1,12 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
 extension EndToEnd {
-    @Suite("redlock run", .timeLimit(.minutes(3)))
+    @Suite("redlock run", .takesTurns, .timeLimit(.minutes(3)))
     struct RunCommandTests {
         @Test("passes on the exit status and output of its command, and releases the lock")
         func statusAndOutput() async throws {

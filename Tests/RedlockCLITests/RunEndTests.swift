@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEnd {
     /// The lock must be held until the command's whole process group has exited, however the command ends.
-    @Suite("redlock run at the end of its command", .timeLimit(.minutes(3)))
+    @Suite("redlock run at the end of its command", .takesTurns, .timeLimit(.minutes(3)))
     struct RunEndTests {
         /// A shell that dies at once on SIGTERM, with a foreground child that runs `script`.
         private static func foreground(_ script: String) -> String {

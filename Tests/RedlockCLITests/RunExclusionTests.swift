@@ -1,9 +1,10 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("redlock run among processes", .timeLimit(.minutes(3)))
+    @Suite("redlock run among processes", .takesTurns, .timeLimit(.minutes(3)))
     struct RunExclusionTests {
         /// A script that increments a number in a file. Increments are lost if two processes run it at once.
         private static let count = "n=$(cat \"$0\"); sleep 0.02; echo $((n + 1)) >\"$0\""

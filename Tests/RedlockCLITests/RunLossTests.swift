@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("redlock run when things go wrong", .timeLimit(.minutes(3)))
+    @Suite("redlock run when things go wrong", .takesTurns, .timeLimit(.minutes(3)))
     struct RunLossTests {
         @Test("a lost lock ends the command before anybody else can have the lock")
         func loss() async throws {

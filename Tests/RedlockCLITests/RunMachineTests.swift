@@ -1,9 +1,10 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The decisions of redlock run")
+@Suite("The decisions of redlock run", .takesTurns)
 struct RunMachineTests {
     /// A sequence of events after the lock was acquired, with the effects expected for the last event.
     struct Scenario: CustomTestStringConvertible {

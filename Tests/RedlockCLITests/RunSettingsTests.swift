@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEnd {
     /// Tests how settings, lock names and the form of the command affect `redlock run`.
-    @Suite("redlock run with settings and arguments", .timeLimit(.minutes(3)))
+    @Suite("redlock run with settings and arguments", .takesTurns, .timeLimit(.minutes(3)))
     struct RunSettingsTests {
         @Test("uses the shared client settings, which options override")
         func settings() async throws {

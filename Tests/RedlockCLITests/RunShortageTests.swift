@@ -6,7 +6,7 @@ import Testing
 extension EndToEnd {
     /// Simulates a container near its limits, in which creating a thread, a process or a descriptor fails temporarily.
     @Suite(
-        "redlock run when the system refuses something", .timeLimit(.minutes(3)),
+        "redlock run when the system refuses something", .takesTurns, .timeLimit(.minutes(3)),
         .enabled(if: Preload.isPossible, "needs Linux and a C compiler"))
     struct RunShortageTests {
         /// The calls to fail, including those that only SwiftNIO and the Swift runtime make.

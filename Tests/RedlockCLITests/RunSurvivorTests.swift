@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEnd {
     /// Programs that look dead in /proc, or are hard to find there, must not outlive the lock.
-    @Suite("redlock run and programs that survive SIGTERM", .timeLimit(.minutes(3)))
+    @Suite("redlock run and programs that survive SIGTERM", .takesTurns, .timeLimit(.minutes(3)))
     struct RunSurvivorTests {
         /// Python code that ignores SIGTERM and defines `work`, which logs that the program is running.
         private static let prelude = """

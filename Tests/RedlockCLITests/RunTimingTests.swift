@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The timing of a lease under redlock run")
+@Suite("The timing of a lease under redlock run", .takesTurns)
 struct RunTimingTests {
     private func timing(_ ttl: String, _ grace: String? = nil, maxTTL: String = "60s") throws -> RunTiming {
         try RunTiming(ttl: .argument(ttl), grace: grace.map(Duration.argument), maxTTL: .argument(maxTTL))

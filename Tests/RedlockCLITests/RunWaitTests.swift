@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("What redlock run says while it waits for nodes", .timeLimit(.minutes(2)))
+    @Suite("What redlock run says while it waits for nodes", .takesTurns, .timeLimit(.minutes(2)))
     struct RunWaitTests {
         @Test(arguments: [[], ["--quiet"]])
         func `it does not wait for a quarantine that outlasts its limit, and says so once`(options: [String]) async throws {

@@ -1,12 +1,13 @@
 import Foundation
 import RedisServers
 import Redlock
+import TestSupport
 import Testing
 
 extension EndToEnd {
     /// Runs the commands of each entry in Runbook.md on servers in the state that it describes, and compares the output
     /// with the article.
-    @Suite(.timeLimit(.minutes(3)))
+    @Suite(.takesTurns, .timeLimit(.minutes(3)))
     struct RunbookTests {
         private let runbook = try? MarkdownArticle("Runbook.md")
         /// The path of the configuration file, which by default turns off the quarantine of the fresh test servers.

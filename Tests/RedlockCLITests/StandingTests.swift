@@ -1,10 +1,11 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 extension EndToEnd {
     /// Runs every subcommand that counts votes against a deployment with each kind of unfit node.
-    @Suite("A node that the library refuses", .timeLimit(.minutes(2)))
+    @Suite("A node that the library refuses", .takesTurns, .timeLimit(.minutes(2)))
     struct StandingTests {
         @Test("has no vote in any subcommand: a duplicate server, a Cluster node, an HTTP server")
         func refused() async throws {

@@ -1,9 +1,10 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("redlock status", .timeLimit(.minutes(2)))
+    @Suite("redlock status", .takesTurns, .timeLimit(.minutes(2)))
     struct StatusCommandTests {
         @Test(
             "waits for a slow DNS as run does, or names it as the cause", .enabled(if: Preload.isPossible, "needs Linux and a C compiler"))

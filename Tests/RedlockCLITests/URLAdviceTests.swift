@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEnd {
     /// Begins with a URL that a user might try, does what each error says, and ends with a lock.
-    @Suite("Following the advice on Sentinel and Cluster URLs", .timeLimit(.minutes(3)))
+    @Suite("Following the advice on Sentinel and Cluster URLs", .takesTurns, .timeLimit(.minutes(3)))
     struct URLAdviceTests {
         /// Expects `redlock run` to fail with every one of `advice` in its error, and returns that error.
         @discardableResult

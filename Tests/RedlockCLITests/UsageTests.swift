@@ -1,10 +1,11 @@
 import ArgumentParser
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
 /// Usage errors must be reported before any node is contacted.
-@Suite("Wrong usage")
+@Suite("Wrong usage", .takesTurns)
 struct UsageTests {
     private static let node = LoopbackServer.refusing
 

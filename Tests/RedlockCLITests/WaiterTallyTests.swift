@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The clients that wait for a lock")
+@Suite("The clients that wait for a lock", .takesTurns)
 struct WaiterTallyTests {
     private static func waiter(_ number: Int, _ name: String) -> [UInt8] {
         let digits = String(number)

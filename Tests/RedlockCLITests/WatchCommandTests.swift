@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    @Suite("redlock watch", .timeLimit(.minutes(2)))
+    @Suite("redlock watch", .takesTurns, .timeLimit(.minutes(2)))
     struct WatchCommandTests {
         private struct Line: Decodable {
             let event: String

@@ -1,11 +1,12 @@
 import Foundation
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
-@Suite("The model and the screen of redlock watch")
+@Suite("The model and the screen of redlock watch", .takesTurns)
 struct WatchModelTests {
     private static let names = (1...5).map { "redis://127.0.0.1:710\($0)" }
     private static let tokens = [

@@ -1,10 +1,11 @@
 import RedisServers
 import RedlockTesting
+import TestSupport
 import Testing
 
 extension EndToEnd {
     /// The command with the setting `scripts: false` (ChoosingSettings.md#without-scripts).
-    @Suite("redlock without scripts", .timeLimit(.minutes(3)))
+    @Suite("redlock without scripts", .takesTurns, .timeLimit(.minutes(3)))
     struct WithoutScriptsTests {
         private func program(_ nodes: [String]) -> Program {
             Program(nodes: nodes, variables: ["REDLOCK_SCRIPTS": "false", "REDLOCK_QUARANTINE": "false"])

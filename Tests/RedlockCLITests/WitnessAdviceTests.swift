@@ -5,7 +5,7 @@ import Testing
 
 extension EndToEnd {
     /// Breaks real Sentinels and Clusters, does what the doctor says, and takes a lock.
-    @Suite("The doctor's advice on Sentinels and Clusters", .timeLimit(.minutes(3)))
+    @Suite("The doctor's advice on Sentinels and Clusters", .takesTurns, .timeLimit(.minutes(3)))
     struct WitnessAdviceTests {
         private struct Finding: Decodable {
             let check, level, detail: String

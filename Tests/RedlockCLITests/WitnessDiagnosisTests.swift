@@ -1,13 +1,14 @@
 import CommandOutput
 import Redlock
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 @testable import RedlockNode
 
 /// Tests the findings about Sentinels and Cluster nodes in states that real servers leave too quickly.
-@Suite("The doctor's diagnosis of Sentinels and Cluster nodes")
+@Suite("The doctor's diagnosis of Sentinels and Cluster nodes", .takesTurns)
 struct WitnessDiagnosisTests {
     private typealias Said = Result<WitnessReport, NodeFault>
 

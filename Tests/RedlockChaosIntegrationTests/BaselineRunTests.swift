@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
 /// Runs the whole baseline matrix on real servers.
-@Suite(.timeLimit(.minutes(3))) struct BaselineRunTests {
+@Suite(.takesTurns, .timeLimit(.minutes(3))) struct BaselineRunTests {
     @Test func `every recipe shows its known failures, and redlock none`() async {
         let matrix = await BaselineMatrix.run(Recipe.all)
         #expect(matrix.cells.count == Recipe.all.count * BaselineFault.allCases.count)

@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
 /// Tests `ClientProcesses` with a shell script instead of the real client.
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.takesTurns, .timeLimit(.minutes(1)))
 struct ClientProcessesTests {
     private let folder = FileManager.default.temporaryDirectory.appending(path: "redlock-chaos-test-\(UUID())")
 

@@ -1,9 +1,10 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 /// The command line as a user sees it: exit codes, output and files.
-struct CommandTests {
+@Suite(.takesTurns) struct CommandTests {
     @Test("Clean seeds end with 0, on as many workers as one likes with the same digest")
     func clean() async throws {
         let one = try await ChaosProgram.run("simulate", "--seeds", "2", "--workers", "1")

@@ -2,12 +2,13 @@ import FaultyLinks
 import Logging
 import RedisServers
 import Redlock
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
 /// Connections whose packets the network silently drops, while new connections work.
-@Suite(.serialized, .timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct DeadConnectionTests {
     private func withRedlock(attemptTimeout: Duration? = nil, _ body: (Redlock, (Int) -> FaultLink) async throws -> Void) async throws {
         let fleet = try await RedisFleet.start(5)

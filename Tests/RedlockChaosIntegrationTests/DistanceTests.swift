@@ -2,10 +2,11 @@ import FaultyLinks
 import Foundation
 import NIOCore
 import RedisServers
+import TestSupport
 import Testing
 
 /// The `redlock` command with real servers that are far away.
-@Suite(.serialized, .timeLimit(.minutes(3)))
+@Suite(.takesTurns, .timeLimit(.minutes(3)))
 struct DistanceTests {
     /// Runs `body` with a function that runs the command.
     ///

@@ -1,9 +1,10 @@
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 /// `redlock-chaos failover` on real servers. `suite full` makes all faults on each kind of node.
-@Suite(.serialized, .timeLimit(.minutes(5)))
+@Suite(.takesTurns, .timeLimit(.minutes(5)))
 struct FailoverRunTests {
     private struct Report: Decodable {
         struct Fault: Decodable {

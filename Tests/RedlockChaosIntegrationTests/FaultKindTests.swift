@@ -9,7 +9,7 @@ import Testing
 @testable import RedlockNode
 
 /// Each fault must do what it says to real nodes, and be undone. ``FaultProxyTests`` covers links, and ``RunTests`` clients.
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.takesTurns, .timeLimit(.minutes(1)))
 struct FaultKindTests {
     /// Injects the fault into three nodes that all have a key, and undoes it afterwards.
     private func under(

@@ -3,12 +3,13 @@ import NIOCore
 import NIOPosix
 import RedisServers
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
 /// The proxy between a client and a real server. Each fault must block what it says, and nothing else.
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.takesTurns, .timeLimit(.minutes(1)))
 struct FaultProxyTests {
     /// Runs `body` with a server, a client of it, and the link between the two.
     private func withLink(_ body: (RedisServer, RecipeConnection, FaultLink) async throws -> Void) async throws {

@@ -1,10 +1,11 @@
 import RedisServers
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
 /// Which of the commands that servers execute count as a lock that was taken.
-struct GrantTallyTests {
+@Suite(.takesTurns) struct GrantTallyTests {
     private var tally = GrantTally(nodes: 3)
 
     private mutating func see(_ words: String..., on servers: [Int] = [0, 1, 2], from: String = "lua", hasStored: Bool = true) throws {

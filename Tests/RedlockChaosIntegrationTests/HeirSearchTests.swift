@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// `redlock-chaos heirs` on real servers.
-@Suite(.timeLimit(.minutes(10))) struct HeirSearchTests {
+@Suite(.takesTurns, .timeLimit(.minutes(10))) struct HeirSearchTests {
     private struct Report: Decodable {
         struct Tally: Decodable {
             let withAllWrites: Int

@@ -1,8 +1,9 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// `redlock-chaos once` on real servers.
-struct OnceTests {
+@Suite(.takesTurns) struct OnceTests {
     private struct Case: Decodable {
         let frozen, rounds, one, nobody, several: Int
     }

@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockChaos
 
 /// Short runs of the built program. Small ttls keep the quarantine short.
-@Suite(.serialized, .timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct RunTests {
     private let program: ChaosProgram
 

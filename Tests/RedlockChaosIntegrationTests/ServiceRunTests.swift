@@ -6,7 +6,7 @@ import Testing
 @testable import RedlockChaos
 
 /// `redlock-chaos test` with the example `Invoices`, and with shell scripts as services.
-@Suite(.serialized, .timeLimit(.minutes(5)))
+@Suite(.takesTurns, .timeLimit(.minutes(5)))
 struct ServiceRunTests {
     private static let invoices = builtProgram("Invoices", unless: "INVOICES_BINARY")
     private static let invoiceCheck = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../Invoices/check.sh").path

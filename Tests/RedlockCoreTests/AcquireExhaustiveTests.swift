@@ -1,4 +1,5 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// Every order and every outcome of the votes of one attempt, compared with the reference. A path ends where the attempt is
@@ -6,7 +7,7 @@ import Testing
 ///
 /// This is step 3 of the specification: "If and only if the client was able to acquire the lock in the majority of the instances
 /// (at least 3), and the total time elapsed to acquire the lock is less than lock validity time, the lock is considered to be acquired."
-struct AcquireExhaustiveTests {
+@Suite(.takesTurns) struct AcquireExhaustiveTests {
     private static let validUntil = Instant.ms(9898)
     private static let justInTime = validUntil - Nanoseconds(1)
     private static let deadline = Instant.ms(1000)

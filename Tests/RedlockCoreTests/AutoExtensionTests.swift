@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct AutoExtensionTests {
+@Suite(.takesTurns) struct AutoExtensionTests {
     private let plan = AutoExtension()
 
     @Test("The next extension begins after a third of the ttl, or up to a tenth of that earlier")

@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// The two limits of a call, and how its requests share them.
-struct CallBudgetTests {
+@Suite(.takesTurns) struct CallBudgetTests {
     private var budget = CallBudget(giveUpAt: .ms(10_000), waitingForNodes: .seconds(3))
 
     @Test func `without a limit for outages, they use up the wait`() {

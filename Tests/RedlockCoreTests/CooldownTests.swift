@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-@Suite struct CooldownTests {
+@Suite(.takesTurns) struct CooldownTests {
     @Test func `a cooldown keeps its stored form`() {
         let cooldown = Cooldown(grantedAtMs: 1_800_000_000_000, endsAtMs: 1_800_082_800_000, holder: "web 1")
         let stored = Array("redlock.cooldown 1800000000000 1800082800000 web 1".utf8)

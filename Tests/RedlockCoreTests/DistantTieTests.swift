@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// Ties between three regions that are 150 ms apart, with the default attempt timeout. The client is beside node 0.
-struct DistantTieTests {
+@Suite(.takesTurns) struct DistantTieTests {
     private static let retry = NodeRequest.acquire(token: .b, ttl: .seconds(10), fencing: false)
 
     private func started(arbiter: Int, down: NodeSet = .empty) -> Bench {

@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct DriftBoundTests {
+@Suite(.takesTurns) struct DriftBoundTests {
     /// ⌈ttl · ppm / 10⁶⌉ + constant with unlimited digits, forced into 64 bits.
     private func reference(_ ttl: Int64, _ ppm: Int64, _ constant: Int64) -> Int64 {
         let product = Int128(ttl) * Int128(ppm)

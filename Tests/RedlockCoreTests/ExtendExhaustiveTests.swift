@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// Every order and every outcome of the votes of one extension, compared with the reference.
-struct ExtendExhaustiveTests {
+@Suite(.takesTurns) struct ExtendExhaustiveTests {
     /// The TTL that an extension requests at 2 s, for a lease valid until 9898 ms, and the validity that results from a
     /// grant.
     enum Wish: String, CaseIterable, CustomTestStringConvertible {

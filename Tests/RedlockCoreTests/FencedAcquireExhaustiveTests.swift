@@ -1,11 +1,12 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// The two phases of a fenced acquire (Protocol.md#fencing-tokens) against the reference.
 ///
 /// All orders and outcomes for one to three nodes. Four and five nodes answer in the order of their index, because no rule depends
 /// on it.
-struct FencedAcquireExhaustiveTests {
+@Suite(.takesTurns) struct FencedAcquireExhaustiveTests {
     private static let validUntil = Instant.ms(9898)
     private static let deadline = Instant.ms(1000)
 

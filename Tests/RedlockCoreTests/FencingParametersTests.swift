@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct FencingParametersTests {
+@Suite(.takesTurns) struct FencingParametersTests {
     @Test("Counters live ten minutes, or ten quarantines if that is longer")
     func timeToLive() {
         #expect(FencingParameters(quarantine: .seconds(31)).timeToLive == .seconds(600))
@@ -19,7 +20,7 @@ struct FencingParametersTests {
     }
 }
 
-struct LockKeyTests {
+@Suite(.takesTurns) struct LockKeyTests {
     @Test("Keys are compared by their bytes, as the nodes do it")
     func bytes() {
         let one = "caf\u{E9}"

@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct InstantTests {
+@Suite(.takesTurns) struct InstantTests {
     private static let interesting: [Int64] = [.min, .min + 1, -1_000_000_000, -1, 0, 1, 999_999, 1_000_000, .max - 1, .max]
 
     /// What the result would be with unlimited digits, forced into 64 bits.

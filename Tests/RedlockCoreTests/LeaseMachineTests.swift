@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// Behaviour of `LeaseMachine` that the exhaustive tests and the scenario files do not cover.
-struct LeaseMachineTests {
+@Suite(.takesTurns) struct LeaseMachineTests {
     @Test("A first attempt gets its full time even if nobody wants to wait")
     func firstAttemptGetsItsTime() {
         var bench = Bench(.usual(giveUpAt: .ms(0)))

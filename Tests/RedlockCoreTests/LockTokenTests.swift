@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct LockTokenTests {
+@Suite(.takesTurns) struct LockTokenTests {
     private let token = LockToken(high: 0x0123_4567_89AB_CDEF, low: 0xFEDC_BA98_0000_0001)
 
     @Test("On the wire a token is 32 lower-case hexadecimal digits")

@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct LockValueTests {
+@Suite(.takesTurns) struct LockValueTests {
     private static let digits = "0123456789abcdeffedcba9876543210"
 
     private static func read(_ text: String) -> (token: String, name: String?) {

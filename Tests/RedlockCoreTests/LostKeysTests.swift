@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// Key continuity: what a holder concludes when nodes lose the key of its lease.
-struct LostKeysTests {
+@Suite(.takesTurns) struct LostKeysTests {
     /// Held by all nodes that answer `granted`, the first quorum in time.
     private func held(by granting: [Int], of count: Int = 5, auto: Bool = true) -> Bench {
         var bench = Bench(.usual(nodes: count, auto: auto ? AutoExtension() : nil))

@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// A node that lacks a lease's key is no sign of another client.
-struct MissingKeyTests {
+@Suite(.takesTurns) struct MissingKeyTests {
     @Test func `a holder's refused raise is not contended`() {
         var bench = Bench.held(.usual(fencing: true), fence: 5)
         bench.handle(.raiseRequested(fence: 9), at: .ms(2))

@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct NodeSetTests {
+@Suite(.takesTurns) struct NodeSetTests {
     /// Every subset of five nodes, as the set under test and as a plain set of numbers.
     private static let pairs: [(NodeSet, Set<Int>)] = (0..<32).map { bits in
         let members = (0..<5).filter { bits >> $0 & 1 == 1 }

@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// A call with `waitingForNodes` gives up neither before nor long after its time.
-struct OutageBudgetTests {
+@Suite(.takesTurns) struct OutageBudgetTests {
     private static func parameters(queues: Bool = false) -> LeaseParameters {
         var parameters = LeaseParameters.usual(queues: queues)
         parameters.budget = CallBudget(giveUpAt: .ms(100), waitingForNodes: .seconds(8))

@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct PendingReleaseTests {
+@Suite(.takesTurns) struct PendingReleaseTests {
     private func pending(_ to: NodeSet, of count: Int = 5) -> PendingRelease {
         PendingRelease(
             token: .a, number: RoundID(7), to: to, confirmedBy: .ms(500), until: .ms(10_000), quorum: Quorum(nodes: count))

@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct QuorumTests {
+@Suite(.takesTurns) struct QuorumTests {
     @Test(
         "A quorum is more than half of the nodes, for one to fifteen nodes",
         arguments: zip(1...15, [1, 2, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 7, 8, 8]))

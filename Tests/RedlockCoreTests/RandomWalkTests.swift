@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// Long random sequences of events, most of which no real network would produce. A `Ledger` checks them from outside.
-struct RandomWalkTests {
+@Suite(.takesTurns) struct RandomWalkTests {
     private static let walks: UInt64 = 3000
     private static let steps = 60
 

@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// The Redlock specification (redis.io, "Distributed Locks with Redis"), one test a sentence. Each quotes what it tests.
 /// Step 3 is that of `AcquireExhaustiveTests`.
-struct RedlockSpecTests {
+@Suite(.takesTurns) struct RedlockSpecTests {
     private let five = LeaseParameters.usual(nodes: 5)
 
     @Test(#"Safety: "at any given moment, only one client can hold a lock""#, arguments: 1...9)

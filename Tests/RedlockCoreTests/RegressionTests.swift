@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// Regression tests for bugs in the lease rules, which other tests or a review found.
-struct RegressionTests {
+@Suite(.takesTurns) struct RegressionTests {
     @Test("A wait that nothing shortens ends: with a base of zero, too, attempts stop at the deadline")
     func retryEnds() {
         // The bug: left >= base is true forever if both are zero, so attempts repeated in an endless loop.

@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct RetryScheduleTests {
+@Suite(.takesTurns) struct RetryScheduleTests {
     @Test("The whole of each wait is random, from nothing to the bound")
     func fullJitter() {
         let schedule = RetrySchedule(base: .milliseconds(8), cap: .seconds(1))

@@ -1,6 +1,7 @@
+import TestSupport
 import Testing
 
-struct ScenarioTests {
+@Suite(.takesTurns) struct ScenarioTests {
     @Test("The machine behaves as the scenario file expects", arguments: Scenario.all)
     func story(_ scenario: Scenario) throws {
         let difference = try scenario.play()

@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-@Suite("Throttle")
+@Suite("Throttle", .takesTurns)
 struct ThrottleTests {
     @Test func `only the first request of each interval is admitted`() {
         var throttle = Throttle(interval: .milliseconds(250))

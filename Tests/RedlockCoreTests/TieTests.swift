@@ -1,8 +1,9 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 /// Several clients that ask at the same moment, and do not wait, or not for long.
-struct TieTests {
+@Suite(.takesTurns) struct TieTests {
     private static let parameters: LeaseParameters = {
         var parameters = LeaseParameters.usual(nodes: 5, giveUpAt: .ms(1_000))
         parameters.waits = false

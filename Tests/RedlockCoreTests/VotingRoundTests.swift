@@ -1,7 +1,8 @@
 import RedlockCore
+import TestSupport
 import Testing
 
-struct VotingRoundTests {
+@Suite(.takesTurns) struct VotingRoundTests {
     private func round(of count: Int = 3, asked: NodeSet? = nil, fenced: Bool = false) -> VotingRound {
         VotingRound(id: RoundID(1), quorum: Quorum(nodes: count), asked: asked ?? .all(count), fenced: fenced)
     }

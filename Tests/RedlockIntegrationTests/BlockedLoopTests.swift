@@ -3,11 +3,17 @@ import NIOCore
 import NIOPosix
 import RedisServers
 import Redlock
+import TestSupport
 import Testing
 
 /// Code that blocks the event loops that all users of SwiftNIO share. The nodes of a `TestFleet` need them, so `BlockedCodeTests` has the rest.
-@Suite(.timeLimit(.minutes(2))) struct BlockedLoopTests {
-    @Test func `other code that blocks every shared event loop costs no lease`() async throws {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct BlockedLoopTests {
+    @Test func `other code that blocks every shared event loop costs no lease`() async {
+        // In a process of its own, because other tests need those event loops.
+        await #expect(processExitsWith: .success) { try await BlockedLoopTests.blockSharedLoopsUnderHolder() }
+    }
+
+    private static func blockSharedLoopsUnderHolder() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls) { redlock in
                 let lease = try await redlock.acquire("job", ttl: .seconds(2), options: .extending)

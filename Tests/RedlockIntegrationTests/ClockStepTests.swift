@@ -5,7 +5,8 @@ import TestSupport
 import Testing
 
 /// Redis expires keys by its machine's wall clock. These tests step and slew that clock (C4).
-@Suite(.timeLimit(.minutes(2)), .enabled(if: NodeClocks.missing == nil, "needs clocks that can be set")) struct ClockStepTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2)), .enabled(if: NodeClocks.missing == nil, "needs clocks that can be set"))
+struct ClockStepTests {
     @Test func `one clock stepped forward gives the lock to nobody, and is warned about`() async throws {
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet([.init(), .init(), .init(variables: clock.variables(0))]) { fleet in

@@ -1,10 +1,11 @@
 import RedisServers
 import Redlock
 import Synchronization
+import TestSupport
 import Testing
 
 /// Credentials that the client fetches before each connection, with code of the user that may do anything.
-@Suite(.timeLimit(.minutes(2))) struct CredentialsProviderTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct CredentialsProviderTests {
     private struct VaultIsSealed: Error { let secret = "hunter2" }
 
     /// A server that lets nobody in but the user `locks`, and a client that asks `provider` for the password.

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Two clients that differ in a setting that all must share can hold the same lock, so the second one says it.
-@Suite(.timeLimit(.minutes(2))) struct DifferentSettingsTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct DifferentSettingsTests {
     /// What a client logs about one that was there before, apart from what it says about the servers.
     private func warnings(
         _ fleet: RedisFleet, user: String = "", expecting expected: Int = 0, _ change: (inout RedlockConfiguration) -> Void

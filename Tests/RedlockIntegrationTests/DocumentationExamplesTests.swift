@@ -14,7 +14,7 @@ import Configuration
 ///
 /// Each line of an example must appear verbatim in some test, between an `example:` comment and an `end` comment. The
 /// last test of this suite checks that.
-@Suite(.timeLimit(.minutes(2))) struct DocumentationExamplesTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct DocumentationExamplesTests {
     /// The fenced storage that the examples use.
     private struct Shop: Sendable {
         let resource: RedisFencingGuard

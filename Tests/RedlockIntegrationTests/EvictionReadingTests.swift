@@ -1,9 +1,10 @@
 import RedisServers
 import Redlock
+import TestSupport
 import Testing
 
 /// The client reads a server's count of evicted keys with its extensions, to explain a lost lock.
-@Suite(.timeLimit(.minutes(2))) struct EvictionReadingTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct EvictionReadingTests {
     @Test(arguments: [(policy: "volatile-lru", mayEvict: true), (policy: "noeviction", mayEvict: false)])
     func `many extensions share one reading, and only a server that may evict is asked`(policy: String, mayEvict: Bool) async throws {
         // The slow log records every command with its arguments.

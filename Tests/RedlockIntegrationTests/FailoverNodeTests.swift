@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Locks on real servers behind one address, Sentinels or a Cluster (Protocol.md#nodes-that-fail-over).
-@Suite(.timeLimit(.minutes(3))) struct FailoverNodeTests: FailoverSuite {
+@Suite(.takesTurns, .timeLimit(.minutes(3))) struct FailoverNodeTests: FailoverSuite {
     @Test(arguments: FailoverDeployment.Kind.allCases)
     func `every kind of lock works, and a holder keeps its lock through a failover`(kind: FailoverDeployment.Kind) async throws {
         try await FailoverDeployment.with(kind, isSecured: true) { node in

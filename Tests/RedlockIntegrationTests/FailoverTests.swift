@@ -5,7 +5,7 @@ import Testing
 
 /// Real servers that die, freeze and forget. `OutageTests` and `QuarantineTests` have the same with nodes in the process, and what callers are
 /// told.
-@Suite(.timeLimit(.minutes(2))) struct FailoverTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct FailoverTests {
     @Test func `with one node of five dead and another frozen, locks are taken, and nothing stays of them`() async throws {
         try await withRedisFleet(5) { fleet in
             await fleet[0].kill()

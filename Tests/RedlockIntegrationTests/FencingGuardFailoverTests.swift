@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// `RedisFencingGuard` in front of storage that fails over.
-@Suite(.timeLimit(.minutes(3))) struct FencingGuardFailoverTests {
+@Suite(.takesTurns, .timeLimit(.minutes(3))) struct FencingGuardFailoverTests {
     /// Only the tests cause failovers, however busy the machine is.
     private static let failureTimeoutMilliseconds = 5000
 

@@ -7,7 +7,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct FencingTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct FencingTests {
     @Test func `tokens rise from lease to lease, across clients, restarts of a minority, and stay through extensions`() async throws {
         try await withRedisFleet(3) { fleet in
             var tokens: [UInt64] = []

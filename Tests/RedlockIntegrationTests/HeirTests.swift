@@ -9,7 +9,7 @@ import Testing
 /// Failovers on real servers that yield an heir, and ones that only look so (Protocol.md#heirs).
 ///
 /// With a `maxTTL` of ten minutes, no pause ends during a test, and no machine is too slow for a proof.
-@Suite(.timeLimit(.minutes(4))) struct HeirTests: FailoverSuite {
+@Suite(.takesTurns, .timeLimit(.minutes(4))) struct HeirTests: FailoverSuite {
     private static let maxTTL = Duration.seconds(600)
 
     enum Mishap: CaseIterable { case lostWrite, writableReplica, twin }

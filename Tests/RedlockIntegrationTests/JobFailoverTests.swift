@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Periodic jobs on real servers.
-@Suite(.timeLimit(.minutes(3))) struct JobFailoverTests: FailoverSuite {
+@Suite(.takesTurns, .timeLimit(.minutes(3))) struct JobFailoverTests: FailoverSuite {
     private static let maxTTL = Duration.seconds(5)
     private static let key = "redlock.job:report"
 

@@ -1,10 +1,11 @@
 #if os(Linux)
 import Foundation
 import RedisServers
+import TestSupport
 import Testing
 
 /// ICU adds about 40 MB to a deployment. One `import Foundation`, in our modules or in a dependency, is enough to link it.
-@Suite(.timeLimit(.minutes(1))) struct LinkedLibrariesTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct LinkedLibrariesTests {
     private let tests = URL(filePath: CommandLine.arguments[0])
 
     private func linksICU(_ program: URL) throws -> Bool {

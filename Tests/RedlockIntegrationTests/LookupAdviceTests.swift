@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// What lookups through real Sentinels say about a wrong set-up, and that following the advice ends with a lock.
-@Suite(.timeLimit(.minutes(3))) struct LookupAdviceTests: FailoverSuite {
+@Suite(.takesTurns, .timeLimit(.minutes(3))) struct LookupAdviceTests: FailoverSuite {
     private static let withoutFailovers = SentinelGroup.Options(downAfterMilliseconds: 600_000)
 
     private func monitor(port: Int, in group: SentinelGroup) async throws {

@@ -4,7 +4,7 @@ import Redlock
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(3))) struct LostWitnessTests {
+@Suite(.takesTurns, .timeLimit(.minutes(3))) struct LostWitnessTests {
     @Test func `a client warns of a frozen Sentinel that its lookups can do without`() async throws {
         try await withSentinelGroup(.init(downAfterMilliseconds: 60_000)) { group in
             let frozen = group.sentinels[2]

@@ -1,11 +1,12 @@
 import RedisServers
 import Redlock
+import TestSupport
 import Testing
 
 /// Clients of this library and of Python's lock libraries exclude each other on the same servers, in both directions.
 ///
 /// `.ci/other-libraries` installs the libraries and runs this suite.
-@Suite(.timeLimit(.minutes(2))) struct OtherLibrariesTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct OtherLibrariesTests {
     private func expectExclusion(
         _ module: PythonPeer.Library, keyPrefix: String = "", servers: Int = 3
     ) async throws {

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Servers that cannot be nodes are not asked, and the error says why.
-@Suite(.timeLimit(.minutes(2))) struct PreflightTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct PreflightTests {
     /// The reasons the nodes give when too few of them are fit for a quorum.
     private func reasons(_ urls: [String]) async throws -> [String?] {
         try await withRedlock(urls) { redlock in

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// What real servers store for a lock, how lost keys are restored, and foreign keys under a lock's name.
-@Suite(.timeLimit(.minutes(2))) struct StoredKeyTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct StoredKeyTests {
     /// Other Redlock libraries store the same format. The holder's name follows the token.
     @Test(arguments: [nil, "nightly report@größe:1"])
     func `a lock is a random value with a ttl, stays the same through extensions, and is stored again where it was lost`(name: String?)

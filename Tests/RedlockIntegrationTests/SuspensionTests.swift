@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// A whole process is frozen (SIGSTOP) for longer than its lease, or dies, or its machine was suspended.
-@Suite(.timeLimit(.minutes(2))) struct SuspensionTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct SuspensionTests {
     /// A running `Holder` process.
     private final class HolderProcess {
         private let process: ChildProcess

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 /// TLS reads files and calls user code. Neither may happen on the event loop.
-@Suite(.timeLimit(.minutes(2))) struct TLSOffLoopTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct TLSOffLoopTests {
     @Test func `a certificate file that stalls keeps no client from reconnecting and extending`() async throws {
         let authority = try await CertificateAuthority()
         try await withRedisServer(.init(tls: try await authority.certificate())) { server in

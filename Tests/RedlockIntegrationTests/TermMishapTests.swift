@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Holders and pauses when a real primary is flushed or full, lags, has a wrong clock, or gets its name back.
-@Suite(.timeLimit(.minutes(3))) struct TermMishapTests: FailoverSuite {
+@Suite(.takesTurns, .timeLimit(.minutes(3))) struct TermMishapTests: FailoverSuite {
     private static let markerKey = TermMarker.key(prefix: "")
 
     /// Runs `body` with two unrelated servers and an address that leads to the first, whose first term is admitted.

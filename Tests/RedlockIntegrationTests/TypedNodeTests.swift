@@ -1,10 +1,11 @@
 import NIOSSL
 import RedisServers
 import Redlock
+import TestSupport
 import Testing
 
 /// Nodes that are described by their parts instead of a URL, against real servers.
-@Suite(.timeLimit(.minutes(2))) struct TypedNodeTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct TypedNodeTests {
     private func expectLock(on node: RedlockConfiguration.Node, _ server: RedisServer, database: String = "0") async throws {
         try await withRedlock([], { $0.nodes = [node] }) { redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(10))

@@ -4,7 +4,7 @@ import Redlock
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(2))) struct UnverifiedNodeTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct UnverifiedNodeTests {
     @Test func `a client that does not verify a certificate locks, and logs a warning`() async throws {
         let authority = try await CertificateAuthority()
         try await withRedisServer(.init(tls: try await authority.certificate())) { server in

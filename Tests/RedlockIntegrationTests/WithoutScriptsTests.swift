@@ -1,10 +1,11 @@
 import RedisServers
 import Redlock
+import TestSupport
 import Testing
 
 /// A client without scripts on real servers. It needs `SET … IFEQ`, so the installed redis-server decides which of
 /// the two tests runs. Fixtures/servers/run runs this suite on both kinds of server.
-@Suite(.timeLimit(.minutes(1))) struct WithoutScriptsTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct WithoutScriptsTests {
     /// Runs `body` with three servers whose ACL allows no scripts, and a client that uses none.
     private func withClientWithoutScripts(_ body: (RedisFleet, Redlock) async throws -> Void) async throws {
         try await withRedisFleet(3) { fleet in

@@ -1,10 +1,11 @@
 import RedisServers
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// Passwords, users and databases. A refusal says what to change, but never shows the password.
-@Suite("Access", .timeLimit(.minutes(2)))
+@Suite("Access", .takesTurns, .timeLimit(.minutes(2)))
 struct AccessTests {
     private static let password = "s e:c@r/e?t%"
 

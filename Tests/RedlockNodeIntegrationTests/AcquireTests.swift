@@ -1,10 +1,11 @@
 import RedisServers
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// The effects of an acquire on a real server, as redis-cli sees them.
-@Suite("Acquire", .timeLimit(.minutes(2)))
+@Suite("Acquire", .takesTurns, .timeLimit(.minutes(2)))
 struct AcquireTests {
     @Test("a free key is taken: it has the token for the ttl, and no counter is stored")
     func plainFree() async throws {

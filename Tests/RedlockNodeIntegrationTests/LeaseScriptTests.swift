@@ -1,10 +1,11 @@
 import RedisServers
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// The votes that a client gets from the scripts on a real server. `ScriptStoryTests` has their rules.
-@Suite("Raise, extend, release", .timeLimit(.minutes(2)))
+@Suite("Raise, extend, release", .takesTurns, .timeLimit(.minutes(2)))
 struct LeaseScriptTests {
     private static let forms = [CommandBatch.ScriptForm.digest, .source]
 

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// The other end is not Redis, or there is none. Every attempt must end with a reason.
-@Suite("Odd servers", .timeLimit(.minutes(2)))
+@Suite("Odd servers", .takesTurns, .timeLimit(.minutes(2)))
 struct OddServerTests {
     private static var impatient: NodeClientOptions {
         var options = NodeClientOptions.test

@@ -3,10 +3,11 @@ import NIOPosix
 import RedisServers
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// A node executes requests in the order in which they were written, and answers belong to them in that order.
-@Suite("Order", .timeLimit(.minutes(2)))
+@Suite("Order", .takesTurns, .timeLimit(.minutes(2)))
 struct OrderTests {
     @Test("a release written behind an acquire is executed behind it, in one flush and in two")
     func releaseBehindAcquire() async throws {

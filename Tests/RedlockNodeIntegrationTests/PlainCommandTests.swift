@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Arbitrary commands, with which tools inspect a node.
-@Suite("Plain commands", .timeLimit(.minutes(2)))
+@Suite("Plain commands", .takesTurns, .timeLimit(.minutes(2)))
 struct PlainCommandTests {
     @Test("a reply of any kind is a value, an error too")
     func replies() async throws {

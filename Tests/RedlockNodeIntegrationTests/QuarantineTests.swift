@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// A server that was started a short time ago may have forgotten locks that are still held, so it grants nothing.
-@Suite("Quarantined servers", .timeLimit(.minutes(2)))
+@Suite("Quarantined servers", .takesTurns, .timeLimit(.minutes(2)))
 struct QuarantineTests {
     private static func options(quarantine: Nanoseconds) -> NodeClientOptions {
         var options = NodeClientOptions.test

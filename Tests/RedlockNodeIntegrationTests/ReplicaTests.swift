@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// A server that becomes a replica drops its own keys, and keeps its run id and its uptime when it is a primary again.
-@Suite("Former replicas", .timeLimit(.minutes(2)))
+@Suite("Former replicas", .takesTurns, .timeLimit(.minutes(2)))
 struct ReplicaTests {
     private static func follow(_ primary: RedisServer, by server: RedisServer) async throws {
         _ = try await server.cli("REPLICAOF", "127.0.0.1", "\(primary.port)")

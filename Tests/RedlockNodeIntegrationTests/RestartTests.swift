@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Servers that are killed (SIGKILL) and restart, and scripts that are forgotten.
-@Suite("A killed server", .timeLimit(.minutes(2)))
+@Suite("A killed server", .takesTurns, .timeLimit(.minutes(2)))
 struct RestartTests {
     @Test("goes down and comes back up as another process that knows the scripts")
     func killAndRestart() async throws {

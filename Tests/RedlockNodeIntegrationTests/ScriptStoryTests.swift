@@ -2,11 +2,12 @@ import RedisServers
 import RedlockCore
 import RedlockNode
 import RedlockNodeModel
+import TestSupport
 import Testing
 
 /// The rules of the scripts on one node, as sequences of commands with their expected replies.
 /// A real server and the model must both pass.
-struct ScriptStoryTests {
+@Suite(.takesTurns) struct ScriptStoryTests {
     @Test("The scripts keep these rules, on a real server and in the model", .timeLimit(.minutes(2)))
     func stories() async throws {
         try await withServerAndNode { server, node async throws in

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// A frozen server (SIGSTOP) keeps its connections open, but answers nothing.
-@Suite("A stopped server", .timeLimit(.minutes(2)))
+@Suite("A stopped server", .takesTurns, .timeLimit(.minutes(2)))
 struct StallTests {
     private static var impatient: NodeClientOptions {
         var options = NodeClientOptions.test

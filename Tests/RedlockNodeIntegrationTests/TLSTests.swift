@@ -7,7 +7,7 @@ import Testing
 
 /// Each problem with certificates has its own message. The wording depends on the server and the TLS library, so each
 /// problem is caused for real.
-@Suite("TLS", .timeLimit(.minutes(2)))
+@Suite("TLS", .takesTurns, .timeLimit(.minutes(2)))
 struct TLSTests {
     private static let distrust =
         "its certificate is not trusted: it is self-signed, or signed by an unknown CA; trust it or its CA with ?ca=FILE"

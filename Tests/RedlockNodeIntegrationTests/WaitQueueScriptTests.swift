@@ -8,7 +8,7 @@ import Testing
 
 /// The behaviour of the wait queue that only a real server shows (Protocol.md#wait-queue).
 /// `ScriptStoryTests` has the rules.
-@Suite("Wait queue", .timeLimit(.minutes(2)))
+@Suite("Wait queue", .takesTurns, .timeLimit(.minutes(2)))
 struct WaitQueueScriptTests {
     /// A client in the wait queue. Its member and its token are as long as real ones.
     private struct Waiter {

@@ -2,6 +2,7 @@ import NIOCore
 import NIOEmbedded
 import NIOSSL
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
@@ -10,7 +11,7 @@ import Testing
 ///
 /// A grant counts only once the node has reported its time, because a clock that was stepped forward ends locks too
 /// early.
-@Suite("Votes and the node's clock")
+@Suite("Votes and the node's clock", .takesTurns)
 struct ClockReadingTests {
     /// A scripted server behind a connected client. The test supplies each reply, and sets the time.
     private final class Server: NodeTransport, NodeWire, NodeClientDelegate, @unchecked Sendable {

@@ -1,9 +1,10 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// The hash slot of a key must be the one that Redis computes.
-@Suite struct ClusterSlotTests {
+@Suite(.takesTurns) struct ClusterSlotTests {
     private func slot(_ key: String) -> Int { ClusterSlots.slot(of: key.utf8) }
 
     /// The first value is the check value of CRC-16/XMODEM. The others are replies to `CLUSTER KEYSLOT`.

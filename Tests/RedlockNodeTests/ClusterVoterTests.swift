@@ -1,7 +1,8 @@
 import RedlockNode
+import TestSupport
 import Testing
 
-@Suite struct ClusterVoterTests {
+@Suite(.takesTurns) struct ClusterVoterTests {
     @Test func `the tags stay as they are stored, each in its own part of the slots`() throws {
         let three = try #require(ClusterVoter.all(count: 3))
         let five = try #require(ClusterVoter.all(count: 5))

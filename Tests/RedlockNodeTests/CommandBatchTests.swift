@@ -1,11 +1,12 @@
 import NIOCore
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The exact bytes of requests. Other Redlock libraries and the scripts depend on them.
-@Suite("CommandBatch")
+@Suite("CommandBatch", .takesTurns)
 struct CommandBatchTests {
     static let token = LockToken(high: 0x0123_4567_89AB_CDEF, low: 0xFEDC_BA98_7654_3210)
     static let digits = "0123456789abcdeffedcba9876543210"

@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite struct EvictionTests {
+@Suite(.takesTurns) struct EvictionTests {
     private func server(_ info: String, runID: String = "abc") throws -> ServerIdentity {
         try ServerIdentity(ServerInfo("run_id:\(runID)\nuptime_in_seconds:100\nrole:master\n\(info)"), readAt: at(0))
     }

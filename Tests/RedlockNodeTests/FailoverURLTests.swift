@@ -1,9 +1,10 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// The URLs of nodes that fail over. `NodeEndpointTests` has the malformed ones, and more tests of secrets.
-@Suite struct FailoverURLTests {
+@Suite(.takesTurns) struct FailoverURLTests {
     private static let samples = [
         "rediss://alice:s3cr3t@h.example:6380/1?failover=20s&tls=1.3",
         "redis+sentinel://:s3cr3t@s1,s2:26380,[::1]:7/locks/2?sentinel_username=bob&sentinel_password=s3cr3t",

@@ -1,9 +1,10 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite struct FileStampTests {
+@Suite(.takesTurns) struct FileStampTests {
     /// Azure Files and other SMB shares use all 64 bits of the inode number.
     @Test func `inode numbers beyond the range of Int tell files apart`() {
         var first = stat()

@@ -1,9 +1,10 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// URLs as hosting providers and other Redis clients write them. `NodeEndpointTests` has those that are refused.
-@Suite struct ForeignURLTests {
+@Suite(.takesTurns) struct ForeignURLTests {
     /// Everything that a URL decides, as text that can be compared.
     private func meaning(of url: String) throws -> String {
         let node = try NodeEndpoint(url)

@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite("Handshake")
+@Suite("Handshake", .takesTurns)
 struct HandshakeTests {
     private static let info = """
         # Server\r

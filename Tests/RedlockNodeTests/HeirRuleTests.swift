@@ -1,10 +1,11 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The conditions for an heir, one at a time. Q is 65 s and W is 5 s. With a D of 20 s, the longest gap is 40 s.
-@Suite struct HeirRuleTests {
+@Suite(.takesTurns) struct HeirRuleTests {
     private static let formerInItsTerm = [
         "run_id": "a", "uptime_in_seconds": "9", "master_replid": "old", "total_net_repl_input_bytes": "5000",
         "total_net_repl_output_bytes": "700",

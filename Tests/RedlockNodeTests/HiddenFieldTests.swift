@@ -1,10 +1,11 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The rules for a server whose `INFO` leaves fields out, or has impossible values in them.
-@Suite("Fields that a server hides")
+@Suite("Fields that a server hides", .takesTurns)
 struct HiddenFieldTests {
     private static let unixTime: Int64 = 1_795_000_000
     private static let healthy = [

@@ -2,12 +2,13 @@ import NIOCore
 import NIOEmbedded
 import NIOSSL
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// Connect timeouts, reconnect backoff and stall detection, with a slow node or a starved process. All in virtual time.
-@Suite("Timeouts and reconnecting")
+@Suite("Timeouts and reconnecting", .takesTurns)
 struct ImpatienceTests {
     /// A node that answers only when the test says so, and can stop accepting connections.
     private final class SlowNode: NodeTransport, @unchecked Sendable {

@@ -1,9 +1,10 @@
 import Foundation
 import RedisServers
 import RedlockNode
+import TestSupport
 import Testing
 
-@Suite("LockScripts")
+@Suite("LockScripts", .takesTurns)
 struct LockScriptsTests {
     /// The SHA-1 of a text, as the system's own tool computes it.
     private static func sha1sum(_ text: String) throws -> String {

@@ -1,10 +1,11 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The age of a lookup, and what several lookups reveal about a set-up.
-@Suite struct LookupTests {
+@Suite(.takesTurns) struct LookupTests {
     private func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: 0) + .seconds(seconds) }
 
     @Test func `a connection that joins a DNS query learns when that began, even if all earlier ones have left`() {

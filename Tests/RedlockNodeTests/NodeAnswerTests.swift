@@ -1,10 +1,11 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The translation of replies into votes, checked against the tables in Fixtures/replies.
-@Suite("NodeAnswer")
+@Suite("NodeAnswer", .takesTurns)
 struct NodeAnswerTests {
     private static func rows() throws -> [FixtureFile.Row] {
         try ["votes.txt", "failures.txt", "nonsense.txt"].flatMap { try FixtureFile("replies/\($0)", columns: 3).rows }

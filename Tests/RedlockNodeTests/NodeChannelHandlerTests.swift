@@ -2,12 +2,13 @@ import NIOCore
 import NIOEmbedded
 import NIOSSL
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// How the events of a channel reach a connection.
-@Suite("NodeChannelHandler")
+@Suite("NodeChannelHandler", .takesTurns)
 struct NodeChannelHandlerTests {
     /// Delivers invalid input during a flush, as SwiftNIO delivers pending input when a write fails.
     private final class Interrupter: ChannelOutboundHandler, NodeTransport, @unchecked Sendable {

@@ -1,8 +1,9 @@
 import NIOEmbedded
 import RedlockNode
+import TestSupport
 import Testing
 
-@Suite("NodeEndpoint")
+@Suite("NodeEndpoint", .takesTurns)
 struct NodeEndpointTests {
     /// A valid URL, and the values that the parser must extract from it.
     struct Good: Sendable, CustomTestStringConvertible {

@@ -1,10 +1,11 @@
 import Foundation
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite("NodeFault")
+@Suite("NodeFault", .takesTurns)
 struct NodeFaultTests {
     @Test(
         "a server's error is shown without the arguments that it echoes",

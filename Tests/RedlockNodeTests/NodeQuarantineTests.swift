@@ -1,10 +1,11 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The quarantine after restarts and clock steps, and the admission markers that clients publish.
-@Suite("Node quarantine")
+@Suite("Node quarantine", .takesTurns)
 struct NodeQuarantineTests {
     private static let start = Instant(nanoseconds: 0)
 

@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite("PlainCommands")
+@Suite("PlainCommands", .takesTurns)
 struct PlainCommandsTests {
     @Test("a group keeps no replies after its task was resumed, although its timer keeps the group", arguments: [false, true])
     func dropsReplies(timesOut: Bool) async {

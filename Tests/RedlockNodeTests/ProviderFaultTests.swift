@@ -2,12 +2,13 @@ import Foundation
 import NIOSSL
 import RedisServers
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The errors for certificates, systems and servers that cannot be used as they come.
-@Suite struct ProviderFaultTests {
+@Suite(.takesTurns) struct ProviderFaultTests {
     @Test(
         arguments: [
             (["10.0.0.1", "a.example"], "is for 10.0.0.1, a.example, not for h; if it is the right server, add ?servername=a.example"),

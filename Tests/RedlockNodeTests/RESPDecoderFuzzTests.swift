@@ -1,12 +1,13 @@
 import NIOCore
 import RedlockCore
 import RedlockNodeModel
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The decoder must never trap or grow, whatever a server sends, and in whatever pieces it arrives.
-@Suite("RESPDecoder under random bytes")
+@Suite("RESPDecoder under random bytes", .takesTurns)
 struct RESPDecoderFuzzTests {
     private static let alphabet = Array("+-:$*0123456789\r\n\r\n\r\n-1 OKnil%#_".utf8)
 

@@ -1,11 +1,12 @@
 import NIOCore
 import RedlockCore
 import RedlockNodeModel
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite("RESPDecoder")
+@Suite("RESPDecoder", .takesTurns)
 struct RESPDecoderTests {
     /// Every kind of reply, with what is awkward about each.
     private static let samples: [RESPValue] = [

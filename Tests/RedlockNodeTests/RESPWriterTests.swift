@@ -1,10 +1,11 @@
 import NIOCore
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite("RESPWriter")
+@Suite("RESPWriter", .takesTurns)
 struct RESPWriterTests {
     private func written(capacity: Int = 256, _ body: (inout RESPWriter) -> Void) -> String {
         var buffer = ByteBuffer()

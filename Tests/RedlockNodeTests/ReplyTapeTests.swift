@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite("ReplyTape")
+@Suite("ReplyTape", .takesTurns)
 struct ReplyTapeTests {
     private func append(_ kind: ReplyTape.Kind, _ text: String, to tape: ReplyTape) -> Bool {
         Array(text.utf8).withUnsafeBytes { tape.append(kind, text: $0) }

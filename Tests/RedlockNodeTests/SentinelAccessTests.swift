@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// Which login and TLS options a URL gives to its Sentinels, and how advice spells them.
-@Suite struct SentinelAccessTests {
+@Suite(.takesTurns) struct SentinelAccessTests {
     private func sentinel(of url: String) throws -> NodeEndpoint { try #require(NodeEndpoint(url).witnessEndpoints.last) }
 
     @Test func `Sentinels without settings of their own have all of the servers' TLS options, but never their login`() throws {

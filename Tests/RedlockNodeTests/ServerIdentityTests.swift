@@ -1,10 +1,11 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// When a server's votes begin to count, compared with exact arithmetic.
-@Suite("Quarantine")
+@Suite("Quarantine", .takesTurns)
 struct ServerIdentityTests {
     private static func identity(uptime: Int64, readAt: Int64 = 0) -> ServerIdentity {
         ServerIdentity(

@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
-@Suite struct ServerTimeTests {
+@Suite(.takesTurns) struct ServerTimeTests {
     @Test func `the reply to TIME has seconds and microseconds`() throws {
         let reply = "*2\r\n$10\r\n1700000000\r\n$2\r\n42\r\n"
         let time = Nanoseconds(1_700_000_000_000_042_000)

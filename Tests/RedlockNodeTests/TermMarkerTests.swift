@@ -1,9 +1,10 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// The parser of the term marker, whose value any program with access to the server can have written.
-@Suite struct TermMarkerTests {
+@Suite(.takesTurns) struct TermMarkerTests {
     @Test(arguments: Fuzzing.seeds)
     func `a marker gives back what was put into it`(seed: UInt64) {
         var random = Jitter(seed: seed)

@@ -1,10 +1,11 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The windows that lookups and readings of the term marker give. Q is 60 s, W is 5 s, D is 19 s, and clocks only slew.
-@Suite struct TermTrackerTests {
+@Suite(.takesTurns) struct TermTrackerTests {
     private static let noDrift = DriftBound(partsPerMillion: 0, constant: .zero)
     private let timing = FailoverTiming(delay: .seconds(19), longestLock: .seconds(60), drift: noDrift)
     private let term = Term(runID: "a", replicationID: "x", epoch: 1)

@@ -1,11 +1,12 @@
 import Foundation
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The caller of `UserThreads` is usually an event loop, so it must never have to run the job itself.
-@Suite(.timeLimit(.minutes(1))) struct UserThreadsTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct UserThreadsTests {
     /// - Parameter granted: how many threads the system starts before it refuses all others.
     @Test(arguments: [0, 1, 2])
     func `jobs run on another thread, also when the system refuses threads`(granted: Int) async {

@@ -1,11 +1,12 @@
 import RedlockCore
 import RedlockNodeModel
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// Which votes count and when they are released, driven without a connection.
-@Suite("Vote verification")
+@Suite("Vote verification", .takesTurns)
 struct VoteVerifierTests {
     /// A verifier whose handshake was written at `start`, with shorthands for the calls that a connection makes.
     private struct Driver {

@@ -1,10 +1,11 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// The parsers of what a Sentinel or a Cluster node says about the primary.
-@Suite struct WitnessReportTests {
+@Suite(.takesTurns) struct WitnessReportTests {
     private static let witness = NodeEndpoint.Address.host("asked", port: 1)
     private static let clusterNodes = """
         aaa 10.0.0.1:7000@17000,a.example myself,master - 0 0 1 connected 0-5460 [93->-bbb]

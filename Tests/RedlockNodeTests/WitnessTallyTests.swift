@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import RedlockNode
 
 /// A lookup finds a primary only if a majority of the listed witnesses names it. Otherwise its fault names the cause.
-@Suite struct WitnessTallyTests {
+@Suite(.takesTurns) struct WitnessTallyTests {
     private typealias Answer = Result<WitnessReport, NodeFault>
 
     private let silence = Answer.failure(NodeFault(.notConnected, "did not answer"))

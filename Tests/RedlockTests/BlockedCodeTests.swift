@@ -14,7 +14,7 @@ import CoreMetrics
 /// holders are still notified.
 ///
 /// `BlockedLoopTests` blocks the event loops, which the nodes here need.
-@Suite(.timeLimit(.minutes(1))) struct BlockedCodeTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct BlockedCodeTests {
     /// Blocks whoever enters until it is opened, or for ten seconds: a library that is blocked by it must fail and not hang.
     private final class Gate: Sendable {
         private let semaphore = DispatchSemaphore(value: 0)

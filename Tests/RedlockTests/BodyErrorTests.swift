@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// Which error comes out of `withLock` when both the body and the lease fail.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct BodyErrorTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct BodyErrorTests {
     /// How a library says that it was cancelled.
     private struct QueryCancelled: Error, Equatable {}
 

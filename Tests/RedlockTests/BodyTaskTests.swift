@@ -7,7 +7,7 @@ import Testing
 
 /// The body of `withLock` can begin on its caller's thread. These tests use real threads, because that never happens in
 /// virtual time.
-@Suite(.timeLimit(.minutes(1))) struct BodyTaskTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct BodyTaskTests {
     /// Spins without suspending until the task is cancelled, or for half a minute. Returns whether it was cancelled.
     private static func spinUntilCancelled() -> Bool {
         let deadline = ContinuousClock.now + .seconds(30)

@@ -3,10 +3,11 @@ import Logging
 import Redlock
 import RedlockCalendar
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// `every` with a calendar schedule, with real clients in virtual time.
-@Suite(.timeLimit(.minutes(5))) struct CalendarJobTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5))) struct CalendarJobTests {
     private static let hour = Duration.seconds(3_600)
 
     @Test func `three machines run a job once a night at 3 in Berlin, through failovers and both changes of summer time`() async throws {

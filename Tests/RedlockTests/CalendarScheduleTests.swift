@@ -1,10 +1,11 @@
 import Foundation
 import Redlock
 import RedlockCalendar
+import TestSupport
 import Testing
 
 /// The periods of calendar schedules. The expected instants are written in local time, with the offset from UTC.
-@Suite struct CalendarScheduleTests {
+@Suite(.takesTurns) struct CalendarScheduleTests {
     private func date(_ text: String) throws -> Date { try Date.ISO8601FormatStyle().parse(text.replacing(" ", with: ":00")) }
 
     /// Expects that these are consecutive starts of periods, seen from both ends of each period and from its middle.

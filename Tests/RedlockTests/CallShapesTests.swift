@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// The ways in which bodies can be written. Each must compile, also in later versions.
-@Suite("Shapes of calls", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Shapes of calls", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct CallShapesTests {
     /// Not Sendable, like the response of many web frameworks.
     private final class Response { var lines = ["first"] }

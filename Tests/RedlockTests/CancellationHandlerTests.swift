@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Swift holds a task's status lock while the task's cancellation handlers run, and resuming the task takes the same lock.
-@Suite(.timeLimit(.minutes(1))) struct CancellationHandlerTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct CancellationHandlerTests {
     @Test func `a handler that blocks around a waiting call does not stop the event loop`() async throws {
         let fleet = try await TestFleet(nodes: 3)
         // An event loop that no other test shares.

@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// What cancelling a caller does to its wait and to its keys.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct CancellationTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct CancellationTests {
     @Test func `cancelling a waiting caller ends its wait and leaves the holder alone`() async throws {
         try await withVirtualClient { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(60))

@@ -1,8 +1,9 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
-@Suite struct ClockStepDetectorTests {
+@Suite(.takesTurns) struct ClockStepDetectorTests {
     private var watch = ClockStepDetector(drift: DriftBound())
 
     private func at(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: 0) + .milliseconds(milliseconds) }

@@ -1,10 +1,11 @@
 import RedlockTesting
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// Outages that a call with several requests meets outside of those requests.
-@Suite(.timeLimit(.minutes(5))) struct CompositeOutageTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5))) struct CompositeOutageTests {
     @Test(arguments: [true, false])
     func `a lock that runs out while its fencing token is raised counts as an outage`(nodesReturn: Bool) async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in

@@ -1,11 +1,12 @@
 #if Services || Configuration
 import Configuration
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// Providers of swift-configuration give a flag different types.
-@Suite struct ConfigReaderFlagTests {
+@Suite(.takesTurns) struct ConfigReaderFlagTests {
     /// Answers as swift-configuration's `JSONSnapshot` does, whose trait this package leaves off: booleans and numbers convert to each other.
     private struct JSONLikeProvider: ConfigProvider, ConfigSnapshot {
         struct TypeMismatch: Error {}

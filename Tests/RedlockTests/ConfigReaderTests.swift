@@ -2,12 +2,13 @@
 import Configuration
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// The settings of a service, from its own configuration.
-@Suite struct ConfigReaderTests {
+@Suite(.takesTurns) struct ConfigReaderTests {
     private func read(_ values: [AbsoluteConfigKey: ConfigValue]) throws(RedlockError) -> RedlockConfiguration {
         try RedlockConfiguration(configReader: ConfigReader(provider: InMemoryProvider(values: values)))
     }

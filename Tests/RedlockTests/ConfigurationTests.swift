@@ -1,11 +1,12 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// Invalid settings and arguments are rejected early, with an error that names the remedy.
-@Suite struct ConfigurationTests {
+@Suite(.takesTurns) struct ConfigurationTests {
     private static let nodes = ["redis://a", "redis://b", "redis://c"]
 
     private func message(_ change: (inout RedlockConfiguration) -> Void) -> String? {

@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite struct ConnectionGateTests {
+@Suite(.takesTurns) struct ConnectionGateTests {
     private static func begun() -> ConnectionGate {
         var wait = ConnectionGate()
         wait.begin(at: .ms(0), timeout: .seconds(1), quorum: Quorum(nodes: 3))

@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// Calls for a lock that another client holds.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct ContentionTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct ContentionTests {
     @Test(arguments: [true, false]) func `a lock that is held is not given again, and the error names its holder`(fencing: Bool)
         async throws
     {

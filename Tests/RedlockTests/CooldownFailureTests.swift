@@ -5,7 +5,7 @@ import Testing
 @testable import Redlock
 
 /// Cooldowns around a failover, and under a wrong clock.
-@Suite("Cooldowns and failures", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Cooldowns and failures", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct CooldownFailureTests {
     private static let daily = LeaseOptions.extending(atLeast: .seconds(23 * 3600))
 

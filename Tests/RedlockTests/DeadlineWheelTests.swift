@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite struct DeadlineWheelTests {
+@Suite(.takesTurns) struct DeadlineWheelTests {
     private let start = Instant(nanoseconds: 123_456_789_012)
 
     @Test func `a deadline is reported once, never early and at most two ticks late`() {

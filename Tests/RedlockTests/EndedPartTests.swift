@@ -1,9 +1,10 @@
 import RedlockTesting
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct EndedPartTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct EndedPartTests {
     @Test func `no body begins under several locks if the holder must stop for the last of them`() async throws {
         try await withVirtualClient { _, redlock in
             let lasting = try await redlock.acquire("a", ttl: .seconds(30))

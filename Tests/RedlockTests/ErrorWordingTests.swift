@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite struct ErrorWordingTests {
+@Suite(.takesTurns) struct ErrorWordingTests {
     @Test func `another name changes only the places of the lock's name`() {
         let error = RedlockError(.contended, about: "a#0", .held(by: "\"a#0\"")).adding("\"a#0\" is a quotation").naming("a")
         #expect(error.resource == "a")

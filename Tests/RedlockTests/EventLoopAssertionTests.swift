@@ -2,12 +2,13 @@
 import RedlockCore
 import RedlockNode
 import RedlockTesting
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// The compiler does not check state that is confined to an event loop, so debug builds do.
-@Suite("State of an event loop", .timeLimit(.minutes(5)))
+@Suite("State of an event loop", .takesTurns, .timeLimit(.minutes(5)))
 struct EventLoopAssertionTests {
     enum State: CaseIterable, Codable, Sendable { case lease, nodeClient, link, lateness }
 

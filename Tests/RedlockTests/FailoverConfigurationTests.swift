@@ -1,11 +1,12 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// The `failover` setting, the key prefix in a Cluster, and the settings that nodes with failover need.
-@Suite struct FailoverConfigurationTests {
+@Suite(.takesTurns) struct FailoverConfigurationTests {
     private static let sentinel = "redis+sentinel://s1,s2,s3/locks"
     private static let cluster = "redis+cluster://n1,n2,n3"
     private static let failoverURLs = ["redis://a?failover=20s", sentinel, cluster]

@@ -1,7 +1,8 @@
 import Redlock
+import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(1))) struct FencingGuardTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct FencingGuardTests {
     @Test func `a holder may write any number of times, an earlier one never again`() throws {
         let guardian = FencingGuard()
         var writes: [UInt64] = []

@@ -1,10 +1,11 @@
 import Foundation
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// The dates, clock steps, and frozen or killed clients of a `TestFleet`.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct FleetClocksAndProcessesTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct FleetClocksAndProcessesTests {
     /// The nodes' time, as the start of the current period of a new job that runs every second.
     private func nodesTime(of redlock: Redlock, job: String) async -> Duration? {
         let (starts, start) = AsyncStream.makeStream(of: Duration.self)

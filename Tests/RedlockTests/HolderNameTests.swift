@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite struct HolderNameTests {
+@Suite(.takesTurns) struct HolderNameTests {
     @Test func `a process is named by its label, host and number`() throws {
         let name = HolderName.process("billing").text
         #expect(name.hasPrefix("billing@"))

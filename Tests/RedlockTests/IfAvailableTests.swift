@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// Work that is done only if nobody else does it.
-@Suite("If a lock is available", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("If a lock is available", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct IfAvailableTests {
     /// One call of each kind. All of them need the same lock.
     private static let calls: [@Sendable (Redlock, @escaping @Sendable () async throws -> Int) async throws -> Int?] = [

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// A job's limits, its reports of being overdue, and an operator's changes. In virtual time.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct JobOperationTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct JobOperationTests {
     private struct Broken: Error {}
 
     private static let startMs: Int64 = 1_800_000_000_000

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// A completed run is not repeated, whatever happens to the nodes or the schedule. In virtual time.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct JobSafetyTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct JobSafetyTests {
     private static func failingOver(_ fleet: TestFleet, maxTTL: Duration = .seconds(60)) -> RedlockConfiguration {
         var configuration = fleet.configuration
         configuration.failover = .seconds(1)

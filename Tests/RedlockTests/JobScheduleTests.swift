@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// The pure decisions about a job: its record, its schedule and its status.
-@Suite struct JobScheduleTests {
+@Suite(.takesTurns) struct JobScheduleTests {
     private static let hour: Int64 = 3_600_000
     private let hourly = JobSchedule(periodMs: hour, offsetMs: 0)
 

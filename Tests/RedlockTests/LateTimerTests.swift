@@ -5,10 +5,11 @@ import RedlockCore
 import RedlockNode
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 /// Much time passes at once. On a machine that was suspended, the clock of the leases goes on, and the timers do not.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct LateTimerTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct LateTimerTests {
     private final class Suspension: Sendable {
         private let nanoseconds = Atomic<Int64>(0)
 

@@ -1,6 +1,7 @@
 import Logging
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 #if Services || ServiceLifecycle
@@ -8,7 +9,7 @@ import ServiceLifecycle
 #endif
 
 /// Candidates stop with their service, and observers report only what a quorum of voting nodes says.
-@Suite(.timeLimit(.minutes(1))) struct LeadershipAnswerTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct LeadershipAnswerTests {
     @Test func `an observer does not wait for a silent node`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient { $0.holderName = "web-1" }

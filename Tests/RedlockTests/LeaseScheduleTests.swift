@@ -4,12 +4,13 @@ import NIOEmbedded
 import NIOSSL
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// The order in which a coordinator's leases act, tested without a network.
-@Suite struct LeaseScheduleTests {
+@Suite(.takesTurns) struct LeaseScheduleTests {
     private let coordinator: QuorumCoordinator
     private let now = Instant(nanoseconds: 1_000_000_000)
     private var leases = LeaseSchedule(startingAt: Instant(nanoseconds: 0))

@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// What holders see of their lease: extensions, its end, and locks that others took away.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct LeaseTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct LeaseTests {
     @Test(arguments: [true, false]) func `an extension moves the end forward and keeps the fencing token`(fencing: Bool) async throws {
         try await withVirtualClient({ $0.fencing = fencing }) { fleet, redlock in
             let lease = try await redlock.acquire("r", ttl: .seconds(5))

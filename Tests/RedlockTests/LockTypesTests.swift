@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// The lock types other than the plain exclusive lock (LockTypes.md).
-@Suite("The family of locks", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("The family of locks", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct LockTypesTests {
     private let ttl = Duration.seconds(20)
 

@@ -2,12 +2,13 @@ import NIOEmbedded
 import RedlockCore
 import RedlockNode
 import RedlockTesting
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// A holder that must stop is given the reason.
-@Suite("Reasons of losses", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Reasons of losses", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct LossReasonTests {
     @Test("the reason names a paused process, although all nodes answer")
     func paused() async throws {

@@ -8,7 +8,7 @@ import RedlockNode
 import RedlockTesting
 import Testing
 
-@Suite("Metrics", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Metrics", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct MetricsTests {
     /// Moves the clock from one report to the next, until one has made `condition` true.
     ///

@@ -1,12 +1,13 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// A service may have types with the names of ours.
 private struct Lease { let house = 7 }
 private struct Leader {}
 
-@Suite("Names and defaults", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Names and defaults", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct NamesTests {
     private func fencingToken(_ lease: Redlock.Lease, _ options: Redlock.LeaseOptions = .extending) -> Int64 { lease.fencingToken }
 

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Errors, `outage` and the log say what is true of the nodes, also if these are silent or refuse writes.
-@Suite(.timeLimit(.minutes(2))) struct NodeHealthTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct NodeHealthTests {
     private static let outOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
     /// The seed shuffles the messages on different connections, so the votes split.

@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite("The status of a node")
+@Suite("The status of a node", .takesTurns)
 struct NodeStatusTests {
     private static let services: [NodeStatus.Service] = [.down, .unfit, .silent, .refusesWrites, .serving]
 

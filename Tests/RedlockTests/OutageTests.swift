@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// Nodes that are down or do not answer.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct OutageTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct OutageTests {
     @Test(arguments: [true, false])
     func `a node that is frozen or down when a client starts is not waited for, and joins later`(isFrozen: Bool) async throws {
         try await inEachOrder { fleet in

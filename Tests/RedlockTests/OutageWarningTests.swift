@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-struct OutageWarningTests {
+@Suite(.takesTurns) struct OutageWarningTests {
     @Test func `each outage that outlasts the delay is reported once`() {
         var warning = OutageWarning(after: .seconds(5))
         func fail(at seconds: [Int64]) -> [Bool] { seconds.map { warning.recordFailure(at: Instant(nanoseconds: 0) + .seconds($0)) } }

@@ -14,7 +14,7 @@ import MetricsTestKit
 #endif
 
 /// `every`, with real clients in virtual time. The nodes' clocks begin on the hour.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct PeriodicJobTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct PeriodicJobTests {
     private struct Broken: Error {}
 
     @Test func `an hourly job runs once in each hour of a day, on three machines with restarts and skewed clocks`() async throws {

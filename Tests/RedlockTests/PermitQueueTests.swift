@@ -1,9 +1,10 @@
 import RedlockTesting
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite(.timeLimit(.minutes(5))) struct PermitQueueTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5))) struct PermitQueueTests {
     @Test func `a long queue keeps its order while calls leave from anywhere`() {
         let queue = PermitQueue(permits: 1)
         let waiters = (0..<20_000).map { _ in queue.join() }

@@ -1,8 +1,9 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
-@Suite struct PreflightTests {
+@Suite(.takesTurns) struct PreflightTests {
     /// What a server with these lines of INFO is told.
     private func server(_ change: (inout ServerIdentity) -> Void) throws -> ServerIdentity {
         let replication = "role:master\r\nconnected_slaves:0\r\nmaster_replid:1f\r\nsecond_repl_offset:-1\r\n"

@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// Nodes that fail over, and holders that outlive the loss of their only node's data (Protocol.md#nodes-that-fail-over).
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct PromotionTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct PromotionTests {
     /// With these settings, Q is 20.2 s and W is 5 s. X is 7 s, and 7.7 s with the allowances for a fast clock.
     @Sendable private static func failsOver(_ configuration: inout RedlockConfiguration) {
         configuration.maxTTL = .seconds(20)

@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// A node that forgot its locks cannot vote (Protocol.md#votes).
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct QuarantineTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct QuarantineTests {
     /// The simulator shows that this needs the quarantine: its mutant `noQuarantine` gives the lock to two.
     @Test(arguments: [2, 3])
     func `a majority that restarts gives the lock to nobody before the holder's lease is over`(nodes: Int) async throws {

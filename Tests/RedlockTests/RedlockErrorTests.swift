@@ -1,9 +1,10 @@
 import Foundation
 import Redlock
+import TestSupport
 import Testing
 
 /// Errors as users make them for their fakes, and compare them.
-@Suite struct RedlockErrorTests {
+@Suite(.takesTurns) struct RedlockErrorTests {
     private struct Trouble: Error { var number = 1 }
 
     private let error = RedlockError(

@@ -1,10 +1,11 @@
 import Redlock
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 /// Nested calls inside a body that already holds the lock.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct ReentrancyTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct ReentrancyTests {
     @Test func `a nested call reuses the held lease, and the outermost call releases it`() async throws {
         try await withVirtualClient { fleet, redlock in
             let tokens = try await redlock.withLock("r", ttl: .seconds(10)) { outer in

@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// Releases that the nodes answer with an error.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct RejectedReleaseTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct RejectedReleaseTests {
     private static let clusterDown = "CLUSTERDOWN The cluster is down"
 
     @Test(arguments: [1, 8, 20])

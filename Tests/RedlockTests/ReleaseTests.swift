@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// `withLock` that returns before the nodes have confirmed the release.
-@Suite("Releases that nobody waits for", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Releases that nobody waits for", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct ReleaseTests {
     @Test("The call ends although no node has answered the release, and the client sees its own order")
     func ownOrder() async throws {

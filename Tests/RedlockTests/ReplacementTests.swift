@@ -1,10 +1,11 @@
 import Redlock
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 /// Server 3 replaces server 2, while some clients use the old list of nodes and others the new one (C17 and C18).
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct ReplacementTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct ReplacementTests {
     enum Order: CaseIterable {
         case oldServerRunsOn, newServerWasUpBefore, asDocumented
     }

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// The SQL of the article on fencing, run by SQLite.
-@Suite struct SQLFencingTests {
+@Suite(.takesTurns) struct SQLFencingTests {
     /// The article's blocks of SQL, in order.
     private struct Statements {
         let table, add, claim, column, write, claimRow: String

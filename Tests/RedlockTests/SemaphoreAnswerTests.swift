@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// A semaphore refuses only if all permits are taken, reports an outage only if there is one, and keeps its time limits.
-@Suite(.timeLimit(.minutes(1))) struct SemaphoreAnswerTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct SemaphoreAnswerTests {
     enum ThirdNode: CaseIterable {
         case healthy, dead, silent
 

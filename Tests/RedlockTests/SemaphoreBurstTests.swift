@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// Calls that arrive together share one survey, and request their permits side by side.
-@Suite(.timeLimit(.minutes(1))) struct SemaphoreBurstTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct SemaphoreBurstTests {
     private static let roundTrip = Duration.milliseconds(10)
 
     @Test(arguments: [(callers: 8, permits: 8), (callers: 64, permits: 64), (callers: 64, permits: 8)], [true, false])

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 /// A semaphore is a pool: whoever wants a permit gets one while any is free (LockTypes.md).
-@Suite("Semaphores", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Semaphores", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct SemaphoreTests {
     private let ttl = Duration.seconds(30)
 

@@ -6,7 +6,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@Suite("Redlock in a ServiceGroup", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Redlock in a ServiceGroup", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct ServiceTests {
     @Test("The group ends the client, and what it held is free at once")
     func gracefulShutdown() async throws {

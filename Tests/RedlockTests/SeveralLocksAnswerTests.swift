@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// The time limits of a call for several locks apply to the call and not to each lock, and tied calls have one winner.
-@Suite(.timeLimit(.minutes(1))) struct SeveralLocksAnswerTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct SeveralLocksAnswerTests {
     @Test(arguments: [true, false])
     func `an outage is waited for once`(waits: Bool) async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in

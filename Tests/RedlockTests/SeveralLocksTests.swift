@@ -1,10 +1,11 @@
 import RedlockCore
 import RedlockTesting
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct SeveralLocksTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct SeveralLocksTests {
     @Test func `locks that are used as one raise their fencing tokens at the same time`() async throws {
         try await withVirtualClient { fleet, redlock in
             var leases: [Lease] = []

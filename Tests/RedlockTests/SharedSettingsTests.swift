@@ -1,9 +1,10 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// The settings behind a client's name.
-@Suite struct SharedSettingsTests {
+@Suite(.takesTurns) struct SharedSettingsTests {
     private func settings(
         _ nodes: [String] = ["redis://a", "redis://b", "redis://c"], maxTTL: Nanoseconds = .seconds(60), drift: Int64 = 10_000,
         prefix: String = "", quarantines: Bool = true

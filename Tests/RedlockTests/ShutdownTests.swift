@@ -3,10 +3,11 @@ import NIOPosix
 import Redlock
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 /// What becomes of locks when a service ends its client.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct ShutdownTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct ShutdownTests {
     @Test func `holders are told to stop, and the next holder comes long before their ttl ends`() async throws {
         try await withVirtualClient { fleet, next in
             try await withClient(of: fleet, { $0.lanes = 4 }) { redlock in

@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite struct SlabTests {
+@Suite(.takesTurns) struct SlabTests {
     private final class Thing {
         let name: String
         init(_ name: String) { self.name = name }

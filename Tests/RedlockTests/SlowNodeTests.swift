@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// What waiting calls do while nodes, or other waiters, stand still.
-@Suite(.timeLimit(.minutes(5))) struct SlowNodeTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5))) struct SlowNodeTests {
     @Test func `a waiter sends stalled nodes less than healthy ones, and reports no outage`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient()

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Redlock
 
-@Suite(.timeLimit(.minutes(5))) struct SuspendedCallTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5))) struct SuspendedCallTests {
     /// The result of a task, which is deallocated with that task.
     private final class TaskResult: Sendable {
         private let isGone: Shared<Bool>

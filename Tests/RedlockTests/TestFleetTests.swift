@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// What a test of a service can do with a `TestFleet`. No redis-server is needed.
-@Suite("TestFleet", .timeLimit(.minutes(1)))
+@Suite("TestFleet", .takesTurns, .timeLimit(.minutes(1)))
 struct TestFleetTests {
     @Test("A lock is held on its nodes, with rising fencing tokens, and gone after the release")
     func lock() async throws {

@@ -2,10 +2,11 @@ import Foundation
 import Redlock
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 /// What the testing kit promises to the tests of services.
-@Suite(.timeLimit(.minutes(5))) struct TestingKitTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5))) struct TestingKitTests {
     /// Runs `body` in virtual time, and returns the text of the error that ends it.
     private func failure(
         skipsIdleTime: Bool = false, waiting limit: Duration = .seconds(10), _ body: @escaping @Sendable (TestFleet) async throws -> Void

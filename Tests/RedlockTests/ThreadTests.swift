@@ -3,10 +3,11 @@ import NIOCore
 import NIOPosix
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// The threads on which a client works.
-@Suite(.timeLimit(.minutes(1))) struct ThreadTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct ThreadTests {
     @Test func `resources on many coordinators exclude each other as on one`() async throws {
         try await withClient({ $0.lanes = 4 }) { _, redlock in
             var leases: [Lease] = []

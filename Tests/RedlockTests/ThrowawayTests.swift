@@ -7,7 +7,7 @@ import Testing
 @testable import Redlock
 
 /// `?throwaway=true` in the URL of a development server.
-@Suite(.timeLimit(.minutes(2)), .namesSeed) struct ThrowawayTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2)), .namesSeed) struct ThrowawayTests {
     @Test func `a throwaway server votes at once, also after a restart, and the log says so`() async throws {
         try await inEachOrder(nodes: 1) { fleet in
             try await fleet.restartNow(node: 1)

@@ -1,11 +1,12 @@
 import RedlockCore
 import RedlockNode
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import Redlock
 
-@Suite struct TokenSourceTests {
+@Suite(.takesTurns) struct TokenSourceTests {
     @Test func `tokens do not repeat and use all their bits`() {
         var source = TokenSource(ClientEnvironment.real.entropy)
         var seen: Set<LockToken> = []

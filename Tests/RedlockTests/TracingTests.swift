@@ -2,12 +2,13 @@
 import InMemoryTracing
 import RedlockCore
 import RedlockTesting
+import TestSupport
 import Testing
 import Tracing
 
 @testable import Redlock
 
-@Suite("Traces", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Traces", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct TracingTests {
     private func withClient(_ body: @escaping @Sendable (TestFleet, Redlock, InMemoryTracer) async throws -> Void) async throws {
         try await inEachOrder { fleet in

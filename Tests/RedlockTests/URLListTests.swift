@@ -1,12 +1,13 @@
 import Foundation
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import Redlock
 
 /// Splitting a list of URLs, in which commas separate both the URLs and the hosts of a Sentinel or Cluster URL.
-@Suite struct URLListTests {
+@Suite(.takesTurns) struct URLListTests {
     /// The seeds of a round. Set `FUZZ_SEEDS` to a larger count for a longer one.
     private static let seeds = 0..<(ProcessInfo.processInfo.environment["FUZZ_SEEDS"].flatMap { UInt64($0) } ?? 2)
 

@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// `withUninterruptedLock`, whose body runs in the caller's task.
-@Suite("Uninterrupted bodies", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Uninterrupted bodies", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct UninterruptedTests {
     /// Not Sendable, so it can only be used where the caller is.
     private final class Stock {

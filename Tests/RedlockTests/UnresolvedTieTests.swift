@@ -1,9 +1,10 @@
 import Redlock
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// A tie that is not broken in time is an error that says so, and a holder is never taken for one.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct UnresolvedTieTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct UnresolvedTieTests {
     /// Leaves the keys of two rivals on the last two of three nodes for `ttl`, so that nobody can get a quorum.
     private static func split(_ resource: String, in fleet: TestFleet, ttl: Duration = .seconds(30)) async throws -> [Lease] {
         var leases: [Lease] = []

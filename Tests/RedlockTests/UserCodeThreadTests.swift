@@ -17,7 +17,7 @@ import Tracing
 ///
 /// Every object that a user can hand to a client is replaced by one that records the thread of each call, property access and `deinit`.
 /// A new kind of such object belongs in here. `EventLoopFileAccessTests` covers file I/O.
-@Suite(.timeLimit(.minutes(1))) struct UserCodeThreadTests {
+@Suite(.takesTurns, .timeLimit(.minutes(1))) struct UserCodeThreadTests {
     /// Grants, refuses, extends, loses and drops leases, and lets a node fail.
     private func exercise(_ redlock: Redlock, _ fleet: TestFleet, _ calls: CallLog) async throws {
         _ = try await redlock.withLock("result", waiting: .seconds(50)) { _ in Witness("result", calls) }

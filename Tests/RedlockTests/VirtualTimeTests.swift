@@ -1,10 +1,11 @@
 import Redlock
 import RedlockTesting
 import Synchronization
+import TestSupport
 import Testing
 
 /// Tests of services that move the clock of their fleet. Each logs its events, and the log is the same in every run.
-@Suite(.timeLimit(.minutes(5))) struct VirtualTimeTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5))) struct VirtualTimeTests {
     /// The events of one run, in order.
     private final class EventLog: Sendable {
         private let lines = Mutex<[String]>([])

@@ -8,7 +8,7 @@ import Testing
 @testable import Redlock
 
 /// The warnings that operators get when servers fail. Each change is logged once.
-@Suite("Warnings", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Warnings", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct WarningTests {
     @Test("servers that fail one after the other give one warning each time that matters, and one line when they are back")
     func outage() async throws {

@@ -1,10 +1,11 @@
 import Redlock
 import RedlockCore
 import RedlockTesting
+import TestSupport
 import Testing
 
 /// A client that may not run scripts, on nodes that refuse them.
-@Suite("Without scripts", .timeLimit(.minutes(5)), .namesSeed)
+@Suite("Without scripts", .takesTurns, .timeLimit(.minutes(5)), .namesSeed)
 struct WithoutScriptsTests {
     private func withClient(_ body: @escaping @Sendable (TestFleet, Redlock) async throws -> Void) async throws {
         try await inEachOrder { fleet in

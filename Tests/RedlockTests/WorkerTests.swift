@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 /// The example worker of LockTypes.md finishes every job despite a lost lock, an outage, an error and a deployment.
-@Suite(.timeLimit(.minutes(5)), .namesSeed) struct WorkerTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct WorkerTests {
     /// The jobs, each named after what goes wrong during its first attempt.
     private enum Job: CaseIterable { case plain, lost, outage, failure, deployment }
 

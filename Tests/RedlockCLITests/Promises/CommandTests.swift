@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Checks that the command-line interface keeps everything that scripts may depend on.
-@Suite("Promises of the commands")
+@Suite("Promises of the commands", .takesTurns)
 struct CommandTests {
     @Test("every option, verb, variable and exit status is in the help")
     func help() async throws {

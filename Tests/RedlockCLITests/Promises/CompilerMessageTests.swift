@@ -1,9 +1,10 @@
 #if os(Linux)
 import Foundation
+import TestSupport
 import Testing
 
 /// Checks the compiler's diagnostics for common mistakes in using the library.
-@Suite("Messages of the compiler")
+@Suite("Messages of the compiler", .takesTurns)
 struct CompilerMessageTests {
     /// Source code in which each wrong line ends with its expected diagnostic. No other diagnostic may appear.
     private let mistakes = """

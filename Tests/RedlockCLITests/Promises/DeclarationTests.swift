@@ -7,7 +7,7 @@ import Testing
 ///
 /// A function may gain parameters with defaults. A replaced declaration stays, marked as deprecated. For a release,
 /// REDLOCK_RECORD=1 records the new declarations.
-@Suite("Public declarations")
+@Suite("Public declarations", .takesTurns)
 struct DeclarationTests {
     /// The symbol graph of a built module.
     private struct Graph: Decodable {

@@ -10,7 +10,7 @@ extension Program {
 
 extension EndToEnd {
     /// Runs an earlier version of `redlock` together with this one, on the same servers.
-    @Suite("Old and new clients", .enabled(if: Program.old != nil, "Fixtures/promises/run runs them"), .timeLimit(.minutes(5)))
+    @Suite("Old and new clients", .takesTurns, .enabled(if: Program.old != nil, "Fixtures/promises/run runs them"), .timeLimit(.minutes(5)))
     struct OldClientTests {
         enum Version: CaseIterable {
             case old, new

@@ -1,11 +1,12 @@
 import Foundation
 import RedisServers
 import Redlock
+import TestSupport
 import Testing
 
 extension EndToEnd {
     /// Checks that data and files written by an earlier version are still understood.
-    @Suite("Stored by an earlier version", .timeLimit(.minutes(2)))
+    @Suite("Stored by an earlier version", .takesTurns, .timeLimit(.minutes(2)))
     struct StoredTests {
         @Test("locks, fencing counters and guarded values on the servers")
         func keys() async throws {

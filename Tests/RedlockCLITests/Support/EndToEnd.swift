@@ -1,5 +1,5 @@
 import Testing
 
-/// Tests with real servers run one after the other, because many servers at once cause timeouts on a busy machine.
-@Suite("With real servers", .serialized)
+/// The suites that run the command against real servers.
+@Suite("With real servers")
 enum EndToEnd {}

@@ -2,10 +2,11 @@ import RedisServers
 import RedlockCore
 import RedlockNode
 import RedlockNodeModel
+import TestSupport
 import Testing
 
 /// Compares the model of `LockScripts.replace`, and of its form without a script, with a real redis-server.
-@Suite(.timeLimit(.minutes(2))) struct ReplacementContractTests {
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct ReplacementContractTests {
     private func expectOnlyTheExpectedValueIsReplaced(usesScripts: Bool) async throws {
         let steps: [(old: String?, new: String, stored: String)] = [
             ("x", "a", ""), (nil, "b 1", "b 1"), (nil, "c", "b 1"), ("b", "d", "b 1"), ("b 1", "e", "e"), ("b 1", "f", "e"),

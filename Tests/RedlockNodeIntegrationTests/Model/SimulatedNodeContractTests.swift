@@ -4,10 +4,11 @@ import RedlockCore
 import RedlockNode
 import RedlockNodeModel
 import RedlockSimulation
+import TestSupport
 import Testing
 
 /// Compares the node model with a real redis-server: the same random commands must give the same replies and ttls.
-struct SimulatedNodeContractTests {
+@Suite(.takesTurns) struct SimulatedNodeContractTests {
     /// A server's reply, with its clock right before and after the command. The model runs at the server's time, so
     /// network delays cannot change which queue entries have expired.
     private struct TimedReply {

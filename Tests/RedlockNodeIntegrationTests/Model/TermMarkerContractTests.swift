@@ -2,10 +2,11 @@ import RedisServers
 import RedlockCore
 import RedlockNode
 import RedlockNodeModel
+import TestSupport
 import Testing
 
 /// Compares the model of the term marker's scripts with a real redis-server.
-struct TermMarkerContractTests {
+@Suite(.takesTurns) struct TermMarkerContractTests {
     private static let key = TermMarker.key(prefix: "")
 
     @Test("A simulated server records and admits terms like a real one", .timeLimit(.minutes(2)))

@@ -10,7 +10,7 @@ import Testing
 /// Compares the models of Sentinels and Cluster nodes with real ones.
 ///
 /// Real witnesses learn from each other in their own time, so each comparison is repeated until it holds.
-@Suite(.timeLimit(.minutes(3)))
+@Suite(.takesTurns, .timeLimit(.minutes(3)))
 struct WitnessContractTests {
     private static let host = "127.0.0.1"
 

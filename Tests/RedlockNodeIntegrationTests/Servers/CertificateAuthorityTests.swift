@@ -5,7 +5,7 @@ import Testing
 @testable import RedisServers
 
 /// Certificates, checked by openssl and redis-cli on running servers.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct CertificateAuthorityTests {
     /// The result of openssl's verification of a server's certificate: "ok", or the reason for the failure.
     private func verdict(_ server: RedisServer, authority: String, host: String = "-verify_hostname localhost") async throws -> String {

@@ -7,7 +7,7 @@ import Testing
 @testable import RedisServers
 
 /// The verbs of cluster.sh, and its checks of a state directory that another user may have prepared.
-@Suite(.timeLimit(.minutes(10)))
+@Suite(.takesTurns, .timeLimit(.minutes(10)))
 struct ClusterScriptTests {
     private static let script = Repository.root.appending(path: "cluster.sh").path
 

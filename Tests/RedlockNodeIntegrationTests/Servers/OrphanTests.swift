@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// No server, directory or watchdog is left behind when a real process ends without calling `stop()`.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct OrphanTests {
     /// Prints the process ID and directory of each server, for the parent test to check with `expectGone`.
     private static func announce(_ servers: [RedisServer]) {
@@ -21,7 +21,8 @@ struct OrphanTests {
             let words = line.split(separator: " ")
             let pid = try #require(Int32(words[1]))
             let directory = String(words[2])
-            try await eventually("the end of the server") { !ProcessTable.contains(pid) }
+            // An orphan stays a zombie if process 1 does not reap it, as in many containers.
+            try await eventually("the end of the server") { try ProcessTable.alive(among: [pid]).isEmpty }
             try await eventually("no directory") { !FileManager.default.fileExists(atPath: directory) }
             try await eventually("the end of the guard") { try !ProcessTable.mentions(directory) }
         }

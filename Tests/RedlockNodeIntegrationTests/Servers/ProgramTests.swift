@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedisServers
 
 /// Child processes: their output, their exit status, what they inherit, and the watchdog that ends them.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct ProgramTests {
     @Test("a missing program is an error that says what to do")
     func missing() {

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Groups of servers, and the scoped functions that stop them.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct RedisFleetTests {
     private struct Failure: Error {}
 

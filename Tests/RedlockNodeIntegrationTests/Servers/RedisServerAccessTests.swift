@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Authentication and additional configuration of a test server.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct RedisServerAccessTests {
     @Test("a password with any characters is required by the server and encoded in its URL", arguments: ["secret", "a b\"c\\d#é:@/?%\t'"])
     func password(password: String) async throws {

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// The life cycle of one test server: start, kill, pause, restart and stop.
-@Suite(.timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct RedisServerTests {
     @Test("a started server answers on its port, is empty and keeps its files in a private directory")
     func start() async throws {

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Groups of servers that fail over: a primary with replicas, a Sentinel group and a Cluster.
-@Suite(.timeLimit(.minutes(3)))
+@Suite(.takesTurns, .timeLimit(.minutes(3)))
 struct ServerGroupTests {
     /// A login with characters that URLs must escape.
     private let login = RedisServer.Options(password: "p/w:@", username: "app")

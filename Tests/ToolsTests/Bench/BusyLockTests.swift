@@ -7,7 +7,7 @@ import Testing
 @testable import RedlockBench
 
 /// What the benchmark counts on one busy lock, and which peers take part.
-@Suite(.timeLimit(.minutes(5))) struct BusyLockTests {
+@Suite(.takesTurns, .timeLimit(.minutes(5))) struct BusyLockTests {
     /// Repeats short turns until one meets the condition. On a busy machine, a turn can end before any client has run.
     private func firstTrial(of lock: BusyLock, where condition: (Trial) -> Bool) async throws -> Trial {
         while true {

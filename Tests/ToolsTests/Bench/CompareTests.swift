@@ -6,7 +6,7 @@ import Testing
 @testable import RedlockBench
 
 /// `Fixtures/speed/compare.py`, on reports in the format of `redlock-bench --json`.
-struct CompareTests {
+@Suite(.takesTurns) struct CompareTests {
     private let folder: TemporaryDirectory
 
     init() throws { folder = try TemporaryDirectory() }

@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import RedlockBench
 
 /// A quantity that was not measured is absent from the report, and meets no target.
-struct MetricTests {
+@Suite(.takesTurns) struct MetricTests {
     @Test("A trial that measured nothing has no value but its rate")
     func absent() {
         let all = [

@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedlockBench
 
 /// The chart of waiting times, and the data that it is drawn from.
-struct WaitsTests {
+@Suite(.takesTurns) struct WaitsTests {
     private func waits(_ name: String, seconds: [Double]) -> Waits {
         Waits(name: name, holds: 0...260, seconds: seconds)
     }

@@ -1,10 +1,11 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
 /// What was seen, the word for it, and what a whole matrix amounts to. `BaselineRunTests` makes the matrix for real.
-struct BaselineTests {
+@Suite(.takesTurns) struct BaselineTests {
     @Test("Every recipe says what is expected under every fault that means anything to it, and under no other")
     func expectations() {
         for recipe in Recipe.all {

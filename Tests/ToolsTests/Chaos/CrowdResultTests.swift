@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
-struct CrowdResultTests {
+@Suite(.takesTurns) struct CrowdResultTests {
     private static func part(_ obtained: Int, in seconds: Double, connections: Double = 2, failures: [String: Int] = [:])
         -> CrowdResult.Part
     {

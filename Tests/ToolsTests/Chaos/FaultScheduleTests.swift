@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
-struct FaultScheduleTests {
+@Suite(.takesTurns) struct FaultScheduleTests {
     private func schedule(_ seed: UInt64, milliseconds: Int64 = 120_000) -> FaultSchedule {
         FaultSchedule(FaultKind.all, milliseconds: milliseconds, ttl: 1_000, quarantine: 4_000, seed: seed)
     }

@@ -1,5 +1,6 @@
 import RedlockCore
 import RedlockHistory
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
@@ -16,7 +17,7 @@ private func impaired(_ node: Int, _ impairment: Impairment, from: Int64, until:
     Operation(at: second(from), .impaired(node: node, until: until, impairment))
 }
 
-struct ImpairmentsTests {
+@Suite(.takesTurns) struct ImpairmentsTests {
     private let plan = RunPlan(nodes: 3, maxTTL: .seconds(10), folder: "/nowhere")
 
     @Test("A killed node is certainly down from its death through most of its quarantine")

@@ -2,11 +2,12 @@ import Foundation
 import RedlockCore
 import RedlockHistory
 import RedlockNode
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
-struct RunLogTests {
+@Suite(.takesTurns) struct RunLogTests {
     @Test("Files are read on from where they ended, lines that are not whole are left, and later operations can be cut off")
     func files() throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "redlock-chaos-\(UUID())")

@@ -1,5 +1,6 @@
 import RedlockCore
 import RedlockHistory
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
@@ -34,7 +35,7 @@ private func verdict(
     return RunResult(plan, history, faults, failures: failures, gaps: gaps, isComplete: isComplete)
 }
 
-struct RunResultTests {
+@Suite(.takesTurns) struct RunResultTests {
     @Test("Two holders break a promise, also under a fault that Redlock must stand")
     func broken() {
         #expect(verdict(twoHolders).word == .broken)
@@ -156,7 +157,7 @@ struct RunResultTests {
     }
 }
 
-struct ReportTests {
+@Suite(.takesTurns) struct ReportTests {
     @Test("Acquires count for the faults that were in force while they waited")
     func latencies() throws {
         let rows = Waits.forLocks(twoHolders, [fault(8_000, 9_700, breaks: nil)])

@@ -1,11 +1,12 @@
 import RedlockHistory
 import RedlockSimulation
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
 /// `CommandTests` checks that the digest does not depend on the number of workers.
-struct SeedOutcomeTests {
+@Suite(.takesTurns) struct SeedOutcomeTests {
     @Test("However many workers share the seeds, the same seed is the first that fails")
     func firstFailure() async {
         var failures: [[UInt64]] = []

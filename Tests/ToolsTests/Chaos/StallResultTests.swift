@@ -1,9 +1,10 @@
 import RedlockCore
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
-struct StallResultTests {
+@Suite(.takesTurns) struct StallResultTests {
     private func result(before: Int, after: Int, connections: [Int] = [], lost: Int = 0, failures: [String: Int] = [:]) -> StallResult {
         func second(_ number: Int64) -> Instant { Instant(nanoseconds: 0) + .seconds(number) }
         let grants = Array(repeating: second(4), count: before) + Array(repeating: second(15), count: after)

@@ -1,9 +1,10 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
-struct SuiteRowTests {
+@Suite(.takesTurns) struct SuiteRowTests {
     private func row(_ verdict: RunResult.Word) -> SuiteRow { SuiteRow("kill", verdict, "because", seed: 7, .seconds(43.9)) }
 
     @Test(
@@ -31,7 +32,7 @@ struct SuiteRowTests {
     }
 }
 
-struct NightlyTests {
+@Suite(.takesTurns) struct NightlyTests {
     @Test(
         "A night ends with the worst status of its parts, and not with the smallest",
         arguments: [

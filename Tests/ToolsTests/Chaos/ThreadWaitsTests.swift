@@ -1,11 +1,12 @@
 import Foundation
 import RedlockCore
 import RedlockHistory
+import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
-@Suite struct ThreadWaitsTests {
+@Suite(.takesTurns) struct ThreadWaitsTests {
     @Test(
         "Threads that have work and get no CPU are noticed, also if the thread that looks gets one",
         .enabled(if: FileManager.default.fileExists(atPath: "/proc/self/schedstat"), "needs a kernel that counts their waits"))
@@ -24,7 +25,7 @@ import Testing
     }
 }
 
-@Suite struct PulseLooksTests {
+@Suite(.takesTurns) struct PulseLooksTests {
     @Test("Holders have their whole margin from the end of the last of many pauses that overlap")
     func overlapping() {
         let margin = Nanoseconds.milliseconds(30)

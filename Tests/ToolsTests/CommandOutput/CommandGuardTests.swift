@@ -1,11 +1,12 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import RedlockCLI
 
 /// The pipe to the guard of `redlock run`. Linux and macOS differ here, and these tests need no servers, so that both
 /// run them.
-@Suite struct CommandGuardTests {
+@Suite(.takesTurns) struct CommandGuardTests {
     @Test func `a guard is gone when its end of the pipe is closed, and not before`() async {
         // Runs in a separate process, because the children of other tests would inherit the pipe.
         await #expect(processExitsWith: .success) {

@@ -11,7 +11,7 @@ import Testing
 @testable import RedlockSimulation
 
 /// Programs parse the JSON of the commands, so every key that is recorded in Fixtures/promises must keep its path.
-struct JSONKeysTests {
+@Suite(.takesTurns) struct JSONKeysTests {
     @Test("No key of the commands' JSON is gone")
     func promised() async throws {
         for line in try Repository.text("Fixtures/promises/json.txt").split(separator: "\n") where !line.hasPrefix("#") {

@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import CommandOutput
 
-@Suite struct TableTests {
+@Suite(.takesTurns) struct TableTests {
     @Test func `columns are aligned, and a sentence takes the place of missing cells`() {
         var table = Table("NODE", .right("MS"), "STATE")
         table.add("a", "7", "votes")

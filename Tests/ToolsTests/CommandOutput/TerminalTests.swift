@@ -1,9 +1,10 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import CommandOutput
 
-@Suite struct TerminalTests {
+@Suite(.takesTurns) struct TerminalTests {
     /// Captures what `body` writes to an output that is, or is not, treated as a terminal.
     private func written(toTerminal isTerminal: Bool = true, _ body: (Terminal) throws -> Void) throws -> String {
         let pipe = Pipe()

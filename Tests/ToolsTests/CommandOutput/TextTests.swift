@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import CommandOutput
 
-@Suite struct TextTests {
+@Suite(.takesTurns) struct TextTests {
     @Test(
         arguments: [
             (0, "0s"), (1, "1ms"), (999, "999ms"), (1000, "1s"), (1099, "1s"), (8149, "8.1s"), (59_999, "59.9s"), (60_000, "1m"),

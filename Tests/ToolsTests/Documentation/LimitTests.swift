@@ -1,4 +1,5 @@
 import ArgumentParser
+import TestSupport
 import Testing
 
 @testable import FlashSale
@@ -6,7 +7,7 @@ import Testing
 @testable import RedlockChaos
 
 /// Numeric options accept both ends of their range. Outside the range, the error names the option and the range.
-@Suite struct LimitTests {
+@Suite(.takesTurns) struct LimitTests {
     @Test(arguments: [
         ("redlock run x --permits", "1", "1000"), ("redlock run x --on-held", "0", "255"), ("redlock inspect x --permits", "1", "1000"),
         ("redlock watch --count", "1", "1000000000"), ("redlock watch --limit", "1", "10000"), ("redlock bench --workers", "1", "256"),

@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 /// The README gets a newcomer running, and leads to every article.
-@Suite struct ReadmeTests {
+@Suite(.takesTurns) struct ReadmeTests {
     private let readme: String
 
     init() throws { readme = try Repository.text("README.md") }

@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 /// Every reference leads somewhere: a reader who follows one must never search for a document that is not here.
-@Suite struct ReferenceTests {
+@Suite(.takesTurns) struct ReferenceTests {
     /// `Protocol.md#votes` in comments, fixtures and links. A web address leads to another project's file.
     @Test func articlesAndHeadingsExist() {
         expectNone { file in

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// What the manifest, the manual and the monitoring files assume about other software.
-@Suite struct RequirementsTests {
+@Suite(.takesTurns) struct RequirementsTests {
     private func article(_ name: String) throws -> String { try Repository.text("Sources/Redlock/Redlock.docc/\(name)") }
 
     /// SwiftPM 6.2.0 enables a dependency only if all traits of its condition are on, so it cannot build the default configuration.

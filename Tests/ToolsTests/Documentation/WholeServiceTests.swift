@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 /// `WholeService.md` shows the code of the package in `Fixtures/service`.
-@Suite struct WholeServiceTests {
+@Suite(.takesTurns) struct WholeServiceTests {
     @Test func `the article shows the code of the package`() throws {
         let article = try Repository.text("Sources/Redlock/Redlock.docc/WholeService.md")
         let shown = article.matches(of: /(?ms)^```swift\n(.*?)^```$/).map { String($0.1) }

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// Every history in Fixtures/histories. The first word of its first line names what must be found, and nothing else may be.
-struct HistoryFixtureTests {
+@Suite(.takesTurns) struct HistoryFixtureTests {
     private static let folder = Repository.root.appending(path: "Fixtures/histories")
 
     static let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path))?.filter { $0.hasSuffix(".jsonl") }.sorted() ?? []

@@ -2,7 +2,7 @@ import RedlockHistory
 import TestSupport
 import Testing
 
-struct HistoryJSONTests {
+@Suite(.takesTurns) struct HistoryJSONTests {
     @Test("An operation of each kind is read and written as an earlier version recorded it")
     func everyKind() throws {
         let text = try Repository.text("Fixtures/promises/history.jsonl")

@@ -1,8 +1,9 @@
 import RedlockCore
 import RedlockHistory
+import TestSupport
 import Testing
 
-struct PausesTests {
+@Suite(.takesTurns) struct PausesTests {
     private func operation(_ nanoseconds: Int, _ what: Operation.What) -> Operation {
         Operation(at: Instant(nanoseconds: Int64(nanoseconds)), process: 1, what)
     }

@@ -1,8 +1,9 @@
 import RedlockCore
 import RedlockHistory
+import TestSupport
 import Testing
 
-struct TimelineSVGTests {
+@Suite(.takesTurns) struct TimelineSVGTests {
     private func operation(_ milliseconds: Int64, process: Int = Operation.world, lease: Int = 0, _ what: Operation.What) -> Operation {
         Operation(at: Instant(nanoseconds: milliseconds * 1_000_000), process: process, lease: lease, what)
     }

@@ -1,8 +1,9 @@
 import RedlockCore
 import RedlockHistory
+import TestSupport
 import Testing
 
-struct VerdictTests {
+@Suite(.takesTurns) struct VerdictTests {
     @Test("The timeline shows the leases in question, and the picture is one")
     func timelines() {
         let history = History([

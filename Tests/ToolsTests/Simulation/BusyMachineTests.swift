@@ -1,10 +1,11 @@
 import RedlockHistory
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
 
 /// Many processes and all nodes on one machine that has too little CPU for them.
-struct BusyMachineTests {
+@Suite(.takesTurns) struct BusyMachineTests {
     /// Everything stands still most of the time, and runs for a few milliseconds in between.
     private static func simulation(seed: UInt64) -> Simulation {
         var options = SimulationOptions()

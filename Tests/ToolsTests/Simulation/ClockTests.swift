@@ -1,11 +1,12 @@
 import RedlockCore
 import RedlockHistory
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
 
 /// Clients that compete for one lock and use each lease to its end, while the clocks of all nodes go wrong.
-struct ClockTests {
+@Suite(.takesTurns) struct ClockTests {
     private static let second: Int64 = 1_000_000_000
 
     private func run(_ faults: [Fault], seed: UInt64, _ change: (inout SimulationOptions) -> Void) async -> SimulationResult {

@@ -1,12 +1,13 @@
 import RedlockCore
 import RedlockHistory
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
 
 /// Many clients that take turns at one lock.
-struct CrowdTests {
-    @Test("after a stall of busy servers, the lock resumes, and few clients have connected again", arguments: [1, 2, 3] as [UInt64])
+@Suite(.takesTurns) struct CrowdTests {
+    @Test("after a stall of busy servers, the lock resumes, and few clients have connected again", .long, arguments: [1 as UInt64, 2, 3])
     func stall(seed: UInt64) async {
         var random = PRNG(seed: seed)
         let options = SimulationOptions.crowd(drawing: &random)

@@ -1,8 +1,9 @@
+import TestSupport
 import Testing
 
 @testable import RedlockSimulation
 
-struct ExplorerTests {
+@Suite(.takesTurns) struct ExplorerTests {
     /// Small enough for a debug build.
     private static let quick: [Mutant] = [
         .noDrift, .extendShortens, .staleNowWhileExtending, .counterLogical, .singlePhaseFencing, .markOutlivesRestart, .lostKeyIgnored,
@@ -15,14 +16,16 @@ struct ExplorerTests {
         }
     }
 
-    @Test("A rule left out has a counterexample", arguments: ExplorerScope.broken.filter { $0.mutant.map(quick.contains) == true })
+    @Test(
+        "A rule left out has a counterexample", .long,
+        arguments: ExplorerScope.broken.filter { $0.mutant.map(quick.contains) == true })
     func counterexample(scope: ExplorerScope) async {
         let outcome = await explore(scope)
         #expect(outcome.violation != nil, "\(scope.name) without \(scope.mutant?.rawValue ?? "")")
         #expect(!outcome.steps.isEmpty)
     }
 
-    @Test("A small scope holds entirely")
+    @Test("A small scope holds entirely", .long)
     func holds() async {
         let outcome = await explore(.drift)
         #expect(outcome.violation == nil && outcome.isComplete, "\(outcome.violation ?? "not finished"), \(outcome.states) states")
@@ -37,7 +40,7 @@ struct ExplorerTests {
     }
 
     @Test(
-        "Taking clients and nodes for interchangeable leaves no state out",
+        "Taking clients and nodes for interchangeable leaves no state out", .long,
         arguments: [ExplorerScope.drift, .crash, .fencing.with { $0.clients = 2 }])
     func symmetry(scope: ExplorerScope) async {
         let small = scope.with { ($0.horizon, $0.inOrder, $0.hearsAtOnce) = (1, true, true) }

@@ -1,10 +1,11 @@
 import RedlockHistory
 import RedlockSimulation
+import TestSupport
 import Testing
 
-struct MutantTests {
+@Suite(.takesTurns) struct MutantTests {
     @Test(
-        "A rule left out around the client is noticed within its bound, and by nothing but its absence",
+        "A rule left out around the client is noticed within its bound, and by nothing but its absence", .long,
         arguments: Mutant.simulated.filter { $0.bound ?? .max <= 20 })
     func caught(mutant: Mutant) async throws {
         let bound = try #require(mutant.bound)
@@ -19,7 +20,7 @@ struct MutantTests {
         Issue.record("\(mutant.rawValue) (\(mutant.sentence)) survived \(bound) seeds")
     }
 
-    @Test("A name that leads to a former primary for longer than its URL says gives a lock to two holders")
+    @Test("A name that leads to a former primary for longer than its URL says gives a lock to two holders", .long)
     func nameOutlastsDelay() async throws {
         for seed in try 1...UInt64(#require(Mutant.nameOutlastsDelay.bound)) {
             let result = await Simulation(seed: seed, mutant: .nameOutlastsDelay).runAside()

@@ -1,9 +1,10 @@
 import RedlockCore
 import RedlockNode
 import RedlockNodeModel
+import TestSupport
 import Testing
 
-struct NodeServerTests {
+@Suite(.takesTurns) struct NodeServerTests {
     @Test("Numbers that no client sends are refused, and stop nothing", arguments: ["-9", "0", "3", "9223372036854775807", "x"])
     func strangeNumbers(number: String) {
         let now = Instant(nanoseconds: 1_763_700_000_000_000_000)

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// The proof itself is a check of its own in `.ci/test`.
-struct ProofTests {
+@Suite(.takesTurns, .long) struct ProofTests {
     /// That the code that ships takes only proved steps is a test of its seeds (`SeedTests`).
     @Test(
         "Code without a rule takes steps that are not in the proof",

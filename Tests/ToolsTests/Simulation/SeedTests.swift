@@ -4,7 +4,7 @@ import RedlockSimulation
 import TestSupport
 import Testing
 
-struct SeedTests {
+@Suite(.takesTurns) struct SeedTests {
     private static let folder = Repository.root.appending(path: "Fixtures/seeds")
 
     private static func lines(_ name: String) throws -> [[Substring]] {
@@ -19,9 +19,20 @@ struct SeedTests {
         } + (1...26).map { Simulation(seed: $0) }
     }
 
-    @Test("Hostile schedules break nothing, all heal, each step is in the proof, and a seed is the same run everywhere", arguments: 0..<5)
+    @Test("A seed is the same run everywhere, and breaks nothing")
+    func digests() async throws {
+        let lines = try Self.lines("digests.txt")
+        #expect(!lines.isEmpty)
+        for line in lines {
+            let seed = try #require(UInt64(line[0]))
+            let result = await Simulation(seed: seed).runAside()
+            #expect(result.judgement.conclusion == .clean, "seed \(seed): \(result.judgement.evidence)")
+            #expect(String(result.digest, radix: 16) == line[1], "seed \(seed) is another run than it was")
+        }
+    }
+
+    @Test("Hostile schedules break nothing, all heal, and each step is in the proof", .long, arguments: 0..<5)
     func clean(part: Int) async throws {
-        let digests = Dictionary(uniqueKeysWithValues: try Self.lines("digests.txt").map { (UInt64($0[0]), $0[1]) })
         var total = SimulationStatistics()
         var results: [SimulationResult] = []
         for (index, simulation) in try Self.runs().enumerated() where index % 5 == part {
@@ -30,7 +41,6 @@ struct SeedTests {
             let seed = simulation.seed
             #expect(
                 result.judgement.conclusion == .clean, "seed \(seed): \(result.judgement.evidence); replay: redlock-chaos replay \(seed)")
-            if let digest = digests[seed] { #expect(String(result.digest, radix: 16) == digest, "seed \(seed) is another run than it was") }
             total = total + result.statistics
         }
         #expect(total.grants > 50, "the runs do too little to mean anything: \(total)")
@@ -38,7 +48,7 @@ struct SeedTests {
         #expect(outcome.status == 0, "\(outcome.output)")
     }
 
-    @Test("Clients without scripts keep the promises too, alone and beside others", arguments: 0..<2)
+    @Test("Clients without scripts keep the promises too, alone and beside others", .long, arguments: 0..<2)
     func withoutScripts(part: UInt64) async {
         var total = SimulationStatistics()
         for seed in 1 + part * 8...(part + 1) * 8 {
@@ -52,7 +62,7 @@ struct SeedTests {
         #expect(total.grants > 50, "the runs do too little to mean anything: \(total)")
     }
 
-    @Test("Between regions, a free lock goes to somebody", arguments: 1...6 as ClosedRange<UInt64>)
+    @Test("Between regions, a free lock goes to somebody", .long, arguments: 1...6 as ClosedRange<UInt64>)
     func regions(seed: UInt64) async {
         let result = await Simulation(seed: seed, focus: .arbiterIsNearest).runAside()
         #expect(result.judgement.conclusion == .clean, "\(result.simulation.options): \(result.judgement.evidence)")
@@ -107,7 +117,7 @@ struct SeedTests {
         }
     }
 
-    @Test("A failing run is made smaller and fails in the same way")
+    @Test("A failing run is made smaller and fails in the same way", .long)
     func shrinking() async {
         let simulation = Simulation(seed: 190, mutant: .noQuarantine)
         let before = await simulation.runAside()

@@ -1,9 +1,10 @@
 import RedlockCore
 import RedlockNodeModel
+import TestSupport
 import Testing
 
 /// What time and restarts do to the model. `ScriptStoryTests` and `SimulatedNodeContractTests` compare the rest with a real server.
-struct SimulatedNodeTests {
+@Suite(.takesTurns) struct SimulatedNodeTests {
     private let key = LockKey("k")
     private let a = LockToken(high: 0, low: 1)
     private let b = LockToken(high: 0, low: 2)

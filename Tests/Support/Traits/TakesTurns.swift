@@ -1,0 +1,43 @@
+import Foundation
+package import Testing
+
+/// Limits how many suites run at once, and runs the tests of each one after another.
+///
+/// Swift Testing starts all tests at the same moment. On a small machine, hundreds of servers then answer too late, and tests
+/// reach their time limits while they wait for a core. So a suite first waits for its *turn*. A time limit begins with its
+/// test, and so does not include that wait.
+package struct TakesTurns: SuiteTrait, TestScoping {
+    package func provideScope(for suite: Test, testCase: Test.Case?, performing tests: @Sendable @concurrent () async throws -> Void)
+        async throws
+    {
+        let target = suite.id.moduleName
+        let turns = Turns.of(target: target)
+        await turns.begin(timeLimit: suite.timeLimit)
+        defer { turns.end() }
+        try await withTaskExecutorPreference(ElasticExecutor.of(target: target)) {
+            try await ParallelizationTrait.serialized.provideScope(for: suite, testCase: testCase, performing: tests)
+        }
+    }
+}
+
+extension Trait where Self == TakesTurns {
+    /// Every suite with tests has this trait, which `SuiteTraitTests` checks.
+    package static var takesTurns: Self { Self() }
+}
+
+/// Runs jobs on as many threads as they need.
+///
+/// The global executor has one thread for each core. Tests that compute for seconds, or block on a program, would keep those
+/// threads from the lock holders of other tests.
+private final class ElasticExecutor: TaskExecutor {
+    private static let shared = ElasticExecutor()
+
+    /// The executor for a target's tests. Those of the public API get none, so that they call it as a service does.
+    static func of(target: String) -> ElasticExecutor? { ["RedlockTests", "RedlockIntegrationTests"].contains(target) ? nil : shared }
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        // Unlike a concurrent queue, a serial one gets a thread even if all cores are busy.
+        DispatchQueue(label: "test").async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    }
+}
