@@ -19,6 +19,7 @@ usage: ./cluster.sh [--dir DIR] VERB [...]
 A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1, a Sentinel group or a Redis Cluster.
 
   setup             install hiredis, redis-server, Z3, sqlite, openssl, strace and linters, if missing (apt-get or brew)
+      --long                also PostgreSQL, for the long checks
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
                     If a node restarts later, its votes are ignored for about a minute
       --nodes N             how many (5)
@@ -46,8 +47,9 @@ A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1, a S
   package [DIR]     build the `redlock` command for machines without Swift and hiredis: an archive and, on Debian, a
                     package in DIR (.build/package)
   docs [DIR]        build the documentation as a web site in DIR (.build/docs); fails at a warning or a broken link
-  test [ARGS]       setup, build, run all tests and checks. With ARGS, only the tests that `swift test` chooses by them. The last
+  test [ARGS]       setup, build, run the tests and checks. With ARGS, only the tests that `swift test` chooses by them. The last
                     line is the result, and the whole log is in .build/test.log
+      --long                also the long checks, as CI does: seeds, mutants, explorer, proof, and slow procedures
   help              this text
 
 Nodes are numbered from 1. --dir DIR, before or after the verb, is where a cluster's state is kept: .cluster next to
@@ -497,13 +499,15 @@ cmd_logs() {
 }
 
 cmd_setup() {
-    local packages=() root=()
+    local packages=() root=() long=${1:-}
+    [ "${*:---long}" = --long ] || usage_error "setup has one option, --long"
     if [ "$(uname -s)" = Darwin ]; then
         have brew || fail "Homebrew is missing: https://brew.sh"
         # SQLite and openssl are part of the system.
         packages=(hiredis z3 python flake8 mypy shellcheck)
         # Homebrew refuses redis beside valkey, which has the same commands.
         { have redis-server && have redis-cli; } || packages+=(redis)
+        [ -z "$long" ] || have initdb || packages+=(postgresql)
         brew list "${packages[@]}" >/dev/null 2>&1 || brew install "${packages[@]}"
         return
     fi
@@ -517,6 +521,7 @@ cmd_setup() {
     have mypy || packages+=(mypy)
     have shellcheck || packages+=(shellcheck)
     { have ps && have pgrep; } || packages+=(procps)
+    [ -z "$long" ] || have initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || packages+=(postgresql)
     [ ${#packages[@]} -gt 0 ] || return 0
     have apt-get || fail "no apt-get here: install ${packages[*]} by hand (RPM systems say hiredis-devel and sqlite-devel)"
     [ "$(id -u)" = 0 ] || root=(sudo)
@@ -528,7 +533,9 @@ cmd_setup() {
         [ -e $policy ] || { trap "rm -f $policy" EXIT && printf "#!/bin/sh\nexit 101\n" >$policy && chmod 755 $policy; }
         apt-get -qq -o DPkg::Lock::Timeout=300 update || echo "trying with the package lists that are here" >&2
         apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$@" >/dev/null
-        [[ " $* " != *" redis-server "* ]] || ! command -v systemctl >/dev/null || systemctl -q disable redis-server || true
+        for server in redis-server postgresql; do
+            [[ " $* " != *" $server "* ]] || ! command -v systemctl >/dev/null || systemctl -q disable $server || true
+        done
     ' setup "${packages[@]}" </dev/null
 }
 
@@ -541,7 +548,15 @@ cmd_docs() {
         swift build --package-path "$ROOT" --target RedlockCalendar && "$ROOT/.ci/docs" "${1:-$ROOT/.build/docs}"
 }
 
-cmd_test() { cmd_setup && need_swift && "$ROOT/.ci/test" "$@"; }
+cmd_test() {
+    local word selection=()
+    for word; do
+        if [ "$word" = --long ]; then export REDLOCK_LONG_CHECKS=1; else selection+=("$word"); fi
+    done
+    if [ "${REDLOCK_LONG_CHECKS:-}" = 1 ]; then cmd_setup --long; else cmd_setup; fi
+    need_swift
+    "$ROOT/.ci/test" ${selection[@]+"${selection[@]}"}
+}
 
 # The demo starts servers of its own, which end with it. It is an ordinary debug build, so `test` reuses its objects.
 cmd_demo() {

@@ -17,6 +17,5 @@ jobs:
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       # The tests that need no servers, and then a smoke test of the local cluster.
-      - run: ./cluster.sh test --filter '^(Tools|RedlockCore|RedlockNode)Tests\.'
-      - run: ./cluster.sh test --no-parallel --filter '^RedlockTests\.'
+      - run: ./cluster.sh test --long --filter '^(Tools|Redlock|RedlockCore|RedlockNode)Tests\.'
       - run: ./cluster.sh up && ./cluster.sh status && ./cluster.sh down

@@ -52,6 +52,15 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       - run: ./cluster.sh setup
       - run: .ci/thread-sanitizer
+  # The optimizer shortens lifetimes, on which suspended calls depend, and drops the checks for overlapping accesses.
+  optimized:
+    runs-on: ubuntu-latest
+    container: swift:6.3-bookworm
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - run: ./cluster.sh setup
+      - run: swift test -c release -Xswiftc -enable-testing --disable-xctest --filter '^Redlock(|Core|Node|Integration)Tests\.'
   traits:
     runs-on: ubuntu-latest
     container: swift:6.3-bookworm
