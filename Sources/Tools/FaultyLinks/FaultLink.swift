@@ -19,13 +19,21 @@ package final class FaultLink: @unchecked Sendable {
     /// disconnected are still delivered when the link heals.
     private var streams: [ObjectIdentifier: LinkStream] = [:]
     private let lost = Atomic<Int>(0)
+    private let didConnect: @Sendable (any Channel) -> Void
+    private(set) var interceptor: (@Sendable (HeldRequest) -> Void)?
 
     /// Listens on a free port of loopback.
-    init(to nodePort: Int, on eventLoop: any EventLoop) async throws {
+    ///
+    /// - Parameter didConnect: called with each connection to the node, before any bytes are sent on it.
+    init(
+        to nodePort: Int, on eventLoop: any EventLoop, forwardsHalfClosure: Bool, didConnect: @escaping @Sendable (any Channel) -> Void
+    ) async throws {
+        self.didConnect = didConnect
         node = ("127.0.0.1", nodePort)
         self.eventLoop = eventLoop
         let listener = try await ServerBootstrap(group: eventLoop)
             .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
+            .childChannelOption(.allowRemoteHalfClosure, value: forwardsHalfClosure)
             .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.accept(channel) } }
             .bind(host: "127.0.0.1", port: 0).get()
         try await eventLoop.submit { (self.listener, self.port) = (listener, listener.localAddress?.port ?? 0) }.get()
@@ -41,6 +49,17 @@ package final class FaultLink: @unchecked Sendable {
 
     /// Ends the fault with this ID, and delivers the bytes that it held back.
     package func end(_ fault: Int) async { await change { $0.faults[fault] = nil } }
+
+    /// Holds back each further request of the client, and hands it to `interceptor`, which is called on the event loop.
+    package func intercept(_ interceptor: @escaping @Sendable (HeldRequest) -> Void) async { await change { $0.interceptor = interceptor } }
+
+    /// Delivers all intercepted requests, and lets further ones pass.
+    package func stopIntercepting() async {
+        await change { link in
+            link.interceptor = nil
+            for stream in link.streams.values { if let request = stream.heldRequest { stream.release(request) } }
+        }
+    }
 
     /// Resets the current connections, and forwards new ones to another port, as after a failover.
     package func divert(to port: Int) async {
@@ -80,7 +99,7 @@ package final class FaultLink: @unchecked Sendable {
         let address = try SocketAddress(ipAddress: node.host, port: node.port)
         let opening = ConnectionOpening()
         let requests = LinkStream(on: self, heldBy: \.holdsRequests, opening: opening)
-        let replies = LinkStream(on: self, heldBy: \.holdsReplies, opening: opening)
+        let replies = LinkStream(on: self, heldBy: \.holdsReplies, opening: opening, answering: requests)
         for stream in [requests, replies] { streams[ObjectIdentifier(stream)] = stream }
         replies.connect(to: client)
         try client.pipeline.syncOperations.addHandler(requests)
@@ -93,9 +112,11 @@ package final class FaultLink: @unchecked Sendable {
             .connect(to: address)
             .assumeIsolated().whenComplete { result in
                 switch result {
-                case .success(let node): requests.connect(to: node)
+                case .success(let node):
+                    self.didConnect(node)
+                    requests.connect(to: node)
                 case .failure:
-                    self.remove(requests)
+                    requests.receiverDidClose()
                     replies.reset()
                 }
             }

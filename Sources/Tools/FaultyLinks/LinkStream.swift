@@ -15,16 +15,25 @@ final class LinkStream: ChannelInboundHandler {
     private var queue: CircularBuffer<(bytes: ByteBuffer, due: NIODeadline)> = []
     private var target: (any Channel)?
     private var isSenderClosed = false
+    private var isSenderHalfClosed = false
+    private var isReceiverClosed = false
     private var dropsEverything = false
     private var isDeliveryScheduled = false
     private var lastDue = NIODeadline.uptimeNanoseconds(0)
+    /// The opposite direction, if this stream carries the replies.
+    private let requests: LinkStream?
+    /// The intercepted request at which this stream stands still.
+    private(set) var heldRequest: HeldRequest?
+    private var unansweredRequest: HeldRequest?
 
     /// The first bytes of a Pub/Sub message in RESP. A node writes each message in one piece.
     private static let messagePrefix = Array("*3\r\n$7\r\nmessage\r\n".utf8)
     /// The pause between two slices, so that the receiver reads them separately.
     private static let sliceInterval = TimeAmount.microseconds(500)
 
-    init(on link: FaultLink, heldBy isHeld: KeyPath<LinkCondition, Bool>, opening: ConnectionOpening) {
+    init(on link: FaultLink, heldBy isHeld: KeyPath<LinkCondition, Bool>, opening: ConnectionOpening, answering requests: LinkStream? = nil)
+    {
+        self.requests = requests
         self.link = link
         self.opening = opening
         self.isHeld = isHeld
@@ -32,8 +41,37 @@ final class LinkStream: ChannelInboundHandler {
 
     func connect(to channel: any Channel) {
         target = channel
-        channel.closeFuture.assumeIsolated().whenComplete { _ in self.link.remove(self) }
+        channel.closeFuture.assumeIsolated().whenComplete { _ in self.receiverDidClose() }
         deliverDueBytes()
+    }
+
+    func receiverDidClose() {
+        isReceiverClosed = true
+        heldRequest = nil
+        noteAnswer()
+        link.remove(self)
+    }
+
+    /// Lets an intercepted request pass, unless it has passed already. Returns whether the receiver is still there.
+    @discardableResult func release(_ request: HeldRequest) -> Bool {
+        guard !isReceiverClosed else {
+            request.noteAnswer()
+            return false
+        }
+        if request === heldRequest {
+            unansweredRequest = heldRequest.take()
+            deliverDueBytes()
+        }
+        return true
+    }
+
+    private func noteAnswer() { unansweredRequest.take()?.noteAnswer() }
+
+    private func offerToInterceptor() {
+        guard let interceptor = link.interceptor, heldRequest == nil, !isReceiverClosed else { return }
+        let request = HeldRequest(in: self, on: link.eventLoop)
+        heldRequest = request
+        interceptor(request)
     }
 
     /// Closes the receiver's connection with a TCP reset instead of an orderly shutdown.
@@ -52,6 +90,7 @@ final class LinkStream: ChannelInboundHandler {
         guard !dropsEverything else { return }
         let bytes = unwrapInboundIn(data)
         opening.record(bytes)
+        if let requests { requests.noteAnswer() } else { offerToInterceptor() }
         let condition = link.condition
         if condition.losesMessages, bytes.readableBytesView.starts(with: Self.messagePrefix) {
             link.countLostMessage()
@@ -74,11 +113,17 @@ final class LinkStream: ChannelInboundHandler {
         deliverDueBytes()
     }
 
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        guard event as? ChannelEvent == .inputClosed else { return }
+        isSenderHalfClosed = true
+        deliverDueBytes()
+    }
+
     func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 
     /// Writes the bytes that are due, and schedules the next delivery. Also called when the link's faults change.
     func deliverDueBytes() {
-        guard let target, !link.condition[keyPath: isHeld], !isDeliveryScheduled else { return }
+        guard let target, heldRequest == nil, !link.condition[keyPath: isHeld], !isDeliveryScheduled else { return }
         guard !link.condition.heldOpenings.contains(where: opening.contains) else { return }
         var isWritten = false
         while let next = queue.first {
@@ -95,10 +140,11 @@ final class LinkStream: ChannelInboundHandler {
             isWritten = true
         }
         if isWritten { target.flush() }
-        guard isSenderClosed, queue.isEmpty, !dropsEverything else { return }
+        guard isSenderClosed || isSenderHalfClosed, queue.isEmpty, !dropsEverything else { return }
+        let mode: CloseMode = isSenderClosed ? .all : .output
         // Closing discards unsent bytes, which a channel that has just connected may have. The empty write waits for
         // them.
-        target.writeAndFlush(ByteBuffer()).whenComplete { _ in target.close(promise: nil) }
+        target.writeAndFlush(ByteBuffer()).whenComplete { _ in target.close(mode: mode, promise: nil) }
     }
 }
 
