@@ -1,5 +1,6 @@
-// A service that numbers invoices under a lock: the example for `redlock-chaos test` in TestingYourService.md.
+// A service that numbers invoices under a lock: the example for `redlock-chaos test` in ChaosHarness.md.
 // With --unfenced, all holders show the storage the same token, so it cannot reject a late write.
+// RENDER_MS and MAIL_MS set how long a holder works before and after its write.
 
 #if Services || Configuration
 import Configuration
@@ -17,16 +18,19 @@ let isFenced = !CommandLine.arguments.contains("--unfenced")
 func write(_ line: String, to file: FileHandle) throws { try file.write(contentsOf: Data("\(line)\n".utf8)) }
 
 /// Stands for work that cancellation does not undo.
-func renderInvoice() async { try? await Task.sleep(for: .milliseconds(200)) }
+@MainActor func renderInvoice() async { try? await Task.sleep(for: .milliseconds(config.int(forKey: "render.ms", default: 200))) }
+
+@MainActor func mailInvoice() async throws { try await Task.sleep(for: .milliseconds(config.int(forKey: "mail.ms", default: 0))) }
 
 @MainActor func issueInvoice(in storage: RedisFencingGuard) async throws {
-    // example: TestingYourService
+    // example: ChaosHarness
     try await redlock.withLock("invoices") { lease in
         let token = isFenced ? lease.fencingToken : 1
         let last = try await storage.get("last", fencingToken: token).flatMap { Int($0) } ?? 0
         await renderInvoice()
         try await storage.set("last", to: "\(last + 1)", fencingToken: token)
         for file in [ledger, .standardOutput] { try write("invoice \(last + 1)", to: file) }
+        try await mailInvoice()
     }
     // end
 }
@@ -34,7 +38,10 @@ func renderInvoice() async { try? await Task.sleep(for: .milliseconds(200)) }
 while true {
     do {
         let storage = try await RedisFencingGuard(storageURL)
-        while true { try await issueInvoice(in: storage) }
+        while true {
+            try await issueInvoice(in: storage)
+            try await Task.sleep(for: .milliseconds(200))
+        }
     } catch {
         try write("\(error)", to: .standardError)
         try await Task.sleep(for: .milliseconds(200))

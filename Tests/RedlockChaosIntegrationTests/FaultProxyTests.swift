@@ -123,6 +123,51 @@ struct FaultProxyTests {
         }
     }
 
+    @Test("An intercepted request is overtaken, and arrives once with what follows it, although its sender has gone")
+    func interceptedRequests() async throws {
+        try await withLink { server, client, link in
+            let (requests, continuation) = AsyncStream.makeStream(of: HeldRequest.self)
+            var intercepted = requests.makeAsyncIterator()
+            await link.intercept { continuation.yield($0) }
+            let sender = try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connect(host: "127.0.0.1", port: link.port)
+                .get()
+            try await sender.writeAndFlush(ByteBuffer(string: "APPEND key b\r\n"))
+            let late = try #require(await intercepted.next())
+            try await sender.writeAndFlush(ByteBuffer(string: "APPEND key c\r\n"))
+            try await sender.close()
+            let overtaking = Task { try await client.run("APPEND", "key", "a") }
+            await intercepted.next()?.deliver()
+            #expect(try await overtaking.value == .integer(1))
+            #expect(!late.isAnswered)
+            #expect(await late.deliver())
+            await late.deliver()
+            #expect(try await eventually { try await server.cli("GET", "key") == "abc" && late.isAnswered })
+
+            let last = Task { try await client.run("APPEND", "key", "d") }
+            _ = await intercepted.next()
+            await link.stopIntercepting()
+            #expect(try await last.value == .integer(4))
+        }
+    }
+
+    @Test("A client of the storage that has closed its sending side gets its reply")
+    func halfClosure() async throws {
+        let server = try await RedisServer.start()
+        let storage = try await ServiceStorage(StorageURL(server.url), copies: 1)
+        let client = try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
+            .connect(host: "127.0.0.1", port: storage.links[0].port) { channel in
+                channel.eventLoop.makeCompletedFuture { try NIOAsyncChannel<ByteBuffer, ByteBuffer>(wrappingChannelSynchronously: channel) }
+            }
+        let reply = try await client.executeThenClose { replies, _ in
+            try await client.channel.writeAndFlush(ByteBuffer(string: "PING\r\n"))
+            try await client.channel.close(mode: .output)
+            return try await replies.reduce("") { $0 + String(buffer: $1) }
+        }
+        #expect(reply == "+PONG\r\n")
+        await storage.stop()
+        await server.stop()
+    }
+
     @Test("A reset breaks the connection, and the next one goes where the link leads")
     func resets() async throws {
         try await withLink { server, client, link in

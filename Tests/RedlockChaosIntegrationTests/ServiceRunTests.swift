@@ -15,6 +15,11 @@ struct ServiceRunTests {
     private static let locker = #"while :; do redis-cli -u "$REDLOCK_NODES" SET a $$ NX PX 100 >/dev/null 2>&1; sleep 0.2; done"#
     private static let calm = "--nodes 1 --processes 1 --nemesis none --duration 1ms"
 
+    /// Ends as soon as each position has had its turns.
+    private static let lateWrites = "--nodes 1 --nemesis late-write --duration 100s"
+
+    private static func script(_ name: String) -> String { Repository.root.appending(path: "Fixtures/chaos/\(name).sh").path }
+
     private let program: ChaosProgram
 
     init() throws { program = try ChaosProgram() }
@@ -43,24 +48,101 @@ struct ServiceRunTests {
         #expect(verdict["verdict"] as? String == "valid" && verdict["granted"] as? Int ?? 0 > 1 && verdict["lost"] is NSNull)
     }
 
-    /// A freeze does no harm if it comes before the holder's read or after its write, so a seed may miss.
-    @Test func `the example fails without fencing`() async throws {
-        for seed in 1...4 {
-            let (status, output) = try await run(
-                Self.freezes + " --seed \(seed)", check: "'\(Self.invoiceCheck)'", Self.invoices, "--unfenced")
-            if status == 0 { continue }
-            #expect(status == 1 && output.contains(/broken: the check ended .* was issued twice/), "\(output)")
-            return
-        }
-        Issue.record("no seed found a repeated invoice")
+    @Test func `a write right after its read is made late, and the broken run keeps its evidence`() async throws {
+        let (status, output) = try await run(
+            Self.lateWrites + " --max-ttl 1s", check: "'\(Self.invoiceCheck)'", "env", "RENDER_MS=0", Self.invoices, "--unfenced")
+        #expect(status == 1 && output.contains(/broken: the check ended .* was issued twice/), "\(output)")
+        #expect(output.contains(/(?s)around late requests.*request 2 is delivered after a successor's work/), "\(output)")
+        #expect(try Data(contentsOf: program.folder.appending(path: "storage.rdb")).contains(Data("last".utf8)))
+    }
+
+    @Test(.long, arguments: [true, false])
+    func `an update at the start of a long hold needs its fence`(isFenced: Bool) async throws {
+        let result = try await run(
+            Self.lateWrites, check: "'\(Self.invoiceCheck)'", "env", "RENDER_MS=0", "MAIL_MS=1500", Self.invoices,
+            isFenced ? "--fenced" : "--unfenced")
+        expectVerdict(result, isFenced: isFenced)
     }
     #endif
 
+    private func expectVerdict(_ result: (status: Int32?, output: String), isFenced: Bool) {
+        #expect(result.status == (isFenced ? 0 : 1), "\(result.output)")
+        #expect(result.output.contains(" twice") != isFenced && !result.output.contains("not tested"), "\(result.output)")
+    }
+
+    private func sellSeats(_ name: String, isFenced: Bool, options: String = "") async throws -> (status: Int32?, output: String) {
+        try await run(
+            Self.lateWrites + options, check: "'\(Self.script(name))' check", "env", "LOCK_COMMAND=\(Self.redlock)",
+            Self.script("under-lock"), Self.script(name), isFenced ? "fenced" : "unfenced")
+    }
+
+    @Test(.long, arguments: [true, false])
+    func `a shell job needs its fence`(isFenced: Bool) async throws {
+        expectVerdict(try await sellSeats("seats-redis", isFenced: isFenced), isFenced: isFenced)
+    }
+
+    @Test(.long, arguments: [true, false])
+    func `a transaction in PostgreSQL needs the fence of the manual`(isFenced: Bool) async throws {
+        let port = try HeldPort().number
+        let url = "postgres://shop:sesame@127.0.0.1:\(port)/postgres?sslmode=disable"
+        let server = try GuardedProcess(
+            Self.script("postgres"), [program.temporary.appending(path: "postgres").path, "\(port)", "sesame"],
+            log: program.folder.appending(path: "postgres.log").path)
+        _ = await eventually(within: .seconds(90), every: .milliseconds(200)) {
+            !server.isRunning || (try? program.text("postgres.log"))?.contains("ready to accept connections") == true
+        }
+        let log = try program.text("postgres.log")
+        try #require(server.isRunning, "\(log)")
+        _ = try await Program(Self.script("seats-sql")).run(["create"], variables: ["CHAOS_STORAGE": url])
+        let result = try await sellSeats("seats-sql", isFenced: isFenced, options: " --duration 60s --storage \(url)")
+        expectVerdict(result, isFenced: isFenced)
+        #expect(result.output.contains("because a successor waits for the storage"), "\(result.output)")
+        kill(server.pid, SIGQUIT)
+        #expect(await server.waitUntilGone(seconds: 30))
+    }
+
+    @Test func `a user's storage gets nothing from the harness, and its password is in no report`() async throws {
+        let storage = try await RedisServer.start(.init(password: "sesame", username: "shop"))
+        let script = #"echo "$CHAOS_STORAGE"; redis-cli -u "$CHAOS_STORAGE" INCR n; "# + Self.locker
+        let (status, output) = try await run(
+            Self.calm + " --max-ttl 100ms --storage \(storage.url)", check: "echo sesame; false", "sh", "-c", script)
+        #expect(status == 1 && output.contains(/copy 1 +redis:..shop:\*\*\*@127/), "\(output)")
+        for name in ["output", "timeline.log", "verdict.json"] { #expect(try !program.text(name).contains("sesame")) }
+        let commands = try await storage.cli("INFO", "commandstats").matches(of: /cmdstat_(\w+)/).map { String($0.1) }
+        #expect(commands.sorted() == ["auth", "incr"])
+        await storage.stop()
+    }
+
+    @Test func `a storage that does not answer is named`() async throws {
+        let port = try HeldPort()
+        let (status, output) = try await run(Self.calm + " --storage postgres://shop:sesame@127.0.0.1:\(port.number)/a", "true")
+        #expect(status == 2 && output.contains("port \(port.number), does not answer") && !output.contains("sesame"), "\(output)")
+        withExtendedLifetime(port) {}
+    }
+
+    @Test func `a holder without a login or a lasting connection is found`() async throws {
+        let script = Self.locker.replacing("REDLOCK_NODES", with: "CHAOS_NODES").replacing("PX 100", with: "PX 900")
+        let (status, output) = try await run("--nodes 1 --nemesis holder-pause --duration 1ms --max-ttl 900ms", "sh", "-c", script)
+        #expect(status == 0 && output.contains("stopped while it holds a") && output.contains("fencing was not tested"), "\(output)")
+    }
+
+    @Test func `a service that uses only the first node is told so`() async throws {
+        let script = Self.locker.replacing("$REDLOCK_NODES", with: "${REDLOCK_NODES%%,*}")
+        let (status, output) = try await run("--nodes 3 --processes 1 --timeout 4s", "sh", "-c", script)
+        #expect(status == 3 && output.contains("add --nodes 1"), "\(output)")
+    }
+
+    @Test(.long) func `a copy that pauses for its own maxTTL is not broken`() async throws {
+        let script = #"unset REDLOCK_MAX_TTL; "$0" run a --ttl 2s -- sleep 0.2; sleep 0.3"#
+        let (status, output) = try await run("--nodes 3 --nemesis majority --duration 3s --timeout 10s", "sh", "-c", script, Self.redlock)
+        #expect(status == 3 && output.contains("a copy's maxTTL is 60s"), "\(output)")
+    }
+
     @Test func `a copy gets its variables, and one that crashes fails the run`() async throws {
-        let script = "echo $CHAOS_PROCESS $REDLOCK_MAX_TTL $OWN ${REDLOCK_PASSWORD-unset}; exit 7"
+        let script = "echo $CHAOS_PROCESS $REDLOCK_MAX_TTL $OWN ${REDLOCK_PASSWORD-unset} $SWIFT_BACKTRACE; exit 7"
         let (status, output) = try await run(Self.calm, "sh", "-c", script)
         #expect(status == 1 && output.contains("copy 1 ended by itself with exit code 7"), "\(output)")
-        #expect(output.contains("1 2s inherited unset") && output.contains("--check true -- sh -c '\(script)'"), "\(output)")
+        #expect(output.contains("1 2s inherited unset enable=no") && output.contains("--check true -- sh -c '\(script)'"), "\(output)")
     }
 
     @Test func `a run without a lock is unknown`() async throws {

@@ -292,7 +292,8 @@ import Configuration
             blocks($0.text, from: { $0.hasPrefix("// example:") }, to: "// end").joined()
         }
         let names = [
-            "GettingStarted", "TakingLocks", "Fencing", "LockTypes", "ScheduledJobs", "TestingYourService", "ChoosingSettings",
+            "GettingStarted", "TakingLocks", "Fencing", "LockTypes", "ScheduledJobs", "TestingYourService", "ChaosHarness",
+            "ChoosingSettings",
             "Comparison",
         ]
         let articles = names.map { "Sources/Redlock/Redlock.docc/\($0).md" }

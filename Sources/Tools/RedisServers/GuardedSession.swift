@@ -39,6 +39,9 @@ package final class GuardedSession: Sendable {
 
     package func resume() { members.resume(session: leader.pid) }
 
+    /// Resumes only the *jobs*, which have process groups of their own, like the command of `redlock run`. Returns false if there is none.
+    package func resumeJobs() -> Bool { members.resumeOtherGroups(session: leader.pid) }
+
     /// Sends SIGTERM to every process. Each may take its time, even if the script that started it ends at once.
     package func terminate() { members.terminate(session: leader.pid) }
 

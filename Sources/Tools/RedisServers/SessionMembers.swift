@@ -23,6 +23,16 @@ final class SessionMembers: Sendable {
         unlessOver { for pid in Self.living(in: session).reversed() { kill(pid, SIGCONT) } }
     }
 
+    /// Resumes the processes outside the leader's process group, and returns whether there are any.
+    func resumeOtherGroups(session: Int32) -> Bool {
+        var others: [Int32] = []
+        unlessOver {
+            others = Self.living(in: session).filter { getpgid($0) != session }
+            for pid in others.reversed() { kill(pid, SIGCONT) }
+        }
+        return !others.isEmpty
+    }
+
     /// Stops the session first, so that no child is started that misses the signal.
     func terminate(session: Int32) {
         isTerminating.store(true, ordering: .relaxed)

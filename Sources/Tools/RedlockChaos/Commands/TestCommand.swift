@@ -8,24 +8,28 @@ struct TestCommand: AsyncParsableCommand {
         abstract: "Run copies of your own service on real servers, cause faults, and let your check decide.",
         usage: "redlock-chaos test [<options>] --check <command> -- <command> ...",
         discussion: """
-            Starts servers on free local ports, and copies of the command, each with its own links. After the first lock, the seed \
-            decides the faults. When they are undone, a copy must take a new lock. Then the copies get SIGTERM, and the check runs. \
+            Starts servers on free local ports, and copies of the command, each with its own links. After the first lock, \
+            faults aim at holders, and then the seed decides the others. When they are undone, a copy must take a new lock. Then the \
+            copies get SIGTERM, and the check runs. \
             A copy that ends with status 0 is started again, and any other end fails the run.
 
             The copies inherit your environment without its REDLOCK_ variables, and get these. The check gets the last two.
               REDLOCK_NODES    the URLs, separated by commas
               REDLOCK_MAX_TTL  the longest ttl that a lock may have
               REDLOCK_PREFIX   with --kind, the prefix of the keys
+              SWIFT_BACKTRACE  enable=no, so that a crash shows at once
+              CHAOS_NODES      the URLs without login and options, for other libraries
               CHAOS_PROCESS    the copy's number, from 1
               CHAOS_FOLDER     an empty folder that all copies share
-              CHAOS_STORAGE    the URL of a Redis that no fault touches
+              CHAOS_STORAGE    the URL of an empty Redis, or of --storage
 
-            Faults: \(ServicePlan.faultNames(for: nil).joined(separator: ", ")). The last one freezes a copy that holds a lock until \
-            another has taken it, and `help run` explains the others. With --kind, those of `help failover` that break no assumption \
+            Faults: \(ServicePlan.faultNames(for: nil).joined(separator: ", ")). holder-pause freezes a copy that holds a lock until \
+            another has taken it. late-write also holds back one of its requests to CHAOS_STORAGE until successors have worked, which \
+            finds a missing fence. `help run` explains the others. With --kind, those of `help failover` that break no assumption \
             replace the faults of nodes and links.
 
             \(Transcript.fileName) in the report's folder has the copies' output, merged with the faults. --json has the keys of \
-            `run`, with null for counts that only the service knows.
+            `run`, with null for counts that only the service knows, and `locks` with what was tried on each.
 
             Exit codes: 0 the check passed; 1 the check failed, a copy crashed or hung, or locks did not resume; 2 the harness \
             failed, or the check hung or could not be run; 3 unknown, for example because nobody took a lock; 64 wrong usage.
@@ -33,6 +37,9 @@ struct TestCommand: AsyncParsableCommand {
 
     @Option(help: ArgumentHelp("A shell command that ends with status 0 if the service's data is correct.", valueName: "command"))
     var check: String
+
+    @Option(help: ArgumentHelp("A test database that you have started. Each copy reaches it through a link.", valueName: "url"))
+    var storage: String?
 
     @Option("How many copies of the command run", 1...64)
     var processes = 3
@@ -43,8 +50,8 @@ struct TestCommand: AsyncParsableCommand {
     @Option(help: "Use a node that fails over instead of plain nodes. Needs Redis 7 or Valkey.")
     var kind: FailoverPlan.Kind?
 
-    @Option("How long faults happen, without the start and the final checks", .upToADay, valueName: "duration")
-    var duration = Duration.seconds(45)
+    @Option("How long random faults happen. Those that aim at holders come first, for up to as long", .upToADay, valueName: "duration")
+    var duration = ServicePlan.defaultDuration
 
     @Option(
         "The longest ttl, on which the length of faults depends; 2s if not given, and at least 4s with --kind",
@@ -86,6 +93,7 @@ struct TestCommand: AsyncParsableCommand {
             throw ValidationError("with --kind, --max-ttl must be at least \(FailoverPlan.smallestMaxTTL.argument)")
         }
         _ = try chosenFaults()
+        _ = try storageURL()
     }
 
     func run() async throws {
@@ -99,6 +107,8 @@ struct TestCommand: AsyncParsableCommand {
         let names = try chosenFaults()
         var service = ServicePlan(command: command, check: check, hasLeader: leader, timeout: timeout, server: server.program)
         service.freezesHolders = names.contains(FaultKind.holderPauseName)
+        service.makesLateWrites = names.contains(LateWrites.name)
+        service.storage = try storageURL()
         service.failover = kind.map { FailoverPlan($0, faults: names.compactMap(FailoverFault.init(rawValue:))) }
         service.failover?.server = server.program
         var plan = RunPlan(folder: output.folder)
@@ -106,12 +116,18 @@ struct TestCommand: AsyncParsableCommand {
         plan.nodes = kind == nil ? nodes ?? plan.nodes : 0
         plan.clients = processes
         plan.duration = duration
-        plan.maxTTL = maxTtl ?? (kind == nil ? .seconds(2) : FailoverPlan.smallestMaxTTL)
+        plan.maxTTL = maxTtl ?? (kind == nil ? ServicePlan.defaultMaxTTL : FailoverPlan.smallestMaxTTL)
         plan.ttl = plan.maxTTL
         plan.faults = ((kind == nil ? ServicePlan.plainFaults : []) + ServicePlan.copyFaults).filter { names.contains($0.name) }
         plan.faultText = nemesis
         plan.seed = seed ?? .random(in: 1...999_999)
         return (plan, service)
+    }
+
+    /// `--storage` is parsed here, because ArgumentParser would repeat an invalid value with its password.
+    private func storageURL() throws -> StorageURL? {
+        guard let storage else { return nil }
+        do { return try StorageURL(storage) } catch { throw ValidationError("\(error)") }
     }
 
     private func chosenFaults() throws -> [String] {

@@ -9,7 +9,7 @@ import Synchronization
 /// ones with the former primary.
 final class AddressNode: FailoverNode {
     private let group: ReplicatedServers
-    private let proxy: FaultProxy
+    let proxy: FaultProxy
     private let delay: Duration
     private let current: Mutex<RedisServer>
 

@@ -1,4 +1,3 @@
-import CommandOutput
 import FaultyLinks
 import RedisServers
 import RedlockSimulation
@@ -19,37 +18,6 @@ extension FaultKind {
         let clients = cluster.someClients(1 + random.below(max(cluster.clients / 2, 1)), &random)
         for client in clients { cluster.processes.pause(client) }
         return Injection("stopped", clients: clients) { for client in clients { cluster.processes.resume(client) } }
-    }
-
-    static let holderPauseName = "holder-pause"
-
-    /// A `clientPause` that aims at a holder, who then wakes up after its successor has begun to work.
-    ///
-    /// - Parameter patience: how long to wait for a holder, and then for a successor. It must be longer than a lease.
-    static func holderPause(_ watch: LockWatch, patience: Duration, shouldEnd: @escaping @Sendable () -> Bool) -> FaultKind {
-        FaultKind(holderPauseName, "freezes a holder (SIGSTOP) until another has taken its lock", span: 50...100) { cluster, random in
-            let processes = cluster.processes
-            var frozen: LockWatch.Holding?
-            _ = await eventually(within: patience) {
-                // Otherwise the freeze would tend to come right after a grant, before the holder has read anything.
-                try? await Task.sleep(for: .milliseconds(random.between(20, 120)))
-                guard let holding = await watch.holding() else { return shouldEnd() }
-                processes.pause(holding.copy)
-                // The holder may have released its lock in the meantime.
-                if await holding.isCurrent() { frozen = holding } else { processes.resume(holding.copy) }
-                return frozen != nil || shouldEnd()
-            }
-            guard let frozen else { return Injection("no holder was found") }
-            var injection = Injection("stopped while it holds \(Escaping.name(frozen.lock.key))", clients: [frozen.copy]) {
-                processes.resume(frozen.copy)
-            }
-            injection.effect = {
-                _ = await eventually(within: patience, every: .milliseconds(50)) {
-                    await watch.noteSuccessor(of: frozen) || shouldEnd()
-                }
-            }
-            return injection
-        }
     }
 
     /// Kills a client that is in a wait queue. The clients queued behind it must not be affected.

@@ -1,4 +1,4 @@
-/// The ACL user in the URLs of one copy, by which the harness recognizes its connections, whatever library it uses.
+/// The ACL user in the URLs of one copy, by which the harness recognizes its connections if they pass no link, as under Sentinel.
 struct CopyLogin {
     /// The servers are thrown away, and their default user has no password at all.
     private static let password = "chaos"

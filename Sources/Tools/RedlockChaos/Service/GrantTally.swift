@@ -31,6 +31,8 @@ struct GrantTally {
 
     private(set) var count = 0
     private(set) var longestTTL = Duration.zero
+    /// The most nodes that have stored one lock.
+    private(set) var mostVotes = 0
     /// The last grant of each of the keys that were granted last, newest first.
     private(set) var latest: [Lock] = []
 
@@ -40,9 +42,10 @@ struct GrantTally {
         self.hasVoters = hasVoters
     }
 
-    mutating func record(_ command: MonitoredCommand, on server: Int) {
+    /// Returns the lock whose quorum this command completes.
+    @discardableResult mutating func record(_ command: MonitoredCommand, on server: Int) -> Lock? {
         if command.address != nil { requests[server] = command.words }
-        guard let vote = Self.exclusiveVote(in: command) ?? Self.sharedVote(in: command) else { return }
+        guard let vote = Self.exclusiveVote(in: command) ?? Self.sharedVote(in: command) else { return nil }
         let voter = hasVoters ? String(vote.key.prefix { $0 != "}" }) : "\(server)"
         let lock = Lock(key: hasVoters ? String(vote.key.dropFirst(voter.count + 1)) : vote.key, value: vote.value)
         var known = voters[lock] ?? olderVoters[lock] ?? []
@@ -50,10 +53,12 @@ struct GrantTally {
         if vote.isAcquisition, known.contains(voter) { known = [] }
         let isNew = known.insert(voter).inserted
         remember(known, of: lock)
-        guard isNew, known.count == quorum else { return }
+        mostVotes = max(mostVotes, known.count)
+        guard isNew, known.count == quorum else { return nil }
         if !isRenewal(lock, by: requests[server] ?? []) { count += 1 }
         longestTTL = max(longestTTL, vote.ttl)
         latest = [lock] + latest.filter { $0.key != lock.key }.prefix(Self.latestLimit - 1)
+        return lock
     }
 
     /// Whether a waiter exchanges a lock that was handed over for one with a new token, as it must on a node that fails over.

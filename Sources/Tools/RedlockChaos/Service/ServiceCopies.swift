@@ -12,6 +12,9 @@ final class ServiceCopies: Crew {
         var wasToldToEnd = false
     }
 
+    /// For how long jobs run before the rest of their copy is resumed.
+    static let headStart = Duration.milliseconds(400)
+
     private let command: [String]
     private let environments: [[String: String]]
     private let transcript: Transcript
@@ -44,6 +47,8 @@ final class ServiceCopies: Crew {
             return members[copy].session.take()
         }
         await session?.kill()
+        // The copy may have been crashing already.
+        if session?.termination?.isTrap == true { members.withLock { $0[copy].session = session } }
     }
 
     func pause(_ copy: Int) {
@@ -58,6 +63,11 @@ final class ServiceCopies: Crew {
             members[copy].pauses -= 1
             if members[copy].pauses == 0 { members[copy].session?.resume() }
         }
+    }
+
+    /// Resumes a frozen copy's jobs ahead of `resume`, as a scheduler may. Returns whether any run now.
+    func resumeJobs(of copy: Int) -> Bool {
+        members.withLock { $0[copy].pauses == 1 && $0[copy].session?.resumeJobs() == true }
     }
 
     /// Sends SIGTERM to all copies that run.
@@ -84,8 +94,7 @@ final class ServiceCopies: Crew {
     /// Programs differ in the status with which they answer SIGTERM, so only another signal is a crash then.
     private static func crash(of member: Member) -> ChildProcess.Termination? {
         switch member.session?.termination {
-        // A wrapper script reports its program's trap as 128 plus the signal.
-        case .exited(let code) where [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV].contains(code - 128): .exited(code: code)
+        case let end? where end.isTrap: end
         case .exited(let code) where code == 0 || member.wasToldToEnd: nil
         case .killed(SIGTERM) where member.wasToldToEnd: nil
         case let end: end
@@ -102,6 +111,9 @@ final class ServiceCopies: Crew {
 extension ChildProcess.Termination {
     /// Whether this is a shell's status for a program that is not executable, or not found.
     var isFailureToStart: Bool { status == 126 || status == 127 }
+
+    /// Whether the program has trapped. A wrapper script reports that as 128 plus the signal.
+    fileprivate var isTrap: Bool { [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV].contains(status - 128) }
 
     var text: String {
         switch self {

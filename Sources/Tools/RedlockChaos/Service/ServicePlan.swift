@@ -4,6 +4,8 @@ import RedisServers
 /// The part of a `RunPlan` that describes a run of `redlock-chaos test`, whose clients are *copies* of a user's command.
 struct ServicePlan: Sendable {
     static let defaultTimeout = Duration.seconds(30)
+    static let defaultDuration = Duration.seconds(45)
+    static let defaultMaxTTL = Duration.seconds(2)
 
     /// The faults of nodes and links that need nothing of a client.
     static let plainFaults: [FaultKind] = [.kill, .majority, .pause, .pauseLong, .slow, .partition, .oneWay, .reset]
@@ -14,7 +16,10 @@ struct ServicePlan: Sendable {
     let check: String
     /// Nil for plain nodes.
     var failover: FailoverPlan?
+    /// Nil for the harness's own Redis.
+    var storage: StorageURL?
     var freezesHolders = true
+    var makesLateWrites = true
     /// Whether a copy keeps its lock for as long as it runs.
     var hasLeader = false
     var timeout = defaultTimeout
@@ -22,8 +27,16 @@ struct ServicePlan: Sendable {
 
     static func faultNames(for kind: FailoverPlan.Kind?) -> [String] {
         let failovers = kind.map { FailoverFault.defaults(for: $0).filter { $0.breaks == nil && $0.missing == nil }.map(\.rawValue) }
-        return (failovers ?? plainFaults.map(\.name)) + copyFaults.map(\.name) + [FaultKind.holderPauseName]
+        return (failovers ?? plainFaults.map(\.name)) + copyFaults.map(\.name) + [FaultKind.holderPauseName, LateWrites.name]
     }
+
+    /// The options for a longer ttl, with time for as many faults as a default run has.
+    static func options(forMaxTTL maxTTL: Duration) -> String {
+        let seconds = (defaultDuration / .seconds(1) * (maxTTL / defaultMaxTTL)).rounded(.up)
+        return "--max-ttl \(maxTTL.argument) --duration \(Int(min(seconds, 86_400)))s"
+    }
+
+    func maskingPasswords(in text: String) -> String { storage?.maskingPasswords(in: text) ?? text }
 
     /// The command line that repeats a run.
     func commandLine(of plan: RunPlan) -> String {
@@ -34,7 +47,8 @@ struct ServicePlan: Sendable {
         if hasLeader { words += ["--leader"] }
         if timeout != Self.defaultTimeout { words += ["--timeout", timeout.argument] }
         if server != RedisServer.Options.defaultProgram { words += ["--server", server] }
-        words += ["--seed", "\(plan.seed)", "--check", check, "--"] + command
+        if let storage { words += ["--storage", storage.masked] }
+        words += ["--seed", "\(plan.seed)", "--check", maskingPasswords(in: check), "--"] + command.map(maskingPasswords)
         return words.map(Escaping.shellWord).joined(separator: " ")
     }
 }

@@ -12,51 +12,97 @@ struct ServiceResult: Sendable {
         case locksResume = "locks resume"
     }
 
+    /// What the harness has seen of the service.
+    struct Observations: Sendable {
+        /// The promises that were kept, unless the log has a violation. Nothing is known of the others.
+        var passed: Set<Promise> = []
+        var grants = 0
+        /// The most nodes that have stored one lock.
+        var mostVotes = 0
+        var longestTTL = Duration.zero
+        /// A copy's own `maxTTL`, if that explains why it takes no locks.
+        var pausingMaxTTL: Duration?
+        var trials = FencingTrials()
+        var excerpts = Excerpts()
+        /// Where the data of the harness's own storage has been kept.
+        var dataFile: String?
+    }
+
     let run: RunResult
     private var checkers: [String: Verdict] = [:]
-    private let grants: Int
-    /// The end of the `Transcript`.
-    private let tail: [String]
+    private let seen: Observations
 
-    /// - Parameter passed: the promises that were kept, unless the log has a violation. Nothing is known of the others.
-    init(
-        _ plan: RunPlan, _ log: RunLog, startedAt: Instant, passed: Set<Promise>, grants: Int, takeovers: Int, longestTTL: Duration,
-        tail: [String]
-    ) {
-        let hasMadeFault = log.faults.contains { $0.kind != FaultKind.holderPauseName || !$0.clients.isEmpty }
-        let caveat = takeovers == 0 ? "; no frozen holder lost its lock to another copy, so fencing may be untested" : ""
+    init(_ plan: RunPlan, _ log: RunLog, startedAt: Instant, seen: Observations) {
+        let made = Set(log.faults.filter { $0.kind != FaultKind.holderPauseName || !$0.clients.isEmpty }.map(\.kind))
         let (word, reason): (RunResult.Word, String) =
             if let first = log.violations.first {
                 (.broken, first.evidence.sentence)
             } else if let failure = log.failures.first {
                 (.harnessFailure, failure)
-            } else if grants == 0 {
-                (.unknown, "no copy took a lock on the nodes of REDLOCK_NODES")
-            } else if longestTTL > plan.longestStoredTTL {
-                (.unknown, "a lock's ttl outlasts the faults; keep to REDLOCK_MAX_TTL, or add --max-ttl \(longestTTL.argument)")
-            } else if passed != Set(Promise.allCases) {
-                (.unknown, "the run was ended before the check had decided")
-            } else if !hasMadeFault, plan.faultText != "none" {
-                (.unknown, "no fault was made; raise --duration")
+            } else if let doubt = Self.doubt(plan, seen, made: made) {
+                (.unknown, doubt)
             } else {
-                (.valid, "the check passed, no copy crashed, and locks resumed\(caveat)")
+                (.valid, Self.validReason(plan, seen, made: made))
             }
         for promise in Promise.allCases {
             let evidence = log.violations.filter { $0.checker == promise.rawValue }.map(\.evidence)
-            let otherwise: Verdict = passed.contains(promise) ? .valid : .unknown("the run ended before that was decided")
+            let otherwise: Verdict = seen.passed.contains(promise) ? .valid : .unknown("the run ended before that was decided")
             checkers[promise.rawValue] = evidence.isEmpty ? otherwise : .invalid(evidence)
         }
         run = RunResult(plan, log, startedAt: startedAt, word: word, reason: reason)
-        self.grants = grants
-        self.tail = tail
+        self.seen = seen
+    }
+
+    /// Why a run without a violation is not valid, or nil if it is.
+    private static func doubt(_ plan: RunPlan, _ seen: Observations, made: Set<String>) -> String? {
+        if seen.longestTTL > plan.longestStoredTTL {
+            let options = ServicePlan.options(forMaxTTL: max(seen.longestTTL, seen.pausingMaxTTL ?? .zero))
+            return "a lock's ttl outlasts the faults; keep to REDLOCK_MAX_TTL, or add \(options)"
+        }
+        if let maxTTL = seen.pausingMaxTTL, !seen.passed.contains(.locksResume) {
+            return "a copy's maxTTL is \(maxTTL.argument), so it pauses for that long after a node's start; "
+                + "set it from REDLOCK_MAX_TTL, or add \(ServicePlan.options(forMaxTTL: maxTTL))"
+        }
+        if seen.grants == 0, seen.mostVotes > 0, plan.nodes > 1 {
+            return "no lock was stored on more than \(seen.mostVotes) of the \(plan.nodes) nodes; "
+                + "if the service uses no more, add --nodes \(seen.mostVotes)"
+        }
+        if seen.grants == 0 {
+            let hasPlainURLs = [nil, .address].contains(plan.service?.failover?.kind)
+            return "no copy took a lock on the nodes of REDLOCK_NODES" + (hasPlainURLs ? "; another library may need CHAOS_NODES" : "")
+        }
+        if seen.passed != Set(Promise.allCases) { return "the run was ended before the check had decided" }
+        guard made.isEmpty, plan.faultText != "none" else { return nil }
+        let cause = plan.faultText == LateWrites.name ? seen.trials.caveats(hasLateWrites: true).first : nil
+        return "no fault was made; \(cause ?? "raise --duration")"
+    }
+
+    private static func validReason(_ plan: RunPlan, _ seen: Observations, made: Set<String>) -> String {
+        var parts = ["the check passed, no copy crashed, and locks resumed"]
+        parts += seen.trials.caveats(hasLateWrites: plan.service?.makesLateWrites == true)
+        let chosen = plan.faults.map(\.name) + (plan.service?.failover?.faults.map(\.rawValue) ?? [])
+        let unmade = chosen.filter { !made.contains($0) }
+        if !unmade.isEmpty { parts.append("--duration left no time for \(unmade.joined(separator: ", "))") }
+        return parts.joined(separator: "; ")
     }
 
     var summary: String {
-        var lines = ["", "the end of \(Transcript.fileName):"] + tail + ["", "\(run.word.rawValue): \(run.reason)"]
+        var lines = [""] + excerpt + ["", "\(run.word.rawValue): \(run.reason)"]
         lines += run.violations.dropFirst().map { "  \($0.evidence.sentence)" }
-        let frozenHolders = run.faults.count { $0.kind == FaultKind.holderPauseName && !$0.clients.isEmpty }
-        lines += ["locks taken: \(grants), faults: \(run.faults.count), holders frozen: \(frozenHolders)", "again: \(run.plan.command)"]
+        let frozenHolders = run.faults.count { [FaultKind.holderPauseName, LateWrites.name].contains($0.kind) && !$0.clients.isEmpty }
+        lines.append("locks taken: \(seen.grants), faults: \(run.faults.count), holders frozen: \(frozenHolders)")
+        lines += seen.trials.table
+        lines.append("again: \(run.plan.command)")
+        if let dataFile = seen.dataFile { lines.append("the storage's data: \(dataFile)") }
         return lines.joined(separator: "\n")
+    }
+
+    /// A crash or a hang shows at the end of a run, but a check finds what happened long before.
+    private var excerpt: [String] {
+        guard run.violations.first?.checker == Promise.check.rawValue, let lines = seen.excerpts.aroundMoments else {
+            return ["the end of \(Transcript.fileName):"] + seen.excerpts.tail
+        }
+        return ["\(Transcript.fileName) around late requests and frozen holders:"] + lines
     }
 
     func save() throws {
@@ -66,15 +112,16 @@ struct ServiceResult: Sendable {
 
 extension ServiceResult: Encodable {
     private enum Key: CodingKey, CaseIterable {
-        case checkers, granted, refused, extended, lost, released, written, turnedAway, completedJobRuns
+        case checkers, locks, granted, refused, extended, lost, released, written, turnedAway, completedJobRuns
     }
 
-    /// Has the keys of a `VerdictFile`, with null for the counts that only a client's history could give.
+    /// Has the keys of a `VerdictFile`, with null for the counts that only a client's history could give, and `locks`.
     func encode(to encoder: any Encoder) throws {
         try VerdictFile(run).encode(to: encoder)
         var own = encoder.container(keyedBy: Key.self)
         for key in Key.allCases { try own.encodeNil(forKey: key) }
-        try own.encode(grants, forKey: .granted)
+        try own.encode(seen.grants, forKey: .granted)
+        try own.encode(seen.trials.rows, forKey: .locks)
         try own.encode(checkers.mapValues(\.word), forKey: .checkers)
     }
 }

@@ -13,6 +13,8 @@ struct ServiceRun: Sendable {
 
     /// How long copies have to end after SIGTERM, if the run ends early.
     private static let shortGrace = Duration.seconds(2)
+    /// The most holders that are frozen before the other faults begin.
+    private static let undisturbedFreezes = 8
 
     /// Runs a plan, saves the verdict, and stops all processes.
     static func run(_ plan: RunPlan, _ service: ServicePlan, screen: RunScreen) async throws -> ServiceResult {
@@ -46,11 +48,23 @@ struct ServiceRun: Sendable {
         }
         progress.cancel()
         await progress.value
+        let dataFile = await keepDataIfBroken()
         await stage.stopServers()
         if let failure = stage.transcript.failure { log.fail(failure) }
-        return ServiceResult(
-            plan, log, startedAt: stage.transcript.startedAt, passed: passed, grants: stage.watch.grants, takeovers: stage.watch.takeovers,
-            longestTTL: stage.watch.longestTTL, tail: stage.transcript.tail)
+        let watch = stage.watch
+        let seen = ServiceResult.Observations(
+            passed: passed, grants: watch.grants, mostVotes: watch.mostVotes, longestTTL: watch.longestTTL,
+            pausingMaxTTL: Interruption.hasCome ? nil : pausingMaxTTL, trials: watch.trials, excerpts: stage.transcript.excerpts,
+            dataFile: dataFile)
+        return ServiceResult(plan, log, startedAt: stage.transcript.startedAt, seen: seen)
+    }
+
+    private func keepDataIfBroken() async -> String? {
+        guard service.storage == nil, !log.violations.isEmpty else { return nil }
+        do { return try await stage.keepData() } catch {
+            screen.say("the storage's data could not be kept: \(error)")
+            return nil
+        }
     }
 
     private func showProgress() async {
@@ -74,7 +88,7 @@ struct ServiceRun: Sendable {
 
     private var nemesis: Nemesis { Nemesis(cluster: stage.cluster, screen: screen) { mustEnd } }
 
-    private var holderPause: FaultKind { .holderPause(stage.watch, patience: stage.recovery + plan.maxTTL) { mustEnd } }
+    private var holderPause: FaultKind { .holderPause(stage) { mustEnd } }
 
     // MARK: Faults
 
@@ -87,18 +101,33 @@ struct ServiceRun: Sendable {
         }
         screen.phase("waiting for the first lock")
         guard await waitForGrants(above: 0) else { return false }
+        await testFencing()
         screen.phase("faults")
-        // Nothing else tests fencing as surely, and other faults may leave nobody to take over. So the first one comes alone.
-        if service.freezesHolders { await nemesis.make(holderPause, seed: plan.seed) }
         let kinds = plan.faults + (service.freezesHolders ? [holderPause] : [])
         if let node = stage.node, let failovers = service.failover?.faults, !failovers.isEmpty {
             await alternate(failovers.map { fault($0, of: node) }, with: kinds)
-        } else {
+        } else if !kinds.isEmpty || !service.makesLateWrites {
             await nemesis.makeScheduled(kinds)
         }
         if mustEnd { return false }
         screen.phase("healing")
         return await nemesis.wait(stage.recovery)
+    }
+
+    /// Makes the faults that aim at holders. They come alone, because other faults may leave nobody to take over.
+    private func testFencing() async {
+        let preferredEnd = ContinuousClock.now + plan.duration * 2 / 3
+        if service.makesLateWrites {
+            screen.phase("late writes")
+            let lateWrites = await LateWrites(stage, nemesis: nemesis, hasLeader: service.hasLeader)
+            await lateWrites.run(preferredEnd: preferredEnd, end: .now + max(plan.duration, stage.patience))
+        }
+        guard service.freezesHolders else { return }
+        screen.phase("freezing holders")
+        var random = PRNG(seed: plan.seed)
+        for freeze in 0..<Self.undisturbedFreezes where !mustEnd && (freeze == 0 || .now < preferredEnd) {
+            await nemesis.make(holderPause, seed: random.next())
+        }
     }
 
     /// Makes one fault at a time, because overlapping failovers are outside the assumptions.
@@ -141,13 +170,26 @@ struct ServiceRun: Sendable {
         if let holding = await stage.watch.holding() {
             sentence += "; copy \(holding.copy + 1) still holds \(Escaping.name(holding.lock.key))"
             if !service.hasLeader { sentence += " (if it is meant to, add --leader)" }
+        } else if pausingMaxTTL != nil {
+            return false
         }
         violate(.locksResume, sentence)
         return false
     }
 
+    /// A copy's own `maxTTL`, if that gives it the right to pause for longer than the harness waits.
+    private var pausingMaxTTL: Duration? {
+        let restarts = [FaultKind.kill.name, FaultKind.majority.name]
+        let hasPause = stage.node != nil || log.faults.contains { restarts.contains($0.kind) }
+        return hasPause && stage.watch.longestMaxTTL > plan.maxTTL ? stage.watch.longestMaxTTL : nil
+    }
+
     private func waitForGrants(above count: Int) async -> Bool {
-        await eventually(within: service.timeout, every: .milliseconds(50)) { stage.watch.grants > count || mustEnd } && !mustEnd
+        let isDecided = await eventually(within: service.timeout, every: .milliseconds(100)) {
+            await stage.watch.readClientSettings()
+            return stage.watch.grants > count || mustEnd
+        }
+        return isDecided && !mustEnd
     }
 
     private func stopCopies(isComplete: Bool) async {
@@ -176,7 +218,7 @@ struct ServiceRun: Sendable {
         let lastLine = Mutex<String?>(nil)
         let check = try GuardedSession("/bin/sh", ["-c", service.check], environment: stage.environment) { line in
             stage.transcript.add(line, from: "check")
-            if !line.isEmpty { lastLine.withLock { $0 = line } }
+            if !line.isEmpty { lastLine.withLock { $0 = service.maskingPasswords(in: line) } }
         }
         _ = await eventually(within: service.timeout, every: .milliseconds(50)) { check.termination != nil || Interruption.hasCome }
         let end = check.termination

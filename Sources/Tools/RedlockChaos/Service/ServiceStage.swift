@@ -1,4 +1,5 @@
 import CommandOutput
+import FaultyLinks
 import Foundation
 import RedisServers
 import RedlockCore
@@ -6,9 +7,12 @@ import RedlockNode
 
 /// The servers, links and copies of a run of `redlock-chaos test`, and what the copies are told about them.
 struct ServiceStage: Sendable {
-    /// The plain nodes and the storage. With a node that fails over, it has no nodes.
+    static let dataFileName = "storage.rdb"
+
+    /// The plain nodes and the harness's own storage. With a node that fails over, it has no nodes.
     let cluster: ChaosCluster
     let node: (any FailoverNode)?
+    let storage: ServiceStorage
     let copies: ServiceCopies
     let watch: LockWatch
     let transcript: Transcript
@@ -17,11 +21,14 @@ struct ServiceStage: Sendable {
 
     /// Starts the servers and links. The copies come later.
     init(_ plan: RunPlan, _ service: ServicePlan, log: RunLog) async throws {
+        // First, so that a wrong address leaves nothing behind.
+        var usersStorage: ServiceStorage?
+        if let url = service.storage { usersStorage = try await ServiceStorage(url, copies: plan.clients) }
         // A new name, so that neither an earlier run's files are checked, nor a user's deleted.
         let files = URL(filePath: plan.folder).appending(path: "files-\(UUID().uuidString.prefix(8))")
         do {
             try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
-            transcript = try Transcript(folder: plan.folder)
+            transcript = try Transcript(folder: plan.folder, storage: service.storage)
         } catch {
             throw ToolFailure("the folder \(plan.folder) cannot be used: \(error.localizedDescription); choose another with --report")
         }
@@ -29,16 +36,23 @@ struct ServiceStage: Sendable {
         var cluster = try await ChaosCluster.start(plan, log: log, servers: RedisServer.Options(extra: extra, program: service.server))
         let node = try await service.failover?.startNode(clients: plan.clients, extra: extra)
         let tally = service.failover?.kind == .voters ? GrantTally(nodes: 3, hasVoters: true) : GrantTally(nodes: max(plan.nodes, 1))
-        watch = try await LockWatch(node?.servers ?? cluster.fleet.servers, copies: plan.clients, tally: tally)
+        let proxy = node == nil ? cluster.proxy : (node as? AddressNode)?.proxy
+        watch = try await LockWatch(node?.servers ?? cluster.fleet.servers, copies: plan.clients, proxy: proxy, tally: tally)
+        let storage =
+            if let usersStorage { usersStorage } else { try await ServiceStorage(StorageURL(cluster.vault.url), copies: plan.clients) }
 
         // The user's own settings are for other servers.
         var shared = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("REDLOCK_") }
         shared["CHAOS_FOLDER"] = files.absoluteURL.path
-        shared["CHAOS_STORAGE"] = cluster.vault.url
+        shared["CHAOS_STORAGE"] = storage.url.text
         let environments = (0..<plan.clients).map { copy in
             let urls = node.map { [$0.url(for: copy)] } ?? cluster.urls(for: copy)
             var own = shared
             own["CHAOS_PROCESS"] = "\(copy + 1)"
+            own["CHAOS_STORAGE"] = storage.url(for: copy)
+            own["CHAOS_NODES"] = proxy?.urls(for: copy).joined(separator: ",")
+            // Swift takes seconds to write a backtrace. A copy that is killed or stopped meanwhile would not be seen to have crashed.
+            own["SWIFT_BACKTRACE"] = "enable=no"
             own["REDLOCK_NODES"] = urls.map(CopyLogin(copy).added).joined(separator: ",")
             own["REDLOCK_MAX_TTL"] = plan.maxTTL.argument
             if node != nil { own["REDLOCK_PREFIX"] = FailoverPlan.keyPrefix }
@@ -48,6 +62,7 @@ struct ServiceStage: Sendable {
         cluster.copies = copies
         self.cluster = cluster
         self.node = node
+        self.storage = storage
         environment = shared
     }
 
@@ -58,7 +73,20 @@ struct ServiceStage: Sendable {
         return timing.pause.duration + .seconds(1)
     }
 
+    /// How long to wait for a holder, or for its successor.
+    var patience: Duration { recovery + cluster.plan.maxTTL }
+
+    /// Saves the data of the harness's own storage in the report's folder, and returns the file's path.
+    func keepData() async throws -> String {
+        let reply = try await cluster.vault.cli("SAVE")
+        guard reply == "OK" else { throw ToolFailure("SAVE was answered with \(reply)") }
+        let path = "\(cluster.plan.folder)/\(Self.dataFileName)"
+        try Data(contentsOf: URL(filePath: "\(cluster.vault.directoryPath)/data/dump.rdb")).write(to: URL(filePath: path))
+        return path
+    }
+
     func stopServers() async {
+        await storage.stop()
         await node?.stop(keepingLogsIn: cluster.plan.folder)
         await cluster.stop()
     }

@@ -7,28 +7,38 @@ import Synchronization
 /// The file in which the copies' output is merged with the faults, each line at the time at which it arrives.
 final class Transcript: Sendable {
     static let fileName = "timeline.log"
-    private static let tailLength = 20
 
     let startedAt = BootClock.now()
     private let file: FileHandle
-    private let state = Mutex<(tail: [String], failure: String?)>(([], nil))
+    private let storage: StorageURL?
+    private let state = Mutex<(excerpts: Excerpts, failure: String?)>((Excerpts(), nil))
 
-    init(folder: String) throws {
+    /// - Parameter storage: the URL whose passwords are masked in the output of programs.
+    init(folder: String, storage: StorageURL?) throws {
+        self.storage = storage
         let url = URL(filePath: folder).appending(path: Self.fileName)
         try Data().write(to: url)
         file = try FileHandle(forWritingTo: url)
     }
 
-    /// The last lines.
-    var tail: [String] { state.withLock { $0.tail } }
+    var excerpts: Excerpts { state.withLock { $0.excerpts } }
     /// Why lines are missing from the file, if any are.
     var failure: String? { state.withLock { $0.failure } }
 
-    func add(_ text: String, from source: String = "chaos") {
+    func mark() -> Int { state.withLock { $0.excerpts.mark() } }
+
+    func keepMoment(since start: Int) { state.withLock { $0.excerpts.keepMoment(since: start) } }
+
+    /// Adds a line of the harness.
+    func add(_ text: String) { write(text, from: "chaos") }
+
+    func add(_ output: String, from program: String) { write(storage?.maskingPasswords(in: output) ?? output, from: program) }
+
+    private func write(_ text: String, from source: String) {
         state.withLock { state in
             let time = String(format: "%8.3f s", (BootClock.now() - startedAt).fractionalSeconds)
             let line = "\(time)  \(source.padded(to: 7))  \(text)"
-            state.tail = state.tail.suffix(Self.tailLength - 1) + [line]
+            state.excerpts.add(line)
             do { try file.write(contentsOf: Data("\(line)\n".utf8)) } catch {
                 state.failure = "\(Self.fileName) cannot be written: \(error.localizedDescription)"
             }

@@ -1,0 +1,26 @@
+#!/bin/sh
+# seats-redis.sh fenced|unfenced|check: sells the next seat in the Redis of CHAOS_STORAGE, or checks that none was sold twice.
+set -eu
+
+ask() { redis-cli -u "$CHAOS_STORAGE" "$@"; }
+
+unfenced() { ask "$@"; }
+
+fenced() {
+    ask EVAL "if tonumber(ARGV[1]) < tonumber(redis.call('GET', KEYS[1]) or 0) then return 'stale' end
+        redis.call('SET', KEYS[1], ARGV[1])
+        return redis.call(unpack(ARGV, 2))" 1 fence "$REDLOCK_FENCING_TOKEN" "$@"
+}
+
+if [ "$1" = check ]; then
+    sold=$(ask LRANGE sold 0 -1)
+    test -n "$sold" && ! echo "$sold" | sort -n | uniq -d | sed 's/.*/seat & was sold twice/' | grep .
+    exit
+fi
+
+last=$("$1" GET last)
+[ "$last" != stale ] || exit 0
+seat=$((${last:-0} + 1))
+[ "$("$1" SET last "$seat")" = OK ] || exit 0
+ask RPUSH sold "$seat" >/dev/null
+echo "seat $seat"

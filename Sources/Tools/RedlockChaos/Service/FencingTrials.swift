@@ -1,0 +1,70 @@
+import CommandOutput
+
+/// What a run has done to test the fencing of each lock, and what it has left untested.
+struct FencingTrials: Sendable {
+    struct Row: Encodable, Sendable {
+        let lock: String
+        var granted = 0
+        /// How many frozen holders have lost the lock to another copy.
+        var takeovers = 0
+        /// How many requests have reached the storage after a successor's.
+        var lateRequests = 0
+        /// How many held requests the storage has kept from being late: it made the successor wait, or closed their connection.
+        var prevented = 0
+        /// See `HoldPositions`.
+        var positions = 0, testedPositions = 0
+    }
+
+    private static let rowLimit = 1_000
+    private static let printedRows = 10
+    private static let namedLocks = 3
+    /// The row of all locks beyond the limit.
+    private static let others = LockPattern("(others)")
+
+    private var byPattern: [LockPattern: Row] = [:]
+
+    subscript(pattern: LockPattern) -> Row {
+        get { byPattern[place(of: pattern)] ?? Row(lock: place(of: pattern).text) }
+        set { byPattern[place(of: pattern)] = newValue }
+    }
+
+    private func place(of pattern: LockPattern) -> LockPattern {
+        byPattern.count < Self.rowLimit || byPattern[pattern] != nil ? pattern : Self.others
+    }
+
+    var count: Int { byPattern.count }
+
+    /// The locks that were tried most come first.
+    var rows: [Row] { byPattern.values.sorted { ($1.takeovers, $0.lock) < ($0.takeovers, $1.lock) } }
+
+    /// What a valid verdict must admit.
+    func caveats(hasLateWrites: Bool) -> [String] {
+        guard hasLateWrites else { return ["fencing was not tested with a late write, which --nemesis leaves out"] }
+        let rows = rows
+        let unseen = Self.names(rows.filter { $0.positions == 0 })
+        let untested = Self.names(rows.filter { $0.positions > 0 && $0.testedPositions == 0 })
+        let unfinished = Self.names(rows.filter { $0.testedPositions > 0 && $0.testedPositions < $0.positions })
+        return [
+            unseen.map { "fencing was not tested on \($0): no exclusive holder was seen to use CHAOS_STORAGE" },
+            untested.map { "fencing was not tested on \($0): no other copy worked under the lock while a request was held back" },
+            unfinished.map { "fencing was only partly tested on \($0): some requests had no turn within --duration" },
+        ].compactMap(\.self)
+    }
+
+    var table: [String] {
+        guard count > 0 else { return [] }
+        var table = Table("LOCK", .right("TAKEN"), .right("TAKEOVERS"), .right("LATE REQUESTS"), .right("PREVENTED"), .right("POSITIONS"))
+        for row in rows.prefix(Self.printedRows) {
+            let counts = [row.granted, row.takeovers, row.lateRequests, row.prevented].map { "\($0)" }
+            let positions = row.positions == 0 ? "–" : "\(row.testedPositions) of \(row.positions)"
+            table.add([Escaping.name(row.lock)] + counts + [positions])
+        }
+        return table.lines() + (count > Self.printedRows ? ["and \(count - Self.printedRows) more in verdict.json"] : [])
+    }
+
+    private static func names(_ rows: [Row]) -> String? {
+        guard !rows.isEmpty else { return nil }
+        let named = rows.prefix(namedLocks).map { Escaping.name($0.lock) }.joined(separator: ", ")
+        return rows.count > namedLocks ? "\(named) and \(rows.count - namedLocks) more" : named
+    }
+}

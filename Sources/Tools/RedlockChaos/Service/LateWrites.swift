@@ -1,0 +1,175 @@
+import CommandOutput
+import FaultyLinks
+import RedisServers
+
+/// The fault `late-write`, which finds a missing fence on purpose (ChaosHarness.md#a-late-write).
+///
+/// A freeze harms an unfenced service only between its read and its write, which may be a millisecond apart. So this fault stops the
+/// request itself in the `StorageGate`, freezes its sender, lets successors work, and then delivers it. `HoldPositions` decides which
+/// request, and `Overtaking` for how long. No other fault runs meanwhile, because that might leave nobody to take over.
+actor LateWrites {
+    static let name = "late-write"
+
+    private struct Target {
+        let request: HeldRequest
+        let holding: LockWatch.Holding
+        let position: Int
+    }
+
+    /// A leader's hold never ends, so this many consecutive requests stand for its work.
+    private static let leaderCycle = 6
+    /// After this many grants without a holder's request, the service is taken to keep its data elsewhere.
+    private static let grantsWithoutStorage = 3
+    /// How many more grants are watched if there is time, because a service may write in only some of its holds.
+    private static let grantsAfterLastTurn = 30
+
+    private let stage: ServiceStage
+    private let nemesis: Nemesis
+    private let gate: StorageGate
+    private let hasLeader: Bool
+    private var positions: [LockPattern: HoldPositions] = [:]
+    /// Requests that have been taken from the gate, and are neither counted nor delivered yet.
+    private var backlog: [StorageGate.Arrival] = []
+
+    private var maxTTL: Duration { stage.cluster.plan.maxTTL }
+
+    init(_ stage: ServiceStage, nemesis: Nemesis, hasLeader: Bool) async {
+        self.stage = stage
+        self.nemesis = nemesis
+        self.hasLeader = hasLeader
+        gate = await StorageGate(stage.storage.links, watch: stage.watch)
+    }
+
+    /// Gives each position of each lock a turn before `end`, and a second one before `preferredEnd`, because holds differ.
+    func run(preferredEnd: ContinuousClock.Instant, end: ContinuousClock.Instant) async {
+        while let target = await nextTarget(preferredEnd: preferredEnd, end: end) {
+            await nemesis.make(fault(at: target), seed: 0, for: .zero)
+        }
+        await gate.remove()
+        for (pattern, positions) in positions {
+            stage.watch.note(for: pattern) { row in
+                row.positions = positions.count
+                row.testedPositions = positions.testedCount
+            }
+        }
+    }
+
+    // MARK: Aiming
+
+    private func nextTarget(preferredEnd: ContinuousClock.Instant, end: ContinuousClock.Instant) async -> Target? {
+        let start = ContinuousClock.now
+        let grantsAtStart = stage.watch.grants
+        while .now < end, !nemesis.shouldEnd() {
+            let hasTime = .now < preferredEnd
+            let rounds = hasTime ? 2 : 1
+            let grants = stage.watch.grants - grantsAtStart
+            if positions.isEmpty {
+                let hasSeenHolds = hasLeader || grants >= Self.grantsWithoutStorage
+                if hasSeenHolds, .now - start > stage.patience { return nil }
+            } else if positions.values.allSatisfy({ $0.hasFinished(rounds: rounds) }) {
+                let hasSeenAllLocks = positions.count >= stage.watch.trials.count
+                let hasSeenHolds = hasLeader || grants >= Self.grantsAfterLastTurn
+                if (hasSeenAllLocks && hasSeenHolds) || !hasTime { return nil }
+            }
+            guard let arrival = await nextArrival() else { continue }
+            let due = count(arrival).first { positions[$0.holding.pattern]?.isDue($0.position, rounds: rounds) == true }
+            if let due { return due }
+            await arrival.request.deliver()
+        }
+        return nil
+    }
+
+    /// Returns nil after a moment without a request.
+    private func nextArrival() async -> StorageGate.Arrival? {
+        if backlog.isEmpty { backlog = await gate.takeArrivals() }
+        if !backlog.isEmpty { return backlog.removeFirst() }
+        try? await Task.sleep(for: .milliseconds(5))
+        return nil
+    }
+
+    /// Gives a request its position under each lock that its sender holds.
+    @discardableResult private func count(_ arrival: StorageGate.Arrival) -> [Target] {
+        let unseen = HoldPositions(cycle: hasLeader ? Self.leaderCycle : nil)
+        return arrival.holdings.map { holding in
+            let position = positions[holding.pattern, default: unseen].countRequest(of: holding.copy, after: holding.grant)
+            return Target(request: arrival.request, holding: holding, position: position)
+        }
+    }
+
+    private func pass(_ arrival: StorageGate.Arrival) async {
+        count(arrival)
+        await arrival.request.deliver()
+    }
+
+    // MARK: One late request
+
+    private func fault(at target: Target) -> FaultKind {
+        FaultKind(Self.name, "delivers a holder's request after its successors have worked") { [stage] _, _ in
+            let copy = target.holding.copy
+            stage.copies.pause(copy)
+            let what = "request \(target.position) under \(Escaping.name(target.holding.lock.key)) is held back, and its sender stopped"
+            var injection = Injection(what, clients: [copy]) { await self.wake(copy) }
+            injection.effect = { await self.deliverLate(target) }
+            return injection
+        }
+    }
+
+    private func deliverLate(_ target: Target) async {
+        let holding = target.holding
+        let start = stage.transcript.mark()
+        // A sender that expects no answer may have released its lock before it was frozen.
+        let isFrozenHolder = await holding.isCurrent()
+        let outcome = await waitForSuccessors(of: holding)
+        if isFrozenHolder { _ = await stage.watch.noteSuccessor(of: holding) }
+        let isDelivered = await target.request.deliver()
+        let what =
+            switch outcome {
+            case _ where !isDelivered: "cannot be delivered, because the storage has closed its connection"
+            case .overtaken: "is delivered after a successor's work"
+            case .successorWaits: "is delivered, because a successor waits for the storage"
+            case .noSuccessor: "is delivered, although no successor has used the storage"
+            }
+        nemesis.screen.say("\(Self.name): request \(target.position) \(what)")
+        positions[holding.pattern]?.noteTurn(of: target.position, hadSuccessor: outcome != .noSuccessor)
+        if outcome == .overtaken, isDelivered {
+            stage.watch.note(for: holding.pattern) { $0.lateRequests += 1 }
+            stage.transcript.keepMoment(since: start)
+        } else if outcome != .noSuccessor {
+            stage.watch.note(for: holding.pattern) { $0.prevented += 1 }
+        }
+        // The next holder's request waits meanwhile, so that it sees what the late one has done.
+        if isDelivered { _ = await eventually(within: .milliseconds(200)) { @Sendable in target.request.isAnswered } }
+    }
+
+    private func waitForSuccessors(of frozen: LockWatch.Holding) async -> Overtaking.Outcome {
+        let start = ContinuousClock.now
+        var overtaking = Overtaking(silence: maxTTL, patience: stage.patience)
+        var lastRequest: HeldRequest?
+        while !nemesis.shouldEnd() {
+            if let outcome = overtaking.outcome(at: .now - start, isAnswered: lastRequest?.isAnswered ?? true) { return outcome }
+            guard let arrival = await nextArrival() else { continue }
+            if arrival.copy != frozen.copy, let successor = arrival.holdings.first(where: { $0.lock.key == frozen.lock.key }) {
+                guard overtaking.admitRequest(after: successor.grant, at: .now - start) else {
+                    backlog.insert(arrival, at: 0)
+                    continue
+                }
+                lastRequest = arrival.request
+            }
+            await pass(arrival)
+        }
+        return .noSuccessor
+    }
+
+    /// Lets a job finish its requests, such as a `COMMIT` after the late write, before `redlock run` wakes up and kills it.
+    private func wake(_ copy: Int) async {
+        defer { stage.copies.resume(copy) }
+        guard stage.copies.resumeJobs(of: copy) else { return }
+        let limit = ContinuousClock.now + maxTTL
+        var lastRequestAt = ContinuousClock.now
+        while .now < min(lastRequestAt + ServiceCopies.headStart, limit), !nemesis.shouldEnd() {
+            guard let arrival = await nextArrival() else { continue }
+            await pass(arrival)
+            if arrival.copy == copy { lastRequestAt = .now }
+        }
+    }
+}

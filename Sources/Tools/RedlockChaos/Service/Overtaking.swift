@@ -1,0 +1,48 @@
+/// Decides for how long a request is held back, from what the successors of its sender ask of the storage.
+///
+/// One successor often stores the very value that the late write carries, so only a second one makes that write go back in time. And a
+/// write that lands between a successor's read and its write is overwritten without a trace. So the best moment is just before the
+/// third successor's first request.
+struct Overtaking {
+    enum Outcome {
+        /// A successor's requests were answered.
+        case overtaken
+        /// A successor's request gets no answer, as when it waits for the sender's transaction.
+        case successorWaits
+        case noSuccessor
+    }
+
+    private static let wantedSuccessors = 2
+
+    /// After this long without a request, a successor has finished or is waiting.
+    let silence: Duration
+    /// The longest wait for each successor.
+    let patience: Duration
+    private var grants: Set<Int> = []
+    /// Like all times here, these count from the sender's freeze.
+    private var lastSuccessorAt = Duration.zero, lastRequestAt = Duration.zero
+
+    init(silence: Duration, patience: Duration) {
+        self.silence = silence
+        self.patience = patience
+    }
+
+    /// Notes a request of the successor with this grant. Returns false if the late request is to be delivered first.
+    mutating func admitRequest(after grant: Int, at time: Duration) -> Bool {
+        if grants.insert(grant).inserted { lastSuccessorAt = time }
+        lastRequestAt = time
+        return grants.count <= Self.wantedSuccessors
+    }
+
+    /// Returns nil while the request is to be held back.
+    ///
+    /// - Parameter isAnswered: whether the successors' last request has its answer.
+    func outcome(at time: Duration, isAnswered: Bool) -> Outcome? {
+        let isOverdue = time - lastSuccessorAt >= patience
+        let isSilent = time - lastRequestAt >= silence
+        if grants.isEmpty { return isOverdue ? .noSuccessor : nil }
+        if isSilent, grants.count >= Self.wantedSuccessors { return .overtaken }
+        if isSilent, !isAnswered { return .successorWaits }
+        return isOverdue || grants.count > Self.wantedSuccessors ? .overtaken : nil
+    }
+}

@@ -1,0 +1,51 @@
+import CommandOutput
+import Foundation
+
+/// The URL of a service's storage, of any scheme. Only its address and its passwords are understood, and the rest stays as written.
+struct StorageURL: Sendable {
+    private static let mask = "***"
+    private static let defaultPorts = [
+        "postgres": 5432, "postgresql": 5432, "mysql": 3306, "mariadb": 3306, "redis": 6379, "rediss": 6379, "valkey": 6379,
+        "mongodb": 27017, "http": 80, "https": 443,
+    ]
+    private static var passwordParameter: Regex<(Substring, Substring, Substring)> { /(?i)([?&;]\w*(?:password|pwd)=)([^&;]+)/ }
+
+    let text: String
+    let host: String
+    let port: Int
+    /// The URL with a mask in place of each password.
+    let masked: String
+    private let beforeAddress, afterAddress: String
+    /// As written and decoded, longest first.
+    private let passwords: [String]
+
+    /// No error repeats any of the text, because the password of a malformed URL could be anywhere.
+    init(_ text: String) throws(ToolFailure) {
+        let form = /([A-Za-z][\w+.:-]*):\/\/(?:([^:\/?#]*)(?::([^\/?#]*))?@)?((\[[0-9A-Fa-f:.]+\]|[\w.-]+)(?::(\d+))?)([\/?;][^@]*)?/
+        guard let (_, scheme, user, password, address, host, port, rest) = text.wholeMatch(of: form)?.output else {
+            throw ToolFailure("--storage is no URL with one host; write scheme://user:password@host:port/name, with percent-encoded parts")
+        }
+        guard let port = port.map({ Int($0) ?? 0 }) ?? Self.defaultPorts[scheme.lowercased()], (1...65_535).contains(port) else {
+            throw ToolFailure("--storage needs a port from 1 to 65535; write it after the host")
+        }
+        self.text = text
+        self.host = host.trimmingCharacters(in: ["[", "]"])
+        self.port = port
+        beforeAddress = String(text[..<address.startIndex])
+        afterAddress = String(rest ?? "")
+
+        // redis-cli reads a login without a colon as a password.
+        let isUserSecret = password == nil && (scheme.hasPrefix("redis") || scheme.hasPrefix("valkey"))
+        let secret = isUserSecret ? user : password
+        let maskedStart = secret.map { "\(text[..<$0.startIndex])\(Self.mask)@" } ?? beforeAddress
+        let maskedEnd = afterAddress.replacing(Self.passwordParameter) { "\($0.1)\(Self.mask)" }
+        masked = "\(maskedStart)\(address)\(maskedEnd)"
+        let written = [String(secret ?? "")] + afterAddress.matches(of: Self.passwordParameter).map { String($0.2) }
+        passwords = (written + written.compactMap(\.removingPercentEncoding)).filter { !$0.isEmpty }.sorted { $0.count > $1.count }
+    }
+
+    /// This URL with the address of a link.
+    func through(port: Int) -> String { "\(beforeAddress)127.0.0.1:\(port)\(afterAddress)" }
+
+    func maskingPasswords(in text: String) -> String { passwords.reduce(text) { $0.replacing($1, with: Self.mask) } }
+}

@@ -1,0 +1,79 @@
+import TestSupport
+import Testing
+
+@testable import RedlockChaos
+
+/// Which request the fault `late-write` holds back, and for how long.
+@Suite(.takesTurns) struct LateWriteTests {
+    private var positions = HoldPositions()
+    private var overtaking = Overtaking(silence: .seconds(2), patience: .seconds(6))
+
+    /// Plays holds with these numbers of requests, and returns the positions that are made late. Two successors follow each.
+    private mutating func turns(in holds: [Int], rounds: Int = 1, hasSuccessors: Bool = true) -> [Int] {
+        var taken: [Int] = []
+        var nextTarget = 0
+        for (grant, length) in holds.enumerated() {
+            for _ in 0..<length {
+                let position = positions.countRequest(of: 0, after: grant)
+                guard grant >= nextTarget, positions.isDue(position, rounds: rounds) else { continue }
+                positions.noteTurn(of: position, hadSuccessor: hasSuccessors)
+                taken.append(position)
+                nextTarget = grant + 3
+                break
+            }
+        }
+        return taken
+    }
+
+    private func holds(of length: Int) -> [Int] { Array(repeating: length, count: 30) }
+
+    @Test mutating func `each position has its turn, from the last, before any has a second`() {
+        #expect(turns(in: holds(of: 3), rounds: 2) == [3, 2, 1, 3, 2, 1])
+        #expect(positions.hasFinished(rounds: 2) && positions.testedCount == 3)
+    }
+
+    @Test mutating func `a first hold that logs in does not stall the others`() {
+        #expect(turns(in: [9] + holds(of: 2)) == [2, 1])
+        #expect(positions.count == 2)
+    }
+
+    @Test mutating func `a rare write is taken when it comes`() {
+        #expect(turns(in: holds(of: 1) + [2]) == [1, 2])
+    }
+
+    @Test mutating func `a rare write that only a successor has made stays untested`() {
+        #expect(turns(in: [1, 1, 2] + holds(of: 1)) == [1])
+        #expect(positions.count == 2 && !positions.hasFinished(rounds: 1))
+    }
+
+    @Test mutating func `a turn without a successor is repeated once, and tests nothing`() {
+        #expect(turns(in: holds(of: 2), hasSuccessors: false) == [2, 2, 1, 1])
+        #expect(positions.testedCount == 0)
+    }
+
+    @Test mutating func `a leader's first hold is aimed at`() {
+        positions = HoldPositions(cycle: 6)
+        #expect(turns(in: [100]) == [6])
+    }
+
+    @Test mutating func `the late request comes before the third successor's first`() {
+        let admitted = [1, 1, 2, 2].map { overtaking.admitRequest(after: $0, at: .seconds(2)) }
+        #expect(!admitted.contains(false) && overtaking.outcome(at: .seconds(3), isAnswered: true) == nil)
+        let isThirdAdmitted = overtaking.admitRequest(after: 3, at: .seconds(3))
+        #expect(!isThirdAdmitted && overtaking.outcome(at: .seconds(3), isAnswered: true) == .overtaken)
+    }
+
+    @Test mutating func `every wait for successors ends`() {
+        #expect(overtaking.outcome(at: .seconds(5), isAnswered: true) == nil)
+        #expect(overtaking.outcome(at: .seconds(6), isAnswered: true) == .noSuccessor)
+        _ = overtaking.admitRequest(after: 1, at: .seconds(2))
+        #expect(overtaking.outcome(at: .seconds(4), isAnswered: false) == .successorWaits)
+        #expect(overtaking.outcome(at: .seconds(4), isAnswered: true) == nil)
+        #expect(overtaking.outcome(at: .seconds(8), isAnswered: true) == .overtaken)
+    }
+
+    @Test(arguments: [("orders/42", "orders/*"), ("feed-face", "feed-face"), ("user-de305d54-75b4-431b-adb2-eb6b9e546014:x", "user-*:x")])
+    func `locks that differ in numbers are one`(key: String, pattern: String) {
+        #expect(LockPattern(key).text == pattern)
+    }
+}

@@ -1,0 +1,49 @@
+import ArgumentParser
+import RedlockNode
+import TestSupport
+import Testing
+
+@testable import RedlockChaos
+
+/// The verdict of `redlock-chaos test` says what was not tried.
+@Suite(.takesTurns) struct ServiceResultTests {
+    private let log = RunLog()
+    private var seen = ServiceResult.Observations(passed: Set(ServiceResult.Promise.allCases), grants: 9)
+
+    init() {
+        _ = log.begin(.kill)
+        seen.trials[LockPattern("a")] = .init(lock: "a", takeovers: 2, lateRequests: 2, positions: 2, testedPositions: 2)
+    }
+
+    private func result(_ faults: String = "kill,late-write") throws -> ServiceResult {
+        let plan = try TestCommand.parse(["--nemesis", faults, "--check", "true", "--", "true"]).plans().run
+        return ServiceResult(plan, log, startedAt: BootClock.now(), seen: seen)
+    }
+
+    @Test mutating func `neither a takeover nor another lock's test counts as a test of fencing`() throws {
+        #expect(try result().run.reason.hasSuffix("locks resumed"))
+        seen.trials[LockPattern("b")].takeovers = 3
+        #expect(try result().run.reason.contains("not tested on b: no exclusive holder"))
+        seen.trials[LockPattern("b")].positions = 2
+        #expect(try result().run.reason.contains("not tested on b: no other copy"))
+        seen.trials[LockPattern("b")].testedPositions = 1
+        #expect(try result().run.reason.contains("only partly tested on b"))
+    }
+
+    @Test func `faults that were not made are named`() throws {
+        let reason = try result("kill,slow,reset").run.reason
+        #expect(reason.contains("fencing was not tested") && reason.hasSuffix("no time for slow, reset"))
+    }
+
+    @Test mutating func `a failed check shows the moments, and not the healthy end`() throws {
+        for line in 1...10 { seen.excerpts.add("line \(line)") }
+        let start = seen.excerpts.mark()
+        for line in 11...50 { seen.excerpts.add("line \(line)") }
+        seen.excerpts.keepMoment(since: start)
+        for line in 51...100 { seen.excerpts.add("line \(line)") }
+        log.violate("check", "it failed")
+        let shown = try result().summary.matches(of: /line (\d+)/).compactMap { Int($0.1) }
+        let expected: [ClosedRange<Int>] = [7...13, 47...53, 98...100]
+        #expect(shown == Array(expected.joined()))
+    }
+}
