@@ -105,7 +105,7 @@ extension LockScripts {
             addReader(token, ttlMs)
             return 2
             """,
-        digest: "7a3ad598205cb24dbde40e1eefbefce6d24a4c64")
+        digest: "1355599752cdb43d695b292d97efaf500e22925f")
 
     /// The script that removes a reader. The last reader hands the lock over to the first waiter, or deletes the key.
     ///
@@ -124,7 +124,7 @@ extension LockScripts {
             \(leaveQueue)
             \(readHolder)
             local isShared = holder == 'redlock.shared'
-            if not isShared and holder ~= token then return 0 end
+            if not isShared and holder ~= token then return queueError or 0 end
 
             \(readerSet)
             if keepMs and (holder == token or redis.call('ZSCORE', readersKey, token)) then
@@ -135,6 +135,7 @@ extension LockScripts {
             end
             if isShared then
               local removed = redis.call('ZREM', readersKey, token)
+              if removed == 0 and queueError then return queueError end
               if refreshReaders() then return removed end
             end
 
@@ -147,7 +148,7 @@ extension LockScripts {
             end
             return 1
             """,
-        digest: "b0005aa1ef99faa55634e4f6fdf86d1d4b8e5276")
+        digest: "0272e0dff7068915b7d084618259b304330f4c60")
 
     /// A Lua fragment that defines `readersKey` and the functions that maintain the readers of `lockKey`.
     ///

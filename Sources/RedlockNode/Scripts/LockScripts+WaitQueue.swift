@@ -60,7 +60,7 @@ extension LockScripts {
     ///
     /// The script also removes the token's entry from the wait queue, so it serves a waiter that gives up as well. With
     /// `keepMs`, the lock stays taken for that time, and its value becomes `cooldown` (see `Cooldown`). The reply is 1,
-    /// or 0 if the caller does not hold the lock.
+    /// or 0 if the caller does not hold the lock. It is an error if the key or a waiter's entry may still be there.
     package static let release = LockScript(
         name: "release",
         source: """
@@ -80,8 +80,10 @@ extension LockScripts {
               redis.call('SET', lockKey, cooldown, 'PX', keepMs)
             end
 
-            -- The usual case: nobody waits, or this user may not see the queue.
-            if redis.pcall('EXISTS', 'redlock.line:' .. lockKey) ~= 1 then
+            -- The usual case: nobody waits. A user that may not see the queue can release its lock too.
+            local queueCount = redis.pcall('EXISTS', 'redlock.line:' .. lockKey)
+            local isWaiter = holder ~= token and member and member ~= ''
+            if queueCount == 0 or (queueCount ~= 1 and not isWaiter) then
               if beginsCooldown then return 1 end
               if holder == token then return redis.call('DEL', lockKey) end
               return 0
@@ -90,6 +92,7 @@ extension LockScripts {
             \(queueKeys)
             \(leaveQueue)
             if beginsCooldown then return 1 end
+            if holder ~= token and queueError then return queueError end
             if holder ~= token and holder ~= 'redlock.shared' then return 0 end
 
             \(readerSet)
@@ -105,7 +108,7 @@ extension LockScripts {
             if not succeeded and redis.call('GET', lockKey) == holder then redis.call('DEL', lockKey) end
             return 1
             """,
-        digest: "709cbd0cac74034bc3777e5e7ae05686604ae7ed")
+        digest: "4a98f525e9fb9b3f1e3097918f45ea0175813809")
 
     /// The script that takes a lock if it is available and no waiter is ahead, and otherwise adds or renews the
     /// caller's entry in the wait queue.
@@ -174,7 +177,7 @@ extension LockScripts {
             end
             return handOver(member, hasReaders) or -1
             """,
-        digest: "3ce9a7790f529f1ed50a925fd8ecedfa396c5c09")
+        digest: "93f112a85dbeba44794d76eee6a5518e3810812c")
 
     // MARK: Fragments
 
@@ -215,12 +218,20 @@ extension LockScripts {
     ///
     /// A waiter is queued under its member, and a holder that `extend` has queued under its token. An entry that ends
     /// in another token stays: the waiter has renewed it, and this is the late release of its previous token.
+    ///
+    /// The fragment defines `queueError`, which is set if the entry may still be there. A waiter must get that error as its
+    /// reply, so that it repeats the release. Otherwise the lock could be handed over to a token that nobody releases.
     static let leaveQueue = """
+        local queueError = nil
         for _, name in ipairs({token, member}) do
           local entry = name ~= '' and redis.pcall('HGET', entriesKey, name)
           if type(entry) == 'string' and string.sub(entry, -#token) == token then
-            redis.pcall('ZREM', queueKey, name)
-            redis.pcall('HDEL', entriesKey, name)
+            local queueReply = redis.pcall('ZREM', queueKey, name)
+            local entriesReply = redis.pcall('HDEL', entriesKey, name)
+            -- A handover needs both parts of an entry.
+            if type(queueReply) == 'table' and type(entriesReply) == 'table' then queueError = queueReply end
+          elseif type(entry) == 'table' and name == member and not string.find(entry.err, 'WRONGTYPE', 1, true) then
+            queueError = entry
           end
         end
         """
@@ -229,7 +240,7 @@ extension LockScripts {
     /// `readerSet`.
     ///
     /// `grant` proposes a fencing token as `acquire` does, and returns it as text, or '0' without fencing. It returns
-    /// nil and stores nothing if the fencing counter is too large, or if the server refuses to store an exclusive lock.
+    /// nil and stores nothing if the fencing counter is too large.
     static let grant = """
         local function grant(token, ttlMs, wantsShare, nowUs, hint, clampUs, counterTtlMs)
           local counterKey = 'redlock.fence:' .. lockKey
@@ -247,8 +258,8 @@ extension LockScripts {
           end
           if wantsShare then
             addReader(token, ttlMs)
-          elseif redis.pcall('SET', lockKey, token, 'PX', ttlMs).err then
-            return nil
+          else
+            redis.call('SET', lockKey, token, 'PX', ttlMs)
           end
           if isFenced then redis.call('SET', counterKey, fence, 'PX', counterTtlMs) end
           return fence

@@ -39,11 +39,32 @@ package struct LockScript: Hashable, Sendable {
 ///   after the early returns that do not need it. `Fixtures/mutants/scripts.awk` expands fragments too, and requires
 ///   that they do not nest and occur at most once in a script.
 ///
+/// A script may swallow an error only if its reply is true all the same. A server that refuses all writes (`NOREPLICAS`,
+/// `MISCONF`) fails a script's first write, so later commands can only lack an ACL permission or find another type.
+///
+/// | `pcall` of | Swallows | Because |
+/// |---|---|---|
+/// | `GET` of the lock | `WRONGTYPE` | Such a key counts as another client's lock |
+/// | `GET` of a forced release's marker | Any error | A user without that permission must be able to restore its key |
+/// | The fencing counter in `extend` | Any error | The node's clock stands in for a lost counter (C11) |
+/// | `DEL` before `SET` | Any error | The `SET` reports a refusal |
+/// | `joinQueue` in an extension | Any error | The reply is a refusal anyway, and the next extension tries again |
+/// | `EXISTS` of the queue in `enqueue` | Any error | Only a shortcut is lost |
+/// | `EXISTS` and `leaveQueue` in a release | A holder's errors | A release needs no permissions for the queue. A waiter gets `queueError` |
+/// | `handOver` of a released lock | Any error | The `DEL` that takes its place reports a refusal |
+/// | `handOver` to further readers, `PUBLISH` | Any error | The waiter is served when it renews its entry |
+/// | `HDEL` in `handOver` | Any error | The member has left the queue, and its entry expires |
+/// | `INFO`, `PUBSUB` | Any error | The client asks for the proof itself, and `PUBLISH` counts subscribers too |
+/// | `ZREM` in a forced release | Any error | A write precedes it, and an operator needs no permissions for the queue |
+///
 /// Clients of different versions share the same nodes, so what the scripts store, publish and return must not change.
 /// Their text may change: each client loads its own scripts.
 package enum LockScripts {
     /// The scripts that the handshake loads into every node.
     package static let all = [acquire, raise, extend, release, enqueue, acquireShared, extendShared, releaseShared]
+
+    /// A token that no holder has. With it, `raise` only shows whether the user may run a script on a lock's keys.
+    package static let probeToken = "redlock.probe"
 
     /// The script that takes a free lock and proposes a fencing token for it (Protocol.md#fencing-tokens).
     ///
@@ -201,7 +222,10 @@ package enum LockScripts {
         local counterTtlMs = ARGV[5] -- given together with counterKey
 
         local holder = redis.pcall('GET', lockKey)
-        if type(holder) == 'table' then return -2 end
+        if type(holder) == 'table' then
+          if string.find(holder.err, 'WRONGTYPE', 1, true) then return -2 end
+          return holder
+        end
         if holder and holder ~= seenValue then return -1 end
         local counter = counterKey and (tonumber(redis.call('GET', counterKey) or '0') or 0)
 
