@@ -1,3 +1,4 @@
+import Logging
 import Redlock
 import RedlockTesting
 import TestSupport
@@ -91,6 +92,20 @@ import Testing
             let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", waiting: .seconds(1)) }
             #expect(error?.code == .contended)
             #expect(lease.isValid)
+        }
+    }
+
+    @Test func `a job that stays tied is not said to have a holder`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let rivals = try await Self.split("report", in: fleet, ttl: .seconds(60))
+            let log = RecordedLog(from: .warning)
+            let redlock = try Redlock(configuration: RedlockConfiguration(nodes: fleet.urls), logger: log.logger)
+            let job = Task { try await redlock.every(.seconds(5), "report") { _ in } }
+            defer { job.cancel() }
+            await fleet.advance(by: .seconds(30))
+            try await log.wait(for: "stayed tied", in: fleet)
+            #expect(log.count("no other lock may have the name") == 0)
+            #expect(rivals.allSatisfy { $0.isValid })
         }
     }
 

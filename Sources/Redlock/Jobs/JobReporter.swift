@@ -12,6 +12,8 @@ enum JobObstacle: String, CaseIterable, Sendable {
     case cooldown
     case foreignKey = "foreign_key"
     case outage
+    /// The votes for the lock stay split, so that it has no holder and cannot be taken.
+    case tied
     /// `JobLimits.startWithin` has passed.
     case tooLate = "too_late"
     case futureRecord = "future_record"
@@ -24,7 +26,7 @@ enum JobObstacle: String, CaseIterable, Sendable {
         case .cooldown: "end the cooldown with `redlock release NAME --force`, and use no atLeast or --at-least with the job's name"
         case .tooLate: "`redlock jobs NAME --run-now` starts it now"
         case .futureRecord: "correct the nodes' clocks, and then run `redlock jobs NAME --repair`"
-        case .foreignKey, .outage: nil
+        case .foreignKey, .outage, .tied: nil
         }
     }
 }

@@ -129,7 +129,7 @@ struct JobRunner {
         } catch  where error.code == .contended {
             return (pollInterval, (obstacle(behind: error), error.message))
         } catch  where error.cause == .tie {
-            return (outageRetry, (.held, error.message))
+            return (outageRetry, (.tied, error.message))
         }
         do {
             // Another process may have run the job since the last read.

@@ -57,8 +57,11 @@ final class TermKeeper {
 
     /// See `NodeClient.surveyWitnesses`.
     func surveyWitnesses(then completion: @escaping (WitnessSurvey) -> Void) {
-        survey?.cancel()
-        survey = follower.askAllWitnesses { completion(WitnessSurvey(rounds: [$0])) }
+        guard survey == nil else { return }
+        survey = follower.askAllWitnesses { [weak self] answers in
+            self?.survey = nil
+            completion(WitnessSurvey(rounds: [answers]))
+        }
     }
 
     // MARK: Status
