@@ -27,6 +27,18 @@ extension NodeServer {
         guard [Self.recordSource, Self.admitSource, Self.successionSource].contains(source) else { return nil }
         if let complaint { return Self.error(complaint) }
         guard acceptWrite() else { return Self.readOnlyError }
+        // The script that records a term also works if the memory is full.
+        guard let writeRefusal, writeRefusal.refusesDeletions || source != Self.recordSource else { return runMarkerScript(words, at: now) }
+        var trial = self
+        let reply = trial.runMarkerScript(words, at: now)
+        let old = marker(named: words.text(3))
+        let new = trial.marker(named: words.text(3))
+        let isWriteOptional = source == Self.recordSource && new?.since == old?.since && new?.term.replicationID == old?.term.replicationID
+        return isWriteOptional || trial.node.keys == node.keys ? reply : writeRefusal.reply
+    }
+
+    private mutating func runMarkerScript(_ words: Words, at now: Instant) -> [UInt8] {
+        let source = words.bytes(1)
         let key = words.text(3)
         if source == Self.admitSource {
             let isAdmitted = admit(term: words.text(4), onlyIfFirst: words.count > 5, in: key)

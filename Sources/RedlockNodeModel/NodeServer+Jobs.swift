@@ -15,8 +15,10 @@ extension NodeServer {
             guard node.scripts.contains(script.digest) else { return Self.error("NOSCRIPT No matching script. Please use EVAL.") }
             return store(words.text(5), in: words.text(3), at: now, replies: (.integer(1), .integer(0))) { $0 ?? "" == words.text(4) }
         case "SET" where words.count == 4 && words.text(3) == "NX":
+            if let writeRefusal { return writeRefusal.reply }
             return store(words.text(2), in: words.text(1), at: now, replies: (.status("OK"), .null)) { $0 == nil }
         case "SET" where words.count == 5 && words.text(3) == "IFEQ":
+            if let writeRefusal { return writeRefusal.reply }
             return store(words.text(2), in: words.text(1), at: now, replies: (.status("OK"), .null)) { $0 == words.text(4) }
         default: return nil
         }
@@ -35,6 +37,7 @@ extension NodeServer {
         case nil where isExpected(nil): break
         default: return replies.refused.encoded
         }
+        if let writeRefusal, writeRefusal.refusesDeletions { return writeRefusal.reply }
         _ = node.apply(.set(key, .text(text), ttl: nil), at: now)
         return replies.stored.encoded
     }

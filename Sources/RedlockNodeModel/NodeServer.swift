@@ -8,6 +8,8 @@ package struct NodeServer {
     /// An error, such as `LOADING …` or `BUSY …`, that the server returns for INFO and for every command on keys; nil
     /// for a healthy server.
     package var complaint: String?
+    /// Why the server refuses writes while it serves reads; nil if it does not.
+    package var writeRefusal: WriteRefusal?
     /// Whether the client's ACL user may run scripts.
     package var allowsScripts = true
     /// The seconds that INFO adds to the true uptime.
@@ -69,7 +71,9 @@ package struct NodeServer {
             node.scripts.insert(script.digest)
             return Self.bulk(Array(script.digest.utf8))
         // The write probe, `SET key probe XX`, whose key never exists.
-        case "SET" where arguments.count == 4: return complaint.map(Self.error) ?? bytes(of: .null)
+        case "SET" where arguments.count == 4: return complaint.map(Self.error) ?? writeRefusal?.reply ?? bytes(of: .null)
+        case "EVALSHA" where arguments.last?.elementsEqual(LockScripts.probeToken.utf8) == true:
+            return complaint.map(Self.error) ?? bytes(of: .integer(0))
         case "EXISTS":
             let count = arguments.dropFirst().count { node.entry(Self.key(String(decoding: $0, as: UTF8.self)), at: now) != nil }
             return complaint.map(Self.error) ?? Array(":\(count)\r\n".utf8)
@@ -84,14 +88,27 @@ package struct NodeServer {
             if name == "EVAL" { node.scripts.insert(script.digest) }
             guard node.scripts.contains(script.digest) else { return Self.error("NOSCRIPT No matching script. Please use EVAL.") }
         }
+        if let writeRefusal {
+            switch writeRefusal.effect(on: command, of: node, at: now) {
+            case .fails: return writeRefusal.reply
+            case .swallowed(let reply): return bytes(of: reply)
+            case .unaffected: break
+            }
+        }
         return bytes(of: execute.map { $0(command, &node) } ?? node.apply(command, at: now))
+    }
+
+    /// Ends the `complaint` and the `writeRefusal`.
+    package mutating func stopRefusing() {
+        complaint = nil
+        writeRefusal = nil
     }
 
     /// Stores an `AdmissionMark`, as `redlock admit` does.
     package mutating func admit(at now: Instant) {
         // An operator would try again until the server accepts the write.
-        let suspendedComplaint = complaint.take()
-        defer { complaint = suspendedComplaint }
+        let suspended = (complaint.take(), writeRefusal.take())
+        defer { (complaint, writeRefusal) = suspended }
         guard let identity = try? ServerIdentity(ServerInfo(info(at: now)), readAt: now) else { return }
         _ = reply(to: AdmissionMark.command(admitting: identity).map { Array($0.utf8) }, at: now)
     }

@@ -212,7 +212,7 @@ package struct SimulatedNode: Sendable {
     func hasExpired(_ expiresAt: Int64, at now: Instant) -> Bool { Self.milliseconds(now) + expiresEarlyBy > expiresAt }
 
     /// The milliseconds until a key expires, or −1 if it has no expiry.
-    private static func pttl(of entry: Entry, at now: Instant) -> Int64 {
+    static func pttl(of entry: Entry, at now: Instant) -> Int64 {
         entry.expiresAt.map { $0 - milliseconds(now) } ?? -1
     }
 

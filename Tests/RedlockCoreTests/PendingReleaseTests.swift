@@ -54,6 +54,25 @@ import Testing
         #expect(release.owed == nodes(0, 2))
     }
 
+    @Test func `a rejected release is due again within a second, however long the node rejects it`() {
+        var release = pending(nodes(0))
+        var now = Instant.ms(0)
+        for _ in 0..<30 {
+            release.recordRejection(by: NodeID(0), at: now)
+            now = now + .seconds(1)
+            #expect(release.takeDueResends(at: now) == nodes(0))
+        }
+    }
+
+    @Test func `a rejected release is given up only where the token was requested and never stored`() {
+        var release = pending(nodes(0, 1, 2, 3))
+        release.footprint = TokenFootprint(requestedIn: RoundID(5), from: nodes(0, 1, 2))
+        release.footprint.insert(NodeID(0), answering: RoundID(4))
+        release.footprint.insert(NodeID(1), answering: RoundID(5))
+        for node in 0..<4 { release.recordRejection(by: NodeID(node), at: .ms(0)) }
+        #expect(release.owed == nodes(1, 3))
+    }
+
     @Test("Confirmed once a quorum of nodes is known to be free of the key")
     func confirmed() {
         var everywhere = pending(.all(5))

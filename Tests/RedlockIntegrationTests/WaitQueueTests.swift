@@ -165,13 +165,16 @@ import Testing
     }
 
     @Test func `an uncontended lock needs neither a second connection nor a command more`() async throws {
-        try await withRedisFleet(1) { fleet in
+        try await withRedisFleet(1, .init(extra: ["slowlog-log-slower-than 0", "slowlog-max-len 10000"])) { fleet in
             // On a busy machine, an attempt must not be given up and made again.
             try await withRedlock(fleet.urls, { $0.attemptTimeout = .seconds(30) }) { redlock in
                 for _ in 0..<3 { await (try await redlock.acquire("r", ttl: .seconds(60))).release() }
                 let commands = try await fleet[0].cli("INFO", "commandstats")
                 #expect(!commands.contains("cmdstat_subscribe") && !commands.contains("cmdstat_z"), "\(commands)")
-                #expect(commands.contains("cmdstat_evalsha:calls=6,"), "\(commands)")
+                // Each heartbeat runs a script too.
+                let words = try await fleet[0].cli("SLOWLOG", "GET", "10000").split(separator: "\n")
+                let probes = words.count { $0 == "redlock.probe" }
+                #expect(words.count { $0 == "EVALSHA" } - probes == 6, "\(commands)")
             }
         }
     }

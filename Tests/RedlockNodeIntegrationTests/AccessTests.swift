@@ -28,6 +28,15 @@ struct AccessTests {
         }
     }
 
+    @Test func `a connection that has lost its login is replaced`() async throws {
+        try await withServerAndNode(.init(password: Self.password)) { _, node async throws in
+            _ = try await node.client.link.command(["RESET"], timeout: .seconds(30))
+            #expect(try await node.ask(.acquire("k", .random())) == .unknown)
+            try await node.waitUntilUp()
+            #expect(try await node.ask(.acquire("k", .random())) == .granted())
+        }
+    }
+
     @Test("a wrong password, a wrong user and none at all are told apart")
     func wrongPassword() async throws {
         let wrong = "does not accept this user and password (WRONGPASS invalid username-password pair or user is disabled.)"

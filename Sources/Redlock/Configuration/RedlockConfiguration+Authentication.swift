@@ -20,13 +20,13 @@ extension RedlockConfiguration {
         /// node.authentication = .provider { try await vault.credentials(for: "locks") }
         /// ```
         ///
-        /// The client calls the provider before each connection, including reconnections. An established connection
-        /// keeps its login. The provider may block its thread. It has ``Connection/timeout`` to answer, and is
-        /// cancelled after that. If it fails, the node counts as down, errors say so, and the client retries as after
-        /// any lost connection.
+        /// The client calls the provider before each connection, and reconnects if a server ends its login. The provider
+        /// may block its thread. If it throws, or takes longer than ``Connection/timeout``, the client logs a warning and
+        /// tries the last credentials. If there are none, or the server rejects them, the node counts as down, and the
+        /// client retries as after any lost connection.
         ///
-        /// Each connection has at most one call of the provider running. While that call hangs, the client tries the
-        /// previous credentials.
+        /// Each connection has at most one call of the provider running. A late call has ten more seconds before it is
+        /// cancelled, and its credentials serve the next connection.
         ///
         /// - Parameter provider: Fetches the current credentials. Errors and logs name the type of its error, but never
         ///   the error's content.

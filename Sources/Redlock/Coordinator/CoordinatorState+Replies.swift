@@ -32,7 +32,7 @@ extension CoordinatorState {
         if ticket.kind.isEnqueue { receiveReleaseReply(vote, ticket, from: id) }
         let round = RoundID(ticket.round)
         guard let record = leases[ticket.lease] else { return }
-        if vote != .failed, ticket.kind != .probeHolder { record.loopState.nodesWithKey.insert(id) }
+        if ticket.kind.mayHaveStoredToken(given: vote) { record.loopState.recordPossibleKey(on: id, answering: round) }
         if record.loopState.status.openRound != round {
             // The votes beyond a quorum arrive after their round is decided, and most need no full step.
             switch vote {
@@ -44,7 +44,9 @@ extension CoordinatorState {
         // The clock is read after the vote has arrived, because a lease is granted only if it is still valid now (C21).
         let now = environment.now()
         if !record.loopState.status.isHeld { record.journal?.note("answer", id, vote, at: now) }
+        if vote == .failed, ticket.kind.takesLock { nodeGroup.recordFailure(of: ticket.kind, for: record.key, on: id, at: now) }
         if case .granted = vote, ticket.kind.takesLock {
+            nodeGroup.recordGrant(of: ticket.kind, for: record.key, by: id)
             deliver(grant: .voted(id, vote, round), of: id, to: record, at: now)
         } else {
             step(record, .voted(id, vote, round), at: now)
@@ -72,13 +74,6 @@ extension CoordinatorState {
         else { return }
         switch vote {
         case .failed where ticket.kind.isEnqueue:
-            // The node keeps the previous token. So this is the release to repeat, and not that of the new token, which the
-            // node may reject first.
-            if record.loopState.nodesWithKey.contains(node) {
-                record.loopState.nodesWithKey.remove(node)
-                record.loopState.releases[index].recordRejection(by: node, at: environment.now())
-                leases.reschedule(record)
-            }
             // The enqueue script did not run, but a plain release may.
             addToBatch(record.loopState.releases[index], of: record, to: NodeSet([node]))
         case nil:

@@ -21,12 +21,14 @@ extension CoordinatorState {
             if let previousToken {
                 // The enqueue request itself releases the previous token. It is tracked in case that request is lost.
                 let until = record.loopState.machine.releaseDeadline(ttl: ttl, at: now)
-                let release = PendingRelease(
+                var release = PendingRelease(
                     token: previousToken, number: round, to: nodes, confirmedBy: until, until: until, quorum: configuration.quorum)
+                release.footprint = record.loopState.footprint
                 leases.track(release, of: record)
             }
         }
         let ticket = NodeTicket(request.ticketKind(isShared: record.isShared), lease: id, round: round.number)
+        if ticket.kind.takesLock { record.loopState.footprint = TokenFootprint(requestedIn: round, from: nodes) }
         addToBatch(request, of: record, to: nodes, ticket, at: now)
     }
 
@@ -35,7 +37,7 @@ extension CoordinatorState {
         at now: Instant
     ) {
         // All nodes get the same hint, so that they usually propose the same fencing token and no second round is needed.
-        let hint = ticket.kind == .fencedAcquire || ticket.kind == .fencedEnqueue ? environment.wallClock() : 0
+        let hint = ticket.kind.isFenced ? environment.wallClock() : 0
         let refreshesCounter = record.fence > 0 && record.isHeld(for: Self.counterRefreshAge, at: now)
         let fence = refreshesCounter ? record.fence : 0
         func add(to nodes: NodeSet, at position: QueuePosition? = nil) {
@@ -69,6 +71,7 @@ extension CoordinatorState {
             token: token, number: record.loopState.machine.allocateRoundID(), to: nodes, confirmedBy: now + configuration.attemptTimeout,
             until: until, quorum: configuration.quorum)
         release.wasHeld = record.loopState.heldSince != nil
+        release.footprint = record.loopState.footprint
         leases.track(release, of: record)
         nodeGroup.capacity -= 1
         addToBatch(release, of: record, to: nodes)

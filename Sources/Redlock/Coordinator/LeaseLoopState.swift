@@ -9,9 +9,8 @@ struct LeaseLoopState {
     var machine: LeaseMachine
     /// The machine's status after its latest event, which is cheaper to read than the machine itself.
     private(set) var status: LeaseMachine.Status
-    /// The nodes that may have stored a key of this lease, because they have answered a request with something other than
-    /// an error. A node is taken out when it rejects a release, which is then responsible for that key.
-    var nodesWithKey = NodeSet.empty
+    /// The nodes that may have stored the lease's latest token. Each of `releases` has the footprint of its own token.
+    var footprint = TokenFootprint.unknown
     /// The lease's ID in the coordinator's `LeaseSchedule`; nil before the coordinator has accepted the request,
     /// and once the lease has ended and has no release pending.
     var id: UInt32?
@@ -68,22 +67,21 @@ struct LeaseLoopState {
         if !delayedGrants.isEmpty { delayedGrants.removeAll { [status] in $0.round != status.openRound } }
     }
 
+    /// Records that a node may have stored the token of a request, whose release may already be under way.
+    mutating func recordPossibleKey(on node: NodeID, answering round: RoundID) {
+        footprint.insert(node, answering: round)
+        for index in releases.indices { releases[index].footprint.insert(node, answering: round) }
+    }
+
     /// Records a node's reply to `releases[index]`, and resumes the caller of `release` once the lock is free for others.
     ///
     /// - Parameter rejectedAt: when the node answered with an error; nil if it has executed the release.
     /// - Returns: whether no node owes a reply any more, so that the release was removed.
     mutating func recordReleaseReply(at index: Int, from node: NodeID, rejectedAt: Instant?) -> Bool {
-        switch rejectedAt {
-        case nil:
+        if let rejectedAt {
+            releases[index].recordRejection(by: node, at: rejectedAt)
+        } else {
             releases[index].answer(from: node)
-        case let now? where releases[index].rejectedBy.contains(node):
-            releases[index].recordRejection(by: node, at: now)
-        case let now? where nodesWithKey.contains(node):
-            nodesWithKey.remove(node)
-            releases[index].recordRejection(by: node, at: now)
-        default:
-            // A node that fails every request would otherwise collect one pending release for each attempt.
-            releases[index].giveUp(on: node)
         }
         let isSettled = releases[index].isSettled
         // The caller waits only for the last release, because the earlier ones are rollbacks of failed attempts.

@@ -154,4 +154,8 @@ extension QuorumCoordinator: NodeClientDelegate {
     func node(_ id: NodeID, isMisconfigured warning: String) {
         enter { $0.nodeGroup.log.reportMisconfiguration(of: id, warning) }
     }
+
+    func node(_ id: NodeID, triesLastCredentialsBecause problem: String) {
+        enter { $0.nodeGroup.log.warnOfLastCredentials(for: id, because: problem) }
+    }
 }

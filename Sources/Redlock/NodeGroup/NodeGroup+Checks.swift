@@ -12,7 +12,7 @@ extension NodeGroup {
             log.reportWarnings(about: node)
             // The handshake reports the node's clock too, but on a busy machine its reply is read late.
             node.verify()
-            if node.refusesWrites { node.probeWrites(on: probeKey) }
+            if node.refusesWrites { node.probe(knownLocks) }
             compareClients(at: node)
         }
         health.recordAnswer(from: id)
@@ -21,26 +21,47 @@ extension NodeGroup {
         log.planReport(afterChangeAt: now)
     }
 
-    /// Checks that the nodes answer and accept writes, and reads their clocks, also while there are no leases.
+    /// Checks that the nodes answer and would grant a lock, and reads their clocks, also while there are no leases.
     func sendHeartbeats() {
         for monitor in witnessMonitors { monitor.check(at: coordinator.environment.now()) }
         for node in nodes {
             node.verify()
-            node.probeWrites(on: probeKey)
+            node.probe(knownLocks)
             node.publishAdmissionMark()
             node.link.replaceSilentConnection(after: configuration.client.replacementTimeout)
         }
     }
-
-    /// The key with which the client tests whether a node accepts writes. It has the client's key prefix, so the
-    /// ACL allows it, and nobody locks it.
-    private var probeKey: String { "\(configuration.settings.keyPrefix)redlock.probe:\(String(handovers.id, radix: 16))" }
 
     /// Requests the counts of evicted keys, from which `NodeErrors` explains a loss. Call this before an extension is
     /// added to the batch.
     mutating func readEvictionCounts(at now: Instant) {
         guard evictionReadings.admit(at: now) else { return }
         for node in nodes { node.readEvictionCount() }
+    }
+
+    // MARK: Permissions
+
+    /// Remembers a lock that the user may take. A node that seemed to deny all locks is judged again.
+    mutating func recordGrant(of kind: NodeTicket.Kind, for key: LockKey, by id: NodeID) {
+        let wasDenying = !health.votingNodes.contains(id) && nodes[id.index].deniesLocks
+        guard wasDenying || !knownLocks.isFull else { return }
+        let lock = KnownLocks.Lock(key, isFenced: kind.isFenced)
+        knownLocks.recordGrant(of: lock)
+        guard wasDenying else { return }
+        if kind == .acquire {
+            // A plain `SET` does not show that the user may run the scripts that extend and release the lock.
+            nodes[id.index].checkRights(to: knownLocks)
+        } else {
+            nodes[id.index].recordRights(to: lock)
+        }
+    }
+
+    /// Checks the user's permissions if a node has denied a lock. Those for the wait queue are optional.
+    mutating func recordFailure(of kind: NodeTicket.Kind, for key: LockKey, on id: NodeID, at now: Instant) {
+        guard !kind.isEnqueue, nodes[id.index].lastLockError?.kind == .denied, !nodes[id.index].deniesLocks else { return }
+        knownLocks.latestDenied = KnownLocks.Lock(key, isFenced: kind.isFenced)
+        guard rightsChecks.admit(at: now) else { return }
+        for node in nodes { node.checkRights(to: knownLocks) }
     }
 
     // MARK: Servers

@@ -46,6 +46,9 @@ struct NodeGroup {
     /// Whether the settings of the nodes' other clients still have to be compared with ours. Only the first coordinator does that, once.
     var comparesClients: Bool
     var census: ClientCensus?
+    var knownLocks: KnownLocks
+    /// How often denied requests lead to a check of the user's permissions.
+    var rightsChecks = Throttle(interval: .milliseconds(250))
     /// Empty in all coordinators but the first.
     let witnessMonitors: [WitnessMonitor]
 
@@ -68,6 +71,7 @@ struct NodeGroup {
             allocator: ByteBufferAllocator(), holder: settings.holderName?.text, usesScripts: settings.usesScripts,
             ttlMargin: failsOver ? FailoverTiming.greatestLead : .zero, hasVoters: !voters.isEmpty)
         handovers = HandoverSubscription(id: coordinator.id)
+        knownLocks = KnownLocks(probeKey: "\(settings.keyPrefix)redlock.probe:\(String(coordinator.id, radix: 16))")
     }
 
     /// Stops waiting for connections and reporting the nodes' health, because the client is shutting down.

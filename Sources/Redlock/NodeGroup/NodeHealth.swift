@@ -56,7 +56,7 @@ struct NodeHealth {
         switch service(of: node) {
         case .silent:
             NodeFault(.stalled, "is connected and does not answer: it is frozen, overloaded or cut off; check it with `redlock status`")
-        case .refusesWrites: node.writeFault
+        case .refusesWrites: node.servingFault
         case .down, .unfit, .serving: nil
         }
     }

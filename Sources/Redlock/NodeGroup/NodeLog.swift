@@ -77,6 +77,11 @@ struct NodeLog {
         logger.log(.error, "a node cannot be used", node: node.endpoint, reason: refusal.detail)
     }
 
+    /// Every coordinator logs this, because it may be the only one that has to reconnect.
+    func warnOfLastCredentials(for id: NodeID, because problem: String) {
+        logger.log(.warning, "a node has no new credentials, so the last ones are tried", node: nodes[id.index].endpoint, reason: problem)
+    }
+
     /// Logs the warnings about a node that has connected, each once for each server process.
     mutating func reportWarnings(about node: NodeClient) {
         guard let server = node.identity else { return }

@@ -12,7 +12,7 @@ struct NodeStatus: Hashable {
         case unfit
         /// The node has answered nothing for a whole attempt timeout.
         case silent
-        /// The server answers, but refuses every write.
+        /// The server answers, but refuses every write, or denies this user every lock.
         case refusesWrites
         case serving
     }

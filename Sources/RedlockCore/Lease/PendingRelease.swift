@@ -5,6 +5,8 @@
 /// because errors pass: all shards answer CLUSTERDOWN while one fails over (Protocol.md#client-states).
 package struct PendingRelease: Hashable, Sendable {
     private static let firstResendDelay = Nanoseconds.milliseconds(100)
+    /// How long a lock stays taken at most after a node has stopped rejecting its release.
+    private static let longestResendDelay = Nanoseconds.seconds(1)
 
     package let token: LockToken
     /// The ID that distinguishes replies to this release from replies to the lease's other requests.
@@ -16,6 +18,7 @@ package struct PendingRelease: Hashable, Sendable {
     /// Whether the token belonged to a granted lease. Only then may `atLeast` keep the key; a rollback always deletes
     /// it.
     package var wasHeld = false
+    package var footprint = TokenFootprint.unknown
     private let quorum: Quorum
     private let asked: NodeSet
     /// The nodes that have not confirmed the release yet.
@@ -46,9 +49,10 @@ package struct PendingRelease: Hashable, Sendable {
         answered.insert(node)
     }
 
-    /// Records that a node answered the release with an error, and plans to ask it again.
+    /// Records that a node answered the release with an error, and plans to ask it again if it may have the token.
     package mutating func recordRejection(by node: NodeID, at now: Instant) {
         guard owed.contains(node) else { return }
+        guard footprint.contains(node) else { return giveUp(on: node) }
         rejectedBy.insert(node)
         resendAt = min(resendAt, now + resendDelay)
     }
@@ -57,7 +61,7 @@ package struct PendingRelease: Hashable, Sendable {
     package mutating func takeDueResends(at now: Instant) -> NodeSet {
         guard now >= resendAt else { return .empty }
         resendAt = .distantFuture
-        resendDelay = resendDelay + resendDelay / 4
+        resendDelay = min(resendDelay + resendDelay / 4, Self.longestResendDelay)
         return rejectedBy
     }
 

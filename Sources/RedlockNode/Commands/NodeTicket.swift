@@ -1,3 +1,5 @@
+package import RedlockCore
+
 /// The record that a connection keeps of a lock request until its reply arrives.
 ///
 /// `kind` says how to interpret the reply. `lease` and `round` are never sent to the node: the coordinator chooses
@@ -19,6 +21,18 @@ package struct NodeTicket: Hashable, Sendable {
 
         /// Whether the request takes a lock that the lease does not hold yet.
         package var takesLock: Bool { isAcquisitionStep && self != .raise }
+
+        /// Whether the request takes a lock together with a fencing token.
+        package var isFenced: Bool { self == .fencedAcquire || self == .fencedEnqueue }
+
+        /// Whether the request may have left its token on the node. A refused waiter or holder (L7) is in the wait queue.
+        package func mayHaveStoredToken(given vote: Vote) -> Bool {
+            switch vote {
+            case .failed, .found: false
+            case .refused: isEnqueue || self == .extend
+            case .granted, .restored, .ignored, .unknown: self != .probeHolder
+            }
+        }
 
         /// Whether the request is a step in acquiring a new lock, which includes raising its fencing counter. A grant
         /// then counts only after the node's clock and role are verified, because the node may have dropped the

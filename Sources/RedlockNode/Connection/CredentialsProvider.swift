@@ -4,22 +4,36 @@ import Synchronization
 
 /// Calls the user's closure for a node's credentials before each connection. Confined to the node's event loop.
 ///
-/// The closure may be slow, throw, hang or block its thread. So it runs on threads for user code, and is cancelled at
-/// its timeout. Cancellation cannot force it to end, so no second call begins before the first has returned: a closure
-/// that hangs costs one task. Credentials that arrive too late for one connection serve the next, if that follows soon.
+/// The closure may be slow, throw, hang or block its thread, so it runs on threads for user code. If it fails or is late,
+/// the connection tries the last credentials, which are often still valid. A late call goes on, and its credentials serve
+/// the next connection if that follows soon. Cancellation cannot force a call to end, so no second one begins before the
+/// first has returned: a closure that hangs costs one task.
 final class CredentialsProvider: @unchecked Sendable {
     /// Receives the outcome of a request for credentials, on the event loop: nil if the credentials in `latest` can
     /// be used, and otherwise the reason why not.
     typealias Completion = (NodeFault?) -> Void
 
+    private struct Problem: Error {
+        let text: String
+
+        init(_ predicate: String) { text = "the credentials provider \(predicate)" }
+    }
+
     /// How long credentials that arrived after their timeout are kept for the next connection.
     private static let lateCredentialsLifetime = TimeAmount.seconds(10)
+    /// How long a call may go on after its timeout. It is then cancelled, because the next one may not hang.
+    private static let overtime = TimeAmount.seconds(10)
 
     /// The credentials that the user's closure returned last.
     private(set) var latest: NodeEndpoint.Credentials?
     /// Until this deadline, one connection may use the credentials in `latest` without calling the user's closure
     /// again, because they arrived after their timeout and are still unused.
     private var isFreshUntil = NIODeadline.distantPast
+    /// What has gone wrong with the user's closure; nil once it has returned credentials.
+    private var problem: Problem?
+    /// Is told the problem when connections begin to use the last credentials, and again only after a call that was in time.
+    var reportFallback: ((String) -> Void)?
+    private var isFallbackReported = false
 
     private let provider: @Sendable () async throws -> NodeEndpoint.Credentials
     private let eventLoop: any EventLoop
@@ -27,8 +41,8 @@ final class CredentialsProvider: @unchecked Sendable {
     private let runUserCode: @Sendable (@escaping @Sendable () -> Void) -> Void
     /// The task that runs the user's closure; nil while no call is under way.
     private var call: Task<Void, Never>?
-    /// The handler that waits for the user's closure to return credentials; nil once the call has timed out.
-    private var completion: Completion?
+    /// The handlers that wait for the user's closure to return credentials; empty once the call has timed out.
+    private var completions: [Completion] = []
     private var timeoutTimer: Scheduled<Void>?
     /// Whether the credentials provider was closed. It is atomic because the task that runs the user's closure
     /// reads it off the event loop, which may have shut down by the time the closure returns.
@@ -44,23 +58,28 @@ final class CredentialsProvider: @unchecked Sendable {
         self.runUserCode = runUserCode
     }
 
+    /// Why there are no current credentials; nil if there are.
+    var fault: NodeFault? { problem.map(Self.fault) }
+
     /// Fetches the credentials for a new connection into `latest`, and calls `completion` within `timeout`.
     func refresh(within timeout: Nanoseconds, then completion: @escaping Completion) {
         eventLoop.assertInEventLoop()
+        guard !isClosed.load(ordering: .relaxed) else { return }
         if eventLoop.now < isFreshUntil {
             isFreshUntil = .distantPast
             completion(nil)
             return
         }
+        guard completions.isEmpty else { return completions.append(completion) }
         guard call == nil else {
             // An earlier call still hangs. The previous credentials, if there are any, may still be valid.
-            completion(latest == nil ? Self.fault("has not ended since it was asked for an earlier connection") : nil)
+            completion(latest == nil ? Self.fault(Problem("has not ended since it was asked for an earlier connection")) : nil)
             return
         }
-        self.completion = completion
+        completions = [completion]
         timeoutTimer = eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {
-            self.cancelCall()
-            self.complete(with: Self.fault("did not answer within \(timeout)"))
+            self.timeoutTimer = self.eventLoop.scheduleTask(in: Self.overtime) { self.cancelCall() }
+            self.complete(with: Problem("did not answer within \(timeout)"))
         }
         call = Task.detached(executorPreference: executor) {
             let result = await self.callProvider()
@@ -71,39 +90,44 @@ final class CredentialsProvider: @unchecked Sendable {
 
     /// Calls the user's closure, off the event loop. Only the type of a thrown error leaves this function, because the
     /// error may contain a secret, and its `deinit` is user code.
-    private func callProvider() async -> Result<NodeEndpoint.Credentials, NodeFault> {
+    private func callProvider() async -> Result<NodeEndpoint.Credentials, Problem> {
         do {
             return .success(try await provider())
         } catch {
-            return .failure(Self.fault("threw \(type(of: error)); log the reason there"))
+            return .failure(Problem("threw \(type(of: error)); log the reason there"))
         }
     }
 
-    private func callDidEnd(with result: Result<NodeEndpoint.Credentials, NodeFault>) {
+    private func callDidEnd(with result: Result<NodeEndpoint.Credentials, Problem>) {
         eventLoop.assertInEventLoop()
         call = nil
         timeoutTimer?.cancel()
         switch result {
         case .success(let credentials):
-            let isLate = completion == nil
+            let isLate = completions.isEmpty
             latest = credentials
             isFreshUntil = isLate ? eventLoop.now + Self.lateCredentialsLifetime : .distantPast
+            if !isLate { isFallbackReported = false }
             complete(with: nil)
-        case .failure(let fault):
-            complete(with: fault)
+        case .failure(let problem):
+            complete(with: problem)
         }
     }
 
-    private func complete(with fault: NodeFault?) {
-        let waiting = completion.take()
-        waiting?(fault)
+    private func complete(with problem: Problem?) {
+        self.problem = problem
+        if let problem, latest != nil, !isFallbackReported {
+            isFallbackReported = true
+            reportFallback?(problem.text)
+        }
+        for completion in exchange(&completions, with: []) { completion(latest == nil ? fault : nil) }
     }
 
-    /// Cancels the running call of the user's credentials closure, if any. Its completion handler is never called.
+    /// Cancels the running call of the user's credentials closure, if any. Its completion handlers are never called.
     func close() {
         eventLoop.assertInEventLoop()
         isClosed.store(true, ordering: .releasing)
-        completion = nil
+        completions = []
         timeoutTimer?.cancel()
         cancelCall()
     }
@@ -114,7 +138,7 @@ final class CredentialsProvider: @unchecked Sendable {
         if let call { runUserCode { call.cancel() } }
     }
 
-    private static func fault(_ problem: String) -> NodeFault {
-        NodeFault(.denied, "cannot be logged in to: the credentials provider \(problem)")
+    private static func fault(_ problem: Problem) -> NodeFault {
+        NodeFault(.denied, "cannot be logged in to: \(problem.text)")
     }
 }

@@ -8,7 +8,10 @@ struct NodeAccess {
     let eventLoop: any EventLoop
     let environment: ClientEnvironment
     let lateness: LatenessMonitor
-    let credentialsProvider: CredentialsProvider?
+    private(set) var credentialsProvider: CredentialsProvider?
+    /// The provider of the Sentinels' login. All lookups borrow it, so that its calls and credentials outlast each one.
+    private let sentinelProvider: CredentialsProvider?
+    private var isProviderBorrowed = false
     private let tlsContexts: TLSContexts
 
     /// Reads the endpoint's certificate files, so do not call this initializer on an event loop.
@@ -32,11 +35,21 @@ struct NodeAccess {
         self.environment = environment
         self.lateness = lateness
         tlsContexts = tls
-        if case .provider(let provide)? = endpoint.login {
-            credentialsProvider = CredentialsProvider(provide, on: eventLoop, runUserCode: environment.runUserCode)
-        } else {
-            credentialsProvider = nil
+        func provider(for login: NodeEndpoint.Login?) -> CredentialsProvider? {
+            guard case .provider(let provide)? = login else { return nil }
+            return CredentialsProvider(provide, on: eventLoop, runUserCode: environment.runUserCode)
         }
+        credentialsProvider = provider(for: endpoint.login)
+        sentinelProvider = provider(for: endpoint.sentinelAccess?.login)
+    }
+
+    /// The credentials providers that end with this access's link.
+    var ownProviders: [CredentialsProvider] { isProviderBorrowed ? [] : [credentialsProvider, sentinelProvider].compactMap(\.self) }
+
+    /// How long a connection waits for its provider. A lookup has one timeout for everything, and must keep time to try
+    /// the last credentials.
+    var credentialsTimeout: Nanoseconds {
+        isProviderBorrowed && credentialsProvider?.latest != nil ? options.connectTimeout / 2 : options.connectTimeout
     }
 
     /// The TLS context for a new connection; nil without TLS.
@@ -61,6 +74,11 @@ struct NodeAccess {
         var options = options
         options.clientName = "redlock-lookup"
         let tls = TLSContexts(servers: asWitness ? tlsContexts.witnesses : tlsContext)
-        return NodeAccess(server, options: options, on: eventLoop, in: environment, lateness: lateness, tls: tls)
+        var access = NodeAccess(server, options: options, on: eventLoop, in: environment, lateness: lateness, tls: tls)
+        if isSentinel {
+            access.credentialsProvider = sentinelProvider
+            access.isProviderBorrowed = true
+        }
+        return access
     }
 }

@@ -207,6 +207,8 @@ package final class NodeConnection {
     /// - Throws: if the connection must be closed.
     private func route(_ reply: ReplyTape, through reader: (any ConnectionReader)?, at now: Instant) throws(NodeFault) {
         if stage == .ready, reader?.takeMessage(reply) == true { return }
+        // A login can expire. Only a new connection gets fresh credentials, and selects the database again.
+        if let head = reply.head, head.kind == .error, stage == .ready, reply.hasPrefix(head, "NOAUTH") { throw .loggedOut }
         guard let request = pipeline.takeAnswered(at: now) else {
             throw NodeFault(.protocolViolation, "sent a reply to nothing")
         }

@@ -81,7 +81,7 @@ package final class NodeLink: @unchecked Sendable {
             self.state = .closed
             self.fault = fault
             for connection in connections { connection?.end(fault) }
-            self.access.credentialsProvider?.close()
+            for provider in self.access.ownProviders { provider.close() }
             self.owner?.linkIsClosed()
             self.resumeWaiters(with: fault)
         }
@@ -134,7 +134,7 @@ package final class NodeLink: @unchecked Sendable {
             findServerAndOpen()
             return
         }
-        provider.refresh(within: connectTimeout) { [weak self] fault in
+        provider.refresh(within: access.credentialsTimeout) { [weak self] fault in
             guard let self, self.state.awaitsConnection else { return }
             if let fault {
                 self.connectionDidEnd(nil, because: fault)
@@ -357,6 +357,8 @@ package final class NodeLink: @unchecked Sendable {
     func connectionDidEnd(_ connection: NodeConnection?, because reason: NodeFault?) {
         eventLoop.assertInEventLoop()
         var reason = reason ?? .hungUp
+        // If the last credentials are rejected, it is their provider that needs repair.
+        if reason.causes.contains(.login), let fault = access.credentialsProvider?.fault { reason = fault }
         switch state {
         case .replacing(let current, let replacement) where replacement === connection:
             state = .up(current)

@@ -83,6 +83,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     package func hash(into hasher: inout Hasher) { hasher.combine(detail) }
 
     static let hungUp = NodeFault(.notConnected, "closed the connection", symptoms: [.hangsUp])
+    static let loggedOut = NodeFault(.notConnected, "has ended the login of a connection (NOAUTH); logging in again")
     static let tooBusy = NodeFault(.tooBusy, "is not connected yet, because this machine is too busy")
 
     package var description: String { detail }
@@ -136,6 +137,15 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
             || ["OOM", "MISCONF", "NOREPLICAS", "BUSY", "CLUSTERDOWN", "MOVED", "ASK", "TRYAGAIN"].contains(code(of: errorReply))
     }
 
+    /// Whether an error reply says that the user lacks an ACL permission. Inside a script, the wording depends on the version.
+    static func indicatesDenial(_ errorReply: String) -> Bool {
+        code(of: errorReply) == "NOPERM" || errorReply.hasPrefix("ERR ACL failure in script")
+            || errorReply.contains("executing the script can't")
+    }
+
+    /// Whether a denial concerns a key, and not a command or a database.
+    static func deniesKey(_ denial: String) -> Bool { denial.contains(" access ") && denial.contains(" key") }
+
     /// Classifies an error reply of the server, and adds the remedy in the `spelling` of the server's URL.
     package init(errorReply text: String, of spelling: URLSpelling) {
         let shown = Self.safe(text)
@@ -163,10 +173,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
             let symptom = Symptom("requires a password", plural: "require a password", remedy: .step(spelling.addPassword))
             self.init(.denied, "requires a password (\(shown)); \(spelling.addPassword)", causes: [.login], symptoms: [symptom])
         case "WRONGPASS": self.init(refusedLogin: text, of: spelling)
-        case "NOPERM":
-            self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
-        // A command inside a script was denied. The first wording is that of Redis 7, the second that of 6.2.
-        case _ where text.hasPrefix("ERR ACL failure in script") || text.contains("executing the script can't"):
+        case _ where Self.indicatesDenial(text):
             self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
         case "DENIED" where spelling.isOneOfSeveral:
             self.init(

@@ -41,7 +41,11 @@ package final class NodeClient: @unchecked Sendable {
     #if !DEBUG
     @exclusivity(unchecked)
     #endif
-    package private(set) var writeFault: NodeFault?
+    private var writeFault: NodeFault?
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    var rights = NodeRights()
     /// The round-trip time of the latest `TIME` command, until `takeRoundTrip` returns it.
     #if !DEBUG
     @exclusivity(unchecked)
@@ -74,6 +78,9 @@ package final class NodeClient: @unchecked Sendable {
             isOnlyNode: options.isOnlyNode)
         termKeeper = TermKeeper(for: self)
         link.attach(to: self)
+        for provider in access.ownProviders {
+            provider.reportFallback = { [weak self] in self?.delegate?.node(id, triesLastCredentialsBecause: $0) }
+        }
     }
 
     /// Makes the subscriber that receives this node's handovers on the channel `channelID`.
@@ -96,8 +103,11 @@ package final class NodeClient: @unchecked Sendable {
 
     /// Whether there is a `refusal`.
     package var isUnfit: Bool { refusal != nil }
-    /// Whether there is a `writeFault`.
-    package var refusesWrites: Bool { writeFault != nil }
+    /// Whether there is a `servingFault`.
+    package var refusesWrites: Bool { writeFault != nil || rights.lockDenial != nil || rights.roleDenial != nil }
+
+    /// Why the server grants this user no lock, although it answers; nil if it does.
+    package var servingFault: NodeFault? { rights.lockDenial ?? rights.roleDenial ?? writeFault }
 
     /// The server process that answered the latest handshake; nil before the first.
     package var identity: ServerIdentity? { quarantine.server }
@@ -154,7 +164,7 @@ package final class NodeClient: @unchecked Sendable {
         session?.write(batch)
     }
 
-    /// Asks every Sentinel or Cluster node that the URL lists, if it lists any. A new call abandons the previous one.
+    /// Asks every Sentinel or Cluster node that the URL lists, if it lists any. Does nothing while a survey is under way.
     package func surveyWitnesses(then completion: @escaping (WitnessSurvey) -> Void) {
         eventLoop.assertInEventLoop()
         termKeeper?.surveyWitnesses(then: completion)
@@ -222,6 +232,7 @@ extension NodeClient: NodeLinkOwner {
         self.session = session
         quarantine.recordHandshake(with: server)
         lastLockError = nil
+        rights.roleDenial = nil
         if termKeeper == nil { pollAdmissionMark(of: server) }
         repeatHandshakeWhileRefused()
         termKeeper?.adoptTerm(of: session)

@@ -20,6 +20,8 @@ package protocol NodeClientDelegate: AnyObject {
     func node(_ id: NodeID, failoverEndedIn outcome: FailoverOutcome)
     /// Reports a set-up that lookups have shown to be wrong. `warning` is the rest of a sentence that begins with the node's name.
     func node(_ id: NodeID, isMisconfigured warning: String)
+    /// Reports that the node's credentials provider has begun to fail.
+    func node(_ id: NodeID, triesLastCredentialsBecause problem: String)
 }
 
 extension NodeClientDelegate {
@@ -29,4 +31,5 @@ extension NodeClientDelegate {
     package func nodeDidFailOver(_ id: NodeID) {}
     package func node(_ id: NodeID, failoverEndedIn outcome: FailoverOutcome) {}
     package func node(_ id: NodeID, isMisconfigured warning: String) {}
+    package func node(_ id: NodeID, triesLastCredentialsBecause problem: String) {}
 }

@@ -38,7 +38,9 @@ final class VotingSession: ConnectionReader {
     #endif
     private(set) var allowsEnqueueFrom = Instant.distantPast
     /// False once the server has said that this user lacks the ACL permission for the write probe.
-    private(set) var mayProbeWrites = true
+    var mayProbeWrites = true
+    /// Whether the server owes replies to a `RightsCheck`.
+    var isCheckingRights = false
     /// The term that was established on this connection, from then until the connection is put into use.
     private var newTerm: TermTracker?
 
@@ -50,8 +52,6 @@ final class VotingSession: ConnectionReader {
         verifier = VoteVerifier(verifiesExtensions: client.termKeeper != nil)
         verifier.handshakeBegan(at: client.environment.now())
     }
-
-    func stopProbingWrites() { mayProbeWrites = false }
 
     // MARK: Terms
 
@@ -255,8 +255,11 @@ final class VotingSession: ConnectionReader {
             replicationID: client.identity?.replicationID)
         if isVerified {
             waiters.verifiedUntil = sentAt
+            client.rights.roleDenial = nil
         } else {
-            client.recordLockError(reply.head.map { NodeFault(errorReply: reply.text($0), of: spelling) })
+            let fault = reply.head.map { NodeFault(errorReply: reply.text($0), of: spelling) }
+            client.recordLockError(fault)
+            client.rights.roleDenial = fault?.kind == .denied ? fault : nil
         }
     }
 }

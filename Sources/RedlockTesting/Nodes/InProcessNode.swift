@@ -176,9 +176,13 @@ final class InProcessNode: @unchecked Sendable {
         listener?.close(promise: nil)
         isUp = false
         isFrozen = false
+        closeConnections()
+        takenByTest = [:]
+    }
+
+    func closeConnections() {
         for connection in connections { connection.close() }
         connections = []
-        takenByTest = [:]
     }
 
     /// Restarts a killed node without its keys. Does nothing if the node is up.
@@ -195,8 +199,7 @@ final class InProcessNode: @unchecked Sendable {
     func failOver() async throws {
         if await run({ !$0.isUp && $0.listener != nil }) { try await listen() }
         await run { node in
-            for connection in node.connections { connection.close() }
-            node.connections = []
+            node.closeConnections()
             node.takenByTest = [:]
             node.isUp = true
             node.isFrozen = false

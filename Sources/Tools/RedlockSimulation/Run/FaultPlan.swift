@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockNodeModel
 
 /// One fault: it begins at `at`, and lasts `lasts` nanoseconds of virtual time.
 package struct Fault: Hashable, Sendable {
@@ -17,7 +18,7 @@ package struct Fault: Hashable, Sendable {
         case crash, amnesia, powerCut
         /// A node is frozen (SIGSTOP) while its clock runs.
         case freeze
-        /// A node answers every command with an error: loading, busy, full, read-only.
+        /// A node answers every command with an error, as while it is loading or busy, or has a `Fault.writeRefusal`.
         case complain
         /// A process is frozen while its clock runs. If its machine is suspended, its timers stop, too.
         case pause, suspend
@@ -75,6 +76,13 @@ package struct Fault: Hashable, Sendable {
     /// How a fault of the kind `failOver` happens.
     package var failover = Failover()
 
+    /// How half of the faults of the kind `complain` refuse only writes; nil for all other faults.
+    var writeRefusal: WriteRefusal? {
+        guard kind == .complain else { return nil }
+        var random = PRNG(seed: UInt64(truncatingIfNeeded: at))
+        return random.chance(1, in: 2) ? random.pick(WriteRefusal.allCases) : nil
+    }
+
     /// Whether this fault blocks the packets between this process and this node in this direction.
     func blocks(_ way: Direction, _ process: Int, _ node: Int) -> Bool {
         guard direction == .both || direction == way else { return false }
@@ -103,7 +111,7 @@ extension Fault: CustomStringConvertible {
             case .amnesia: "crash node \(node), \(keepsSnapshot ? "an old snapshot kept" : "everything forgotten")"
             case .powerCut: "crash every node, everything forgotten"
             case .freeze: "freeze node \(node)"
-            case .complain: "node \(node) answers with errors"
+            case .complain: writeRefusal.map { "node \(node) refuses writes (\($0))" } ?? "node \(node) answers with errors"
             case .pause: "pause process \(process)"
             case .suspend: "suspend the machine of process \(process)"
             case .kill: "kill process \(process)"

@@ -28,17 +28,7 @@ extension Simulator {
         case .freeze:
             server.isFrozen = true
             end(fault) { self.thaw(server) }
-        case .complain:
-            server.server.complaint = network.pick([
-                "LOADING Redis is loading the dataset in memory", "BUSY Redis is busy running a script.",
-                "OOM command not allowed when used memory > 'maxmemory'.", "MISCONF Redis is configured to save RDB snapshots.",
-                "READONLY You can't write against a read only replica.",
-            ])
-            let releasedBefore = tookBack
-            end(fault) {
-                server.server.complaint = nil
-                self.expectRejectedReleases(self.tookBack.subtracting(releasedBefore), toReach: server, after: fault)
-            }
+        case .complain: refuse(on: server, fault)
         case .pause, .suspend:
             pause(process)
             end(fault) { self.resume(process, fromSuspension: fault.kind == .suspend) }
@@ -108,10 +98,27 @@ extension Simulator {
         }
     }
 
+    private func refuse(on server: SimulatedServer, _ fault: Fault) {
+        if let refusal = fault.writeRefusal {
+            server.server.writeRefusal = refusal
+        } else {
+            server.server.complaint = network.pick([
+                "LOADING Redis is loading the dataset in memory", "BUSY Redis is busy running a script.",
+                "OOM command not allowed when used memory > 'maxmemory'.", "MISCONF Redis is configured to save RDB snapshots.",
+                "READONLY You can't write against a read only replica.",
+            ])
+        }
+        let releasedBefore = tookBack
+        end(fault) {
+            server.server.stopRefusing()
+            self.expectRejectedReleases(self.tookBack.subtracting(releasedBefore), toReach: server, after: fault)
+        }
+    }
+
     /// Records the keys that a server still has soon after it has stopped rejecting their releases, if no other fault is near.
     private func expectRejectedReleases(_ tokens: Set<UInt64>, toReach server: SimulatedServer, after fault: Fault) {
-        // A client's delay is a quarter of the time that has passed, or the backoff of its reconnection.
-        let deadline = now + fault.lasts / 4 + 2_000_000_000
+        // A client's delay is up to a second, and so is the backoff of its reconnection.
+        let deadline = now + 2_000_000_000
         let span = fault.at - options.maxTTL...deadline
         let isAlone = faults.allSatisfy { $0 == fault || !span.overlaps($0.at...$0.at + $0.lasts) }
         guard isAlone, isQuick, fault.node >= options.failoverNodes, !options.hasAlias else { return }
@@ -258,7 +265,7 @@ extension Simulator {
         record(.note("calm"))
         networkFaults = []
         for server in allServers {
-            server.server.complaint = nil
+            server.server.stopRefusing()
             server.clock.correct(by: 0, at: now)
             thaw(server)
             start(server)

@@ -53,6 +53,8 @@ extension Simulator {
             impair(servers.indices, .degraded, until: now + options.stallTimeout + backOff, for: fault.process)
         case .freeze, .complain:
             impair([fault.node], .degraded, until: end)
+            // A server that refuses only writes still says truly that a lock is taken, and a full one extends and hands over.
+            guard fault.writeRefusal == nil else { return }
             if fault.node >= options.failoverNodes { impair([fault.node], .down, until: earliestRecovery(of: fault.node)) }
         case .crash, .amnesia, .powerCut:
             // Without a quarantine, or with an admission, a restarted node votes at once.

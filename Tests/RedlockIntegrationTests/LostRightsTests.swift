@@ -1,0 +1,53 @@
+import RedisServers
+import Redlock
+import TestSupport
+import Testing
+
+/// ACL permissions that an operator takes from a connected client, and gives back.
+@Suite(.takesTurns, .timeLimit(.minutes(2))) struct LostRightsTests {
+    /// Runs `body` with a client that has locked `a`, as the user `locks` with these key patterns.
+    private func withUser(keys: String = "~*", _ body: (RedisServer, Redlock) async throws -> Void) async throws {
+        try await withRedisServer(.init(extra: ["user locks on >secret \(keys) &* +@all"])) { server in
+            try await withRedlock([server.url.replacing("//", with: "//locks:secret@")]) { redlock in
+                try await redlock.withLock("a") {}
+                try await body(server, redlock)
+            }
+        }
+    }
+
+    private func expectDenial(of name: String, by redlock: Redlock) async {
+        let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire(name) }
+        #expect(error?.code == .unreachable)
+    }
+
+    private func waitForOutage(of redlock: Redlock) async throws {
+        try await eventually("the outage") { redlock.outage?.message.contains("user") == true }
+    }
+
+    @Test(arguments: ["-@scripting", "-@write", "-evalsha", "-get", "-time", "-info", "resetkeys"])
+    func `the loss of a permission that all locks need is an outage, which ends without a call`(rule: String) async throws {
+        try await withUser { server, redlock in
+            _ = try await server.cli("ACL", "SETUSER", "locks", rule)
+            await expectDenial(of: "a", by: redlock)
+            try await waitForOutage(of: redlock)
+            _ = try await server.cli("ACL", "SETUSER", "locks", "allkeys", "+@all")
+            try await eventually("the end of the outage") { redlock.outage == nil }
+            try await redlock.withLock("a") {}
+        }
+    }
+
+    @Test(arguments: ["~*", "~a ~redlock.fence:a"])
+    func `a forbidden name is no outage, but the loss of the last allowed one is`(keys: String) async throws {
+        try await withUser(keys: keys) { server, redlock in
+            let onlyA = ["ACL", "SETUSER", "locks", "resetkeys", "~a", "~redlock.fence:a"]
+            _ = try await server.command(onlyA)
+            // Each call is answered after the check that the one before has caused.
+            for name in ["b", "c", "b"] { await expectDenial(of: name, by: redlock) }
+            #expect(redlock.outage?.message.contains("does not allow") != true)
+            _ = try await server.cli("ACL", "SETUSER", "locks", "resetkeys")
+            try await waitForOutage(of: redlock)
+            _ = try await server.command(onlyA)
+            try await eventually("the end of the outage") { redlock.outage == nil }
+        }
+    }
+}
