@@ -52,6 +52,38 @@ import Testing
         }
     }
 
+    @Test func `if the last password is rejected, the error names the provider that has failed`() async throws {
+        let isSealed = Atomic(false)
+        let provider: @Sendable () async throws -> RedlockConfiguration.Credentials = {
+            if isSealed.load(ordering: .relaxed) { throw VaultIsSealed() }
+            return .init(username: "locks", password: "first")
+        }
+        try await withProvider(provider) { server, redlock in
+            try await redlock.withLock("r", ttl: .seconds(10)) { _ in }
+            isSealed.store(true, ordering: .relaxed)
+            _ = try await server.cli("CLIENT", "KILL", "USER", "locks")
+            try await redlock.withLock("r", ttl: .seconds(10)) { _ in }
+            _ = try await server.cli("ACL", "SETUSER", "locks", "resetpass", ">second")
+            _ = try await server.cli("CLIENT", "KILL", "USER", "locks")
+            try await eventually("the provider's error") { try await reason(redlock)?.contains("threw VaultIsSealed") == true }
+        }
+    }
+
+    @Test func `lookups work with a provider for the Sentinels that is slower than they may be`() async throws {
+        try await withSentinelGroup(.init(sentinelPassword: "secret", downAfterMilliseconds: 60_000)) { group in
+            let change = { (configuration: inout RedlockConfiguration) in
+                configuration.quarantinesRestartedNodes = true
+                configuration.nodes[0].sentinelAuthentication = .provider {
+                    try await Task.sleep(for: .seconds(1.5))
+                    return .init(password: "secret")
+                }
+            }
+            try await withRedlock([group.url], change) { redlock in
+                try await eventually("the pause of the first term") { redlock.outage?.retryAfter != nil }
+            }
+        }
+    }
+
     @Test func `a provider that fails is named in the error, without its secrets, and asked again`() async throws {
         let isSealed = Atomic(true)
         let provider: @Sendable () async throws -> RedlockConfiguration.Credentials = {
