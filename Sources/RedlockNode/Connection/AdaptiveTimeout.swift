@@ -6,7 +6,7 @@ import RedlockCore
 /// busy, or their own machine, even after the cause is over. Each timeout that was too short doubles the next ones, and
 /// every ten seconds without such a timeout halve them again.
 struct AdaptiveTimeout: Sendable {
-    /// Timeouts grow to at most 32 times their length, which for connecting is half of an ordinary quarantine.
+    /// Timeouts grow to at most 32 times their length. Those that outlast `decayInterval` shrink while they run.
     private static let maxDoublings = 5
     /// How long a doubling stays in effect.
     private static let decayInterval = Nanoseconds.seconds(10)

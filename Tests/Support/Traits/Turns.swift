@@ -6,10 +6,18 @@ final class Turns: Sendable {
     private static let cores = ProcessInfo.processInfo.activeProcessorCount
     /// Suites without servers keep a core busy, and get half of the machine.
     private static let computing = Turns(count: max(1, cores / 2))
-    /// Suites with servers mostly wait. The upper bound keeps them within the usual limit of open files.
-    private static let waiting = Turns(count: min(3 * cores, 8))
+    /// A chaos run has a dozen busy processes. Two of them would keep the clients of all other tests from their timers.
+    private static let chaos = Turns(count: 1)
+    /// The other suites with servers mostly wait. More of them would come near the usual limit of open files.
+    private static let waiting = Turns(count: min(2 * cores, 4))
 
-    static func of(target: String) -> Turns { target.hasSuffix("IntegrationTests") || target == "RedlockCLITests" ? waiting : computing }
+    static func of(target: String) -> Turns {
+        switch target {
+        case "RedlockChaosIntegrationTests": chaos
+        case "RedlockCLITests", "RedlockIntegrationTests", "RedlockNodeIntegrationTests": waiting
+        default: computing
+        }
+    }
 
     private struct Waiter {
         let timeLimit: Duration
