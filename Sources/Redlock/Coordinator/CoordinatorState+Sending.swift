@@ -28,7 +28,10 @@ extension CoordinatorState {
             }
         }
         let ticket = NodeTicket(request.ticketKind(isShared: record.isShared), lease: id, round: round.number)
-        if ticket.kind.takesLock { record.loopState.footprint = TokenFootprint(requestedIn: round, from: nodes) }
+        if ticket.kind.takesLock {
+            record.loopState.footprint = TokenFootprint(requestedIn: round, from: nodes)
+            record.loopState.footprint.mayBeQueued = ticket.kind.isEnqueue
+        }
         addToBatch(request, of: record, to: nodes, ticket, at: now)
     }
 
@@ -101,7 +104,7 @@ extension CoordinatorState {
         let wasUsed = release.wasHeld && !record.loopState.isUnused
         let hold = wasUsed ? record.cooldown?.hold(at: environment.now(), isShared: record.isShared, configuration) : nil
         nodeGroup.batch.append(
-            releaseOf: release.token, queuedAs: queuePosition(of: record)?.member, keeping: hold,
+            releaseOf: release.token, queuedAs: release.footprint.mayBeQueued ? queuePosition(of: record)?.member : nil, keeping: hold,
             key: record.key, isShared: record.isShared, as: form, to: connected,
             NodeTicket(hold == nil ? .release : .coolDown, lease: id, round: release.number.number))
     }

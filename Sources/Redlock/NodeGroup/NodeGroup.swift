@@ -71,7 +71,8 @@ struct NodeGroup {
             allocator: ByteBufferAllocator(), holder: settings.holderName?.text, usesScripts: settings.usesScripts,
             ttlMargin: failsOver ? FailoverTiming.greatestLead : .zero, hasVoters: !voters.isEmpty)
         handovers = HandoverSubscription(id: coordinator.id)
-        knownLocks = KnownLocks(probeKey: "\(settings.keyPrefix)redlock.probe:\(String(coordinator.id, radix: 16))")
+        let probeKey = "\(settings.keyPrefix)redlock.probe:\(String(coordinator.id, radix: 16))"
+        knownLocks = KnownLocks(probeKey: probeKey, fencesByDefault: settings.fencing)
     }
 
     /// Stops waiting for connections and reporting the nodes' health, because the client is shutting down.

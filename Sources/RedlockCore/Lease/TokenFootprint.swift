@@ -6,6 +6,8 @@ package struct TokenFootprint: Hashable, Sendable {
     private let firstRound: RoundID
     /// The nodes that were asked to store the token, and have answered nothing but errors since.
     private var untouched: NodeSet
+    /// Whether the token may be in a wait queue. If not, its release needs no permissions for the queue.
+    package var mayBeQueued = true
 
     /// The footprint that rules out no node.
     package static let unknown = TokenFootprint(requestedIn: RoundID(0), from: .empty)

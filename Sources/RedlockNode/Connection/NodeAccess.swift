@@ -47,9 +47,11 @@ struct NodeAccess {
     var ownProviders: [CredentialsProvider] { isProviderBorrowed ? [] : [credentialsProvider, sentinelProvider].compactMap(\.self) }
 
     /// How long a connection waits for its provider. A lookup has one timeout for everything, and must keep time to try
-    /// the last credentials.
+    /// the last credentials before the previous lookup expires.
     var credentialsTimeout: Nanoseconds {
-        isProviderBorrowed && credentialsProvider?.latest != nil ? options.connectTimeout / 2 : options.connectTimeout
+        guard isProviderBorrowed, credentialsProvider?.latest != nil else { return options.connectTimeout }
+        let timing = FailoverTiming(delay: .zero, longestLock: options.longestLock, drift: options.drift)
+        return min(options.connectTimeout / 2, timing.refreshAge)
     }
 
     /// The TLS context for a new connection; nil without TLS.

@@ -27,11 +27,15 @@ package struct KnownLocks {
 
     /// A key with the client's prefix that nobody locks.
     let probeKey: String
+    private let fencesByDefault: Bool
     /// A few locks that were granted.
     private(set) var granted: [Lock] = []
     package var latestDenied: Lock?
 
-    package init(probeKey: String) { self.probeKey = probeKey }
+    package init(probeKey: String, fencesByDefault: Bool) {
+        self.probeKey = probeKey
+        self.fencesByDefault = fencesByDefault
+    }
 
     /// Whether a further grant would push out an earlier one.
     package var isFull: Bool { granted.count == Self.grantedLimit }
@@ -45,7 +49,7 @@ package struct KnownLocks {
     var requested: [Lock] { granted + (latestDenied.map { [$0] } ?? []) }
 
     /// The lock of the probe key, which needs no more permissions than the client's own locks.
-    var probe: Lock { Lock(LockKey(probeKey), isFenced: !requested.isEmpty && requested.allSatisfy(\.isFenced)) }
+    var probe: Lock { Lock(LockKey(probeKey), isFenced: fencesByDefault && !requested.isEmpty && requested.allSatisfy(\.isFenced)) }
 
     /// A write that changes nothing, because its key does not exist.
     var writeProbe: [String] { ["SET", probeKey, "probe", "XX"] }
@@ -79,7 +83,10 @@ struct RightsCheck {
     /// - Parameter wasProbeAllowed: whether the node has ever let the user write the probe key.
     init(of known: KnownLocks, usesScripts: Bool, wasProbeAllowed: Bool) {
         locks = [known.probe] + known.requested
-        areKeysTelling = !known.granted.isEmpty || (wasProbeAllowed && known.latestDenied != nil)
+        let hasGrant = !known.granted.isEmpty
+        let hasDenial = known.latestDenied != nil
+        // A user that is limited to some names may have lost only names that it no longer asks for.
+        areKeysTelling = wasProbeAllowed ? hasGrant || hasDenial : hasGrant && hasDenial
         commands = [known.writeProbe, ["TIME"]] + locks.map { $0.probe(usesScripts: usesScripts) }
     }
 
