@@ -9,7 +9,7 @@ import Testing
     /// Runs `body` with three servers whose ACL allows no scripts, and a client that uses none.
     private func withClientWithoutScripts(_ body: (RedisFleet, Redlock) async throws -> Void) async throws {
         try await withRedisFleet(3) { fleet in
-            let permissions = ["reset", "on", "nopass", "~locks:*", "-@all", "+set", "+info", "+acl"]
+            let permissions = ["reset", "on", "nopass", "~locks:*", "-@all", "+set", "+get", "+info", "+acl"]
             for server in fleet.servers { _ = try await server.command(["ACL", "SETUSER", "default"] + permissions) }
             func configure(_ configuration: inout RedlockConfiguration) {
                 configuration.usesScripts = false
@@ -34,7 +34,6 @@ import Testing
             await #expect(throws: RedlockError.self) { try await next.extend() }
             await next.release()
             for server in fleet.servers {
-                _ = try await server.cli("ACL", "SETUSER", "default", "+get")
                 #expect(try await server.cli("GET", "locks:a") == "somebody else")
             }
         }
