@@ -7,7 +7,7 @@ import Testing
 /// Fixtures/cli/incidents. The kinds run side by side, because they mostly wait for pauses to end.
 @Suite(.takesTurns, .timeLimit(.minutes(10))) struct IncidentTests {
     /// Not a parameterized test, because its cases would run one after another.
-    @Test func `incidents read as in their transcript`() async throws {
+    @Test(.long) func `incidents read as in their transcript`() async throws {
         try await withThrowingDiscardingTaskGroup { group in
             for kind in IncidentSite.Kind.allCases { group.addTask { try await compareTranscript(of: kind) } }
         }

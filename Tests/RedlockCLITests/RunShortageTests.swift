@@ -68,7 +68,7 @@ extension EndToEnd {
             return Run(status: end.status, hasRun: hasRun, count: calls.lines.count)
         }
 
-        @Test("whichever call fails, redlock can still be terminated and its lock ends")
+        @Test("whichever call fails, redlock can still be terminated and its lock ends", .long)
         func refusedOnce() async throws {
             try await Preload.with("failing-call") { library in
                 try await withRedisFleet(3) { fleet in

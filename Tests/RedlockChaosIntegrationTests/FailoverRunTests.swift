@@ -36,7 +36,7 @@ struct FailoverRunTests {
         return (result.status, try JSONDecoder().decode(Report.self, from: Data(result.output[start.lowerBound...].utf8)))
     }
 
-    @Test("A primary that is cut off with some clients makes no second holder, and locks come back after the pause")
+    @Test("A primary that is cut off with some clients makes no second holder, and locks come back after the pause", .long)
     func partition() async throws {
         let (status, report) = try await run("partition", on: "cluster")
         #expect(status == 0, "\(report.reason)")
@@ -60,7 +60,7 @@ struct FailoverRunTests {
         #expect(report.checkers["a repeated run has a cause"] == "holds" && report.checkers["job runs never overlap"] == "holds")
     }
 
-    @Test("Locks come back while a replica still waits for its full synchronization, although a Sentinel died with the primary")
+    @Test("Locks come back while a replica still waits for its full synchronization, although a Sentinel died with the primary", .long)
     func resync() async throws {
         let (status, report) = try await run("resync", on: "sentinel")
         #expect(status == 0, "\(report.reason)")
@@ -68,7 +68,7 @@ struct FailoverRunTests {
     }
 
     @Test(
-        "Locks come back when a Cluster's primary returns at a new address, and reports its old one",
+        "Locks come back when a Cluster's primary returns at a new address, and reports its old one", .long,
         .enabled(if: RedisServer.hasSecondHost, "needs a second loopback address"))
     func move() async throws {
         let (status, report) = try await run("move", on: "cluster")
@@ -76,7 +76,7 @@ struct FailoverRunTests {
         #expect(report.faults.map(\.nemesis) == ["move"])
     }
 
-    @Test("After FLUSHALL, a holder is told to stop and locks come back, here over TLS")
+    @Test("After FLUSHALL, a holder is told to stop and locks come back, here over TLS", .long)
     func flush() async throws {
         // With a longer delay, the lease would end before any extension counts, and the holder would be told anyway.
         let (status, report) = try await run("flush", on: "address", "--tls", "--delay", "1s")
@@ -84,7 +84,7 @@ struct FailoverRunTests {
         #expect(report.faults.map(\.nemesis) == ["flush"])
     }
 
-    @Test("A failover that looks planned and loses locks yields no heir, and no second holder, here with voters")
+    @Test("A failover that looks planned and loses locks yields no heir, and no second holder, here with voters", .long)
     func lookalike() async throws {
         let (status, report) = try await run("lookalike", on: "voters")
         #expect(status == 0, "\(report.reason)")

@@ -17,7 +17,7 @@ import MetricsTestKit
 @Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct PeriodicJobTests {
     private struct Broken: Error {}
 
-    @Test func `an hourly job runs once in each hour of a day, on three machines with restarts and skewed clocks`() async throws {
+    @Test(.long) func `an hourly job runs once in each hour of a day, on three machines with restarts and skewed clocks`() async throws {
         try await inEachOrder(seeds: 1..<2) { fleet in
             await fleet.stepClock(node: 1, by: .milliseconds(-700))
             await fleet.stepClock(node: 3, by: .milliseconds(900))

@@ -6,7 +6,7 @@ import Testing
 @testable import RedlockSimulation
 
 /// Clients that compete for one lock and use each lease to its end, while the clocks of all nodes go wrong.
-@Suite(.takesTurns) struct ClockTests {
+@Suite(.takesTurns, .long) struct ClockTests {
     private static let second: Int64 = 1_000_000_000
 
     private func run(_ faults: [Fault], seed: UInt64, _ change: (inout SimulationOptions) -> Void) async -> SimulationResult {
