@@ -60,6 +60,13 @@ import Testing
         #expect(try program.text("out.jsonl").hasPrefix("{\"at\":"))
     }
 
+    @Test("A fault's description in the help goes on below itself", arguments: ["run", "failover"])
+    func help(command: String) async throws {
+        let lines = try await ChaosProgram.run("help", command).output.split(separator: "\n", omittingEmptySubsequences: false)
+        let list = lines.drop { !$0.hasPrefix("  kill ") }.prefix { !$0.isEmpty }
+        #expect(list.count > 10 && list.allSatisfy { $0.hasPrefix("  ") }, "\(list)")
+    }
+
     @Test("A client of a run that cannot start ends with 74, which is not a broken promise")
     func client() async throws {
         let result = try await ChaosProgram.run("client", "{}")

@@ -43,6 +43,7 @@ struct FailoverRunTests {
         #expect(report.faults.map(\.nemesis) == ["partition"])
         #expect(try #require(report.faults.first?.pause) >= report.failover.requiredPause)
         #expect(report.failover.kind == "cluster" && report.failover.exclusiveGrants > 0)
+        #expect(report.checkers["no orphan key"] == "holds" && report.checkers["calls keep their time"] == "holds")
     }
 
     @Test("If an address leads to the former primary for longer than the stated delay, the run finds two holders")

@@ -119,7 +119,7 @@ struct FaultKindTests {
         try await under(.flushall) { (cluster, nodes) async throws in
             let others = (0..<cluster.nodes).filter { !nodes.contains($0) }
             #expect(try await nodesWithKey(cluster) == others)
-            #expect(await cluster.remainingKeys().map(\.node) == others.map { $0 + 1 } && !others.isEmpty)
+            #expect(try await cluster.remainingKeys().map(\.node) == others.map { $0 + 1 } && !others.isEmpty)
         }
     }
 

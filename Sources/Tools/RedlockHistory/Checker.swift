@@ -6,27 +6,38 @@ package struct Checker: Sendable {
     package let name: String
     /// Whether a violation is one of progress instead of safety.
     package let isLiveness: Bool
-    /// What the history must tell beside what clients asked for, were told and did.
-    package let needs: Set<Need>
-    fileprivate let look: @Sendable (inout Search) -> Void
+    /// What a history must have for the property to be reported as holding. The first one that it lacks is named.
+    package let needs: [Need]
+    private let look: @Sendable (inout Search) -> Void
 
-    init(_ name: String, isLiveness: Bool = false, needs: Set<Need> = [], look: @escaping @Sendable (inout Search) -> Void) {
+    init(_ name: String, isLiveness: Bool = false, needs: [Need], look: @escaping @Sendable (inout Search) -> Void) {
         self.name = name
         self.isLiveness = isLiveness
         self.needs = needs
         self.look = look
     }
+
+    /// Creates a checker that compares a history with its `GroundTruth`. No other checker can see that, so none can use it
+    /// without needing it.
+    init(_ name: String, isLiveness: Bool = false, needs: [Need], compare: @escaping @Sendable (inout Search, GroundTruth) -> Void) {
+        self.init(name, isLiveness: isLiveness, needs: [.impairments] + needs) { search in
+            if let truth = search.truth { compare(&search, truth) }
+        }
+    }
+
+    fileprivate func verdict(on search: Search) -> Verdict {
+        var own = search
+        look(&own)
+        guard own.evidence.isEmpty else { return .invalid(own.evidence) }
+        return search.firstUnmet(of: needs).map { .unknown($0.lack) } ?? .valid
+    }
 }
 
-/// Events that only some histories record. A checker that needs them would find nothing wrong in the others.
-package enum Need: Sendable {
-    /// Each key that a node stores or deletes.
-    case keys
-    /// Events inside a client: queue entries, leases that extend themselves, starts of bodies, and which calls are made
-    /// at once.
-    case steps
-    /// Each fault that may have kept one process from the nodes. A run on real servers tells these only at its end.
-    case impairments
+extension Need {
+    /// A need that only a history with a `GroundTruth` can meet.
+    static func againstTruth(lack: String, _ isMet: @escaping @Sendable (Search, GroundTruth) -> Bool) -> Need {
+        Need(lack: lack) { search in search.truth.map { isMet(search, $0) } ?? false }
+    }
 }
 
 /// A history as the checkers read it, and the evidence that one checker has found.
@@ -37,11 +48,9 @@ struct Search {
     let leases: [HeldLease]
     let byID: [Int: HeldLease]
     /// Nil in a history without `Operation.What.configured`.
-    let truth: GroundTruth?
+    fileprivate let truth: GroundTruth?
     let jobs: [Job]
     var evidence: [Evidence] = []
-    /// Why the history does not say enough to tell.
-    var unknown: String?
 
     init(_ history: History) {
         self.history = history
@@ -60,7 +69,7 @@ struct Search {
         evidence.append(Evidence(sentence, at: operation.at, leases: operation.lease == 0 ? [] : [operation.lease]))
     }
 
-    fileprivate var verdict: Verdict { unknown.map { .unknown($0) } ?? (evidence.isEmpty ? .valid : .invalid(evidence)) }
+    fileprivate func firstUnmet(of needs: [Need]) -> Need? { needs.first { !$0.isMet(self) } }
 
     /// The assumptions that the run did not keep. Two holders are possible then, and say nothing about the code.
     fileprivate var broken: [Assumption] {
@@ -93,9 +102,11 @@ package struct Judgement: Hashable, Sendable {
 
     package let broken: [Assumption]
     package let findings: [Finding]
+    /// The first thing that the run had to record, and has not.
+    package let unmetNeed: Need?
 
     /// To add a checker, also add two histories to `Fixtures/histories`: one that it must reject, and a similar one that it must accept.
-    /// `redlock-chaos replay SEED --history FILE` writes such files.
+    /// `redlock-chaos replay SEED --history FILE` writes such files. `PlantedViolations` needs an entry too.
     ///
     /// - Parameters:
     ///   - missing: what the history does not tell. Checkers that need it are left out.
@@ -105,24 +116,23 @@ package struct Judgement: Hashable, Sendable {
             .mutualExclusion, .continuity, .fencing, .foreignRelease, .lossTold(margin: margin), .orphans, .resource, .entry, .removal,
             .flushTold, .steadiness, .ties, .shutdown, .queueOrder, .liveness, .contention, .reachability, .punctuality, .readiness,
             .jobExclusion(margin: margin), .jobRepetition, .missedPeriods, .jobLiveness, .jobReports, .recovery, .falseTies,
+            .resumption,
         ]
-        return all.filter { $0.needs.isDisjoint(with: missing) }
+        return all.filter { missing.isDisjoint(with: $0.needs) }
     }
 
-    package init(on history: History, checkers: [Checker] = Judgement.checkers()) {
+    /// - Parameter required: what the run had to record. Any other need may be unmet in a clean run, such as one without jobs.
+    package init(on history: History, checkers: [Checker] = Judgement.checkers(), requiring required: [Need] = [.healing]) {
         let search = Search(history)
         broken = search.broken
-        findings = checkers.map { checker in
-            var own = search
-            checker.look(&own)
-            return Finding(checker: checker.name, isLiveness: checker.isLiveness, verdict: own.verdict)
-        }
+        unmetNeed = search.firstUnmet(of: required)
+        findings = checkers.map { Finding(checker: $0.name, isLiveness: $0.isLiveness, verdict: $0.verdict(on: search)) }
     }
 
     package var conclusion: Conclusion {
         if !broken.isEmpty { return .outsideTheModel }
         if let violated { return violated.isLiveness ? .notLive : .unsafe }
-        return findings.contains { $0.verdict != .valid } ? .unknown : .clean
+        return unmetNeed == nil ? .clean : .unknown
     }
 
     /// The first property that was violated, safety before progress.

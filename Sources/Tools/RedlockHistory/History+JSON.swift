@@ -111,7 +111,8 @@ extension Operation.What {
                 ("maxTTL", settings.maxTTL.count), ("waiting", settings.waiting.count),
                 ("waitingForNodes", settings.waitingForNodes?.count),
                 ("recovery", settings.recovery.count), ("slack", settings.slack.count),
-                ("failoverOverlap", settings.failoverOverlap?.count), ("distance", settings.distance?.count))
+                ("failoverOverlap", settings.failoverOverlap?.count), ("distance", settings.distance?.count),
+                ("jitter", settings.jitter?.count))
         default: put("\(self)")
         }
     }
@@ -128,7 +129,7 @@ extension Operation: Decodable {
     private enum Key: String, CodingKey {
         case at, process, lease, what, resource, until, fence, reason, orderedWithin, value, cleanWithin, token, node, by, text, assumption
         case liveBy, waiting, permits, call, impairment, nodes, attemptTimeout, maxTTL, waitingForNodes, recovery, slack
-        case failoverOverlap, distance, event, kind, period, offset, clockError, periodStartMs, missedPeriods
+        case failoverOverlap, distance, jitter, event, kind, period, offset, clockError, periodStartMs, missedPeriods
     }
 
     package init(from decoder: any Decoder) throws {
@@ -197,7 +198,8 @@ extension Operation: Decodable {
                     nodes: try fields.decode(Int.self, forKey: .nodes), attemptTimeout: try span(.attemptTimeout),
                     maxTTL: try span(.maxTTL),
                     waiting: try span(.waiting), waitingForNodes: try spanIfPresent(.waitingForNodes), recovery: try span(.recovery),
-                    slack: try span(.slack), failoverOverlap: try spanIfPresent(.failoverOverlap), distance: try spanIfPresent(.distance)))
+                    slack: try span(.slack), failoverOverlap: try spanIfPresent(.failoverOverlap), distance: try spanIfPresent(.distance),
+                    jitter: try spanIfPresent(.jitter)))
         default:
             guard let plain = What.plain[name] else { throw wrong("operation \"\(name)\"") }
             what = plain

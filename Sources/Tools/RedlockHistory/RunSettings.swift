@@ -16,10 +16,13 @@ package struct RunSettings: Hashable, Sendable {
     package let failoverOverlap: Nanoseconds?
     /// The longest round trip to a node without a fault; nil if distance plays no part in the run.
     package let distance: Nanoseconds?
+    /// The longest pause of a process that is only the jitter of a real machine; nil in virtual time.
+    package let jitter: Nanoseconds?
 
     package init(
         nodes: Int, attemptTimeout: Nanoseconds, maxTTL: Nanoseconds, waiting: Nanoseconds, waitingForNodes: Nanoseconds?,
-        recovery: Nanoseconds, slack: Nanoseconds, failoverOverlap: Nanoseconds? = nil, distance: Nanoseconds? = nil
+        recovery: Nanoseconds, slack: Nanoseconds, failoverOverlap: Nanoseconds? = nil, distance: Nanoseconds? = nil,
+        jitter: Nanoseconds? = nil
     ) {
         self.nodes = nodes
         self.attemptTimeout = attemptTimeout
@@ -30,6 +33,7 @@ package struct RunSettings: Hashable, Sendable {
         self.slack = slack
         self.failoverOverlap = failoverOverlap
         self.distance = distance
+        self.jitter = jitter
     }
 
     /// The smallest number of nodes without which there is no quorum.
@@ -62,4 +66,6 @@ package enum Impairment: String, Hashable, Sendable {
     case degraded
     /// The node is degraded, and may be quarantined afterwards: it restarts or fails over, or its clock is stepped.
     case restarting
+    /// The node is degraded, and may lose data. Its pause is known to be over when the impairment ends.
+    case failingOver
 }

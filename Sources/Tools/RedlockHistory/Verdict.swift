@@ -10,6 +10,9 @@ package enum Verdict: Hashable, Sendable {
 
     /// What was violated; empty if nothing.
     package var evidence: [Evidence] { if case .invalid(let evidence) = self { evidence } else { [] } }
+
+    /// Why the verdict is unknown; nil if it is known.
+    package var lack: String? { if case .unknown(let lack) = self { lack } else { nil } }
 }
 
 /// One violation: what is wrong, when, and the leases involved.

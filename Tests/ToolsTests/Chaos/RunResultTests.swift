@@ -17,6 +17,14 @@ private let twoHolders = History([
     operation(40_000, .note("end")),
 ])
 
+/// What every run records beside its locks and its healing.
+private let facts = [
+    operation(0, .configured(Impairments.settings(of: RunPlan(folder: "/nowhere")))), operation(0, .keysSearched),
+    operation(0, process: 1, .reportsReady), operation(0, process: 1, lease: 9, .limits(waiting: nil, permits: nil)),
+]
+
+private let oneHolder = History(facts + twoHolders.operations.filter { $0.process != 2 })
+
 private func instant(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
 
 private func operation(_ milliseconds: Int64, process: Int = Operation.world, lease: Int = 0, _ what: Operation.What) -> Operation {
@@ -32,7 +40,7 @@ private func verdict(
 ) -> RunResult {
     var plan = RunPlan(folder: "/nowhere")
     plan.maxTTL = .seconds(2)
-    return RunResult(plan, history, faults, failures: failures, gaps: gaps, isComplete: isComplete)
+    return RunResult(plan, History(facts + history.operations), faults, failures: failures, gaps: gaps, isComplete: isComplete)
 }
 
 @Suite(.takesTurns) struct RunResultTests {
@@ -61,11 +69,12 @@ private func verdict(
     func checkers() {
         let judged = verdict(twoHolders).findings.map(\.checker)
         let all = Judgement.checkers()
-        #expect(judged == all.filter { $0.needs.isSubset(of: [.impairments]) }.map(\.name) && judged.count >= 7)
+        #expect(judged == all.filter { Set($0.needs).isDisjoint(with: [.keys, .steps, .refusals]) }.map(\.name) && judged.count >= 7)
         #expect(
             Set(all.map(\.name)).subtracting(judged) == [
                 "no foreign release", "taken away for good", "nothing left after shutdown", "no body without a lock", "served in order",
                 "nothing lost without a fault", "ties", "told after a flush", "locks resume after a stall",
+                "locks resume after a refusal",
             ])
     }
 
@@ -92,13 +101,35 @@ private func verdict(
         #expect(Set([RunResult.Word.valid, .broken, .harnessFailure, .unknown].map(\.exitCode)) == [0, 1, 2, 3])
     }
 
+    @Test("A run that has not recorded one of its facts is unknown", arguments: facts)
+    func missingFact(fact: Operation) {
+        let history = History(oneHolder.operations.filter { $0 != fact })
+        #expect(RunResult(RunPlan(folder: "/nowhere"), history, []).word == .unknown)
+    }
+
+    @Test("A valid run names the checkers that could not have failed in it")
+    func unchecked() {
+        let result = RunResult(RunPlan(folder: "/nowhere"), oneHolder, [])
+        #expect(result.word == .valid && result.reason.hasSuffix("that this run could check"))
+        #expect(result.summary.contains("\n  a due job runs: there was no job\n"))
+        #expect(VerdictFile(result).checkers["a due job runs"] == "not known: there was no job")
+    }
+
+    @Test("A run and its row in a suite print every violation, and the row says where the report is")
+    func allViolations() {
+        let keys = (1...20).map { operation(40_000, .left(node: 1, token: $0)) }
+        let result = RunResult(RunPlan(folder: "/nowhere"), History(oneHolder.operations + keys), [])
+        let row = SuiteRow("kill", result, .zero)
+        for text in [result.summary, row.text] { #expect(text.ranges(of: "no orphan key at 40.0 s").count == 20) }
+        #expect(row.text.contains("report: /nowhere/report.html"))
+    }
+
     @Test("A run is unknown if all its faults were skipped, but not if it was to have none")
     func skipped() {
         func word(_ faults: [FaultKind], skipped: [String]) -> RunResult.Word {
             var plan = RunPlan(folder: "/nowhere")
             (plan.faults, plan.skipped) = (faults, skipped)
-            let calm = History(twoHolders.operations.filter { $0.process != 2 })
-            return RunResult(plan, calm, []).word
+            return RunResult(plan, oneHolder, []).word
         }
         #expect(word([], skipped: ["skew, because no C compiler is installed"]) == .unknown)
         #expect(word([.kill], skipped: ["skew, because no C compiler is installed"]) == .valid)
@@ -110,7 +141,7 @@ private func verdict(
         func word(_ faults: [FailoverFault]) -> RunResult.Word {
             var plan = RunPlan(FailoverPlan(.cluster, faults: faults), folder: "/nowhere")
             plan.skipped = ["move, because no server can listen on 127.0.0.2"]
-            return RunResult(plan, History(twoHolders.operations.filter { $0.process != 2 }), []).word
+            return RunResult(plan, oneHolder, []).word
         }
         #expect(word([]) == .unknown)
         #expect(word([.kill]) == .valid)

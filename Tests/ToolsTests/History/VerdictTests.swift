@@ -4,6 +4,15 @@ import TestSupport
 import Testing
 
 @Suite(.takesTurns) struct VerdictTests {
+    @Test("No checker holds for a history in which nothing happened, even if that has its settings")
+    func withoutEvidence() {
+        let settings = RunSettings(
+            nodes: 1, attemptTimeout: .seconds(1), maxTTL: .seconds(1), waiting: .zero, waitingForNodes: nil, recovery: .zero, slack: .zero)
+        for history in [History(), History([Operation(at: Instant(nanoseconds: 0), .configured(settings))])] {
+            #expect(Judgement(on: history).findings.filter { $0.verdict.lack == nil }.map(\.checker) == [])
+        }
+    }
+
     @Test("The timeline shows the leases in question, and the picture is one")
     func timelines() {
         let history = History([

@@ -13,7 +13,7 @@ struct FailoverCommand: AsyncParsableCommand {
             the longest time in which a client that tries all the time got no lock. Needs Redis 7 or Valkey.
 
             Faults, which come one after the other:
-            \(FailoverFault.allCases.map { "  \($0.rawValue.padded(to: 15))\($0.summary)" }.joined(separator: "\n"))
+            \(HelpList.text(FailoverFault.allCases.map { ($0.rawValue, $0.summary) }))
 
             migration and move need a Cluster, reshard needs voters, and resync needs Sentinels. Voters have no move and no flush. move is skipped where no server can listen on \
             \(RedisServer.secondHost), as on macOS. flush breaks an assumption, so a second holder right after it is not counted. \

@@ -18,13 +18,15 @@ struct Run: AsyncParsableCommand {
             Faults under which the harness itself holds a lock that another client wants. They come one after the other:
             \(list(FaultKind.watched))
 
+            Refusals, which also come one after the other. Servers answer with errors under holders and waiters of every kind, and a \
+            free lock must be granted within 3 s afterwards:
+            \(list(FaultKind.refusals))
+
             Exit codes: 0 every promise was kept; 1 a promise was broken; 2 the harness itself failed; 3 unknown, for \
             example because the run was interrupted; 64 wrong usage.
             """)
 
-    private static func list(_ faults: [FaultKind]) -> String {
-        faults.map { "  \($0.name)\(String(repeating: " ", count: max(16 - $0.name.count, 1)))\($0.summary)" }.joined(separator: "\n")
-    }
+    private static func list(_ faults: [FaultKind]) -> String { HelpList.text(faults.map { ($0.name, $0.summary) }) }
 
     @Option("How many nodes", 1...9)
     var nodes = 5
@@ -38,7 +40,7 @@ struct Run: AsyncParsableCommand {
     @Option("How long faults happen, without the start and the final checks", .upToADay, valueName: "duration")
     var duration = Duration.seconds(60)
 
-    @Option(help: "Which faults: all, within, outside, watched, none, or names separated by commas.")
+    @Option(help: "Which faults: all, within, outside, watched, refusals, none, or names separated by commas.")
     var nemesis = "within"
 
     @Option("Decides the faults and what the clients do. Drawn if not given", 0...UInt64.max)

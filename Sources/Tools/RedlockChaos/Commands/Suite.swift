@@ -6,9 +6,9 @@ struct Suite: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Do many runs, and print a table of the results.",
         discussion: """
-            quick: one mix of all faults within the promise, those of the wait queue, one outside the promise, and one that watches a holder; about a minute.
+            quick: one mix of all faults within the promise, those of the wait queue, one outside the promise, and one that watches holders, also while servers refuse; under two minutes.
             full: every fault alone, eleven mixes, a quarter of an hour of all within the promise, and the failovers of each kind of \
-            node; about 55 minutes.
+            node; about an hour.
 
             Ctrl-C, a termination or a closed terminal ends it with the table so far.
 
@@ -79,14 +79,14 @@ struct Suite: AsyncParsableCommand {
         case .quick:
             return [
                 ("mix", "within", 10), ("line", "waiter-kill,heir-kill,deaf,lost-message", 8), ("outside", "outside,client-pause", 6),
-                ("watched", "freeze-each,key-deleted,clock-jump", 1),
+                ("watched", "refusals,freeze-each,key-deleted,clock-jump", 1),
             ]
         case .full:
             let alone: [Part] = (FaultKind.all + FaultKind.watched).map { ($0.name, $0.name, 30) }
             let mixes: [Part] = (1...10).map { ("mix \($0)", $0 % 5 == 0 ? "all" : "within", 30) }
             let rude = "kill,majority,partition,client-pause,client-kill,reset"
             let failovers: [Part] = FailoverPlan.Kind.allCases.map { ($0.rawValue, $0.rawValue, 120) }
-            return alone + mixes + [("rude", rude, 30), ("soak", "within", 900)] + failovers
+            return alone + mixes + [("rude", rude, 30), ("refusals", "refusals", 120), ("soak", "within", 900)] + failovers
         }
     }
 }

@@ -17,6 +17,7 @@ struct ClusterNode: FailoverNode {
     /// The slot that faults hit.
     private let slot: Int
 
+    static let voterCount = 3
     private static let listedNodes = 3
     private static let slotOfEachShard = [100, 6_000, 12_000]
     /// The `cluster-node-timeout` of a primary that is cut off, in milliseconds. With the usual one, it would refuse
@@ -24,7 +25,7 @@ struct ClusterNode: FailoverNode {
     private static let cutOffNodeTimeout = 600_000
 
     init(_ options: RedisCluster.Options, clients: Int, hasVoters: Bool) async throws {
-        voters = hasVoters ? ClusterVoter.all(count: 3) ?? [] : []
+        voters = hasVoters ? ClusterVoter.all(count: Self.voterCount) ?? [] : []
         slot = voters.first?.slot ?? ClusterSlots.slot(of: FailoverPlan.keyPrefix.utf8)
         cluster = try await RedisCluster.start(options)
         lookups = try await FaultProxy(clients: clients, nodePorts: cluster.servers.prefix(Self.listedNodes).map(\.port))
@@ -40,10 +41,10 @@ struct ClusterNode: FailoverNode {
         return servers[0].options.groupURL(kind: "cluster", ports: lookups.ports(of: client), query: query)
     }
 
-    func markers() async throws -> [TermMarker?] {
+    func keyspaces() async throws -> [(server: RedisServer, prefix: String)] {
         let tags = voters.isEmpty ? [""] : voters.map(\.tag)
         return try await concurrently(tags.map { $0 + FailoverPlan.keyPrefix }) { prefix in
-            try await cluster.owner(ofSlot: ClusterSlots.slot(of: prefix.utf8)).marker(prefix: prefix)
+            (server: try await cluster.owner(ofSlot: ClusterSlots.slot(of: prefix.utf8)), prefix: prefix)
         }
     }
 

@@ -40,6 +40,12 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
         [.planned, .upgrade, .reshard].contains(self) || (kind == .voters && [.kill, .freeze, .partition].contains(self))
     }
 
+    /// Whether the fault changes the primary or the epoch of other voters than the first.
+    var reachesAllVoters: Bool { [.upgrade, .reshard, .migration].contains(self) }
+
+    /// Whether the primary dies without an heir, so that its node must pause.
+    var killsPrimary: Bool { [.kill, .restart, .move, .resync].contains(self) }
+
     /// The assumption whose violation excuses a second holder for a while, or nil if there must be none.
     var breaks: Assumption? { self == .flush ? .foreignDelete : nil }
 

@@ -32,8 +32,8 @@ protocol FailoverNode: Sendable {
     /// Restarts every primary once, after a planned failover.
     func upgrade() async throws
 
-    /// The term marker of the node, or of each of its voters; nil where there is none.
-    func markers() async throws -> [TermMarker?]
+    /// The primary and the key prefix of the node, or of each of its voters.
+    func keyspaces() async throws -> [(server: RedisServer, prefix: String)]
 
     /// Waits until every former primary is a replica again, and in sync. All servers must be running.
     func settle() async throws
@@ -49,7 +49,10 @@ extension FailoverNode {
         }
     }
 
-    func markers() async throws -> [TermMarker?] { [try await primary().marker(prefix: FailoverPlan.keyPrefix)] }
+    func keyspaces() async throws -> [(server: RedisServer, prefix: String)] { [(try await primary(), FailoverPlan.keyPrefix)] }
+
+    /// The term marker of the node, or of each of its voters; nil where there is none.
+    func markers() async throws -> [TermMarker?] { try await concurrently(keyspaces()) { try await $0.server.marker(prefix: $0.prefix) } }
 
     func upgrade() async throws { try await upgrade(try await primary(), after: changeRoles) }
 

@@ -7,55 +7,57 @@ import RedlockHistory
 import RedlockNode
 import RedlockSimulation
 
-/// One run of `redlock-chaos failover`, from the start of the servers to the verdict.
+/// The servers and faults of one `redlock-chaos failover`.
 ///
 /// Faults come one at a time, because overlapping failovers are outside the assumptions. After each, the prober must
 /// get locks again while the former primary is still dead or cut off. Then that server is repaired, and the hoarder,
 /// which a partition strands, must get locks too. Nobody admits a server or restarts a client.
-struct FailoverRun: Sendable {
+struct FailoverRun: RunStage {
+    let crew: ClientProcesses
     private let plan: RunPlan
     private let failover: FailoverPlan
     private let timing: FailoverTiming
     private let screen: RunScreen
     private let log: RunLog
     private let node: any FailoverNode
-    private let clients: ClientProcesses
+    private let vault: RedisServer
+    private let referee: Referee
 
     /// How long clients may need to get a lock again, beyond the pause that the rules demand.
     private static let recoveryTimeout = Nanoseconds.seconds(30)
     /// How long clients work undisturbed before each fault, so that there are locks to lose.
     private static let calmTime = Duration.milliseconds(1500)
+    /// How long clients work after the last fault, beyond `maxTTL`. Near a fault, the checkers excuse most answers, and a job
+    /// that has stopped shows only after this time.
+    private static let timeToJudgeJobs = Duration.seconds(35)
 
     /// Runs a plan, saves the report, and stops all processes.
     static func run(_ plan: RunPlan, _ failover: FailoverPlan, screen: RunScreen) async throws -> RunResult {
-        let startedAt = BootClock.now()
-        Interruption.watch()
-        try plan.prepareFolder()
         var plan = plan
         var failover = failover
         plan.skipped = failover.faults.compactMap { fault in fault.missing.map { "\(fault.rawValue), because \($0)" } }
-        for fault in plan.skipped { screen.say("skipped \(fault)", evenIfQuiet: true) }
         failover.faults.removeAll { $0.missing != nil }
         plan.failover = failover
+        plan.nodes = failover.kind == .voters ? ClusterNode.voterCount : 1
+        let referee = try Referee(plan, screen: screen)
         screen.say("starting the servers (\(failover.kind.rawValue)) and \(plan.clients) clients, seed \(plan.seed): \(plan.settings)")
         let node = try await failover.startNode(clients: plan.clients)
         let vault = try await RedisServer.start(RedisServer.Options(program: failover.server))
-        let run = FailoverRun(plan, failover, node: node, vault: vault, screen: screen)
-        let isComplete = await run.exercise()
-        await run.stop(isComplete: isComplete)
-        await vault.stop()
-        let result = run.judge(startedAt: startedAt, isComplete: isComplete)
-        try result.save()
-        return result
+        let run = FailoverRun(plan, failover, node: node, vault: vault, referee: referee, screen: screen)
+        return try await referee.conduct(on: run, makeFaults: run.makeFaults)
     }
 
-    private init(_ plan: RunPlan, _ failover: FailoverPlan, node: any FailoverNode, vault: RedisServer, screen: RunScreen) {
+    private init(
+        _ plan: RunPlan, _ failover: FailoverPlan, node: any FailoverNode, vault: RedisServer, referee: Referee, screen: RunScreen
+    ) {
         self.plan = plan
         self.failover = failover
         self.node = node
+        self.vault = vault
+        self.referee = referee
         self.screen = screen
         timing = failover.timing(maxTTL: plan.maxTTL)
-        log = RunLog()
+        log = referee.log
         var random = PRNG(seed: plan.seed)
         let plans = (0..<plan.clients).map { client in
             ClientPlan(
@@ -63,37 +65,44 @@ struct FailoverRun: Sendable {
                 resources: plan.resources, ttl: plan.ttl, maxTTL: plan.maxTTL, quarantine: true, settings: plan.settings, history: "",
                 keyPrefix: FailoverPlan.keyPrefix, runsJobs: plan.workers.contains(client))
         }
-        clients = ClientProcesses(plans, folder: plan.folder, log: log)
+        crew = ClientProcesses(plans, folder: plan.folder, log: log)
     }
 
-    /// Starts the clients, causes the faults, and returns whether the run got to its end.
-    private func exercise() async -> Bool {
-        let progress = Task {
-            while !Task.isCancelled {
-                log.collect(clients.histories)
-                screen.show(log, violations: log.violations)
-                try? await Task.sleep(for: .milliseconds(200))
+    /// Faults stop and replace the node's own servers, so only the vault can tell a stall of the machine from them.
+    func stallWitness(of node: Int) -> RedisServer { vault }
+
+    func remainingKeys() async throws -> [RemainingKey] { try await RemainingKey.all(on: node.keyspaces()) }
+
+    func stop() async {
+        await node.stop(keepingLogsIn: plan.folder)
+        await vault.stop()
+    }
+
+    /// Causes the faults, and lets the clients work on after them. Returns false if the run must end.
+    private func makeFaults() async throws -> Bool {
+        crew.tell(.hoard, plan.hoarder)
+        crew.tell(.probe, plan.prober)
+        screen.phase("pause at first use")
+        guard await waitForFirstTerms() else { return false }
+        screen.phase("faults")
+        let end = ContinuousClock.now + plan.duration
+        repeat {
+            for fault in failover.faults {
+                guard await referee.wait(timeBeforeFault), try await survive(fault) else { return false }
             }
-        }
-        defer { progress.cancel() }
-        do {
-            for client in 0..<plan.clients { try await clients.start(client) }
-            clients.tell(.hoard, plan.hoarder)
-            clients.tell(.probe, plan.prober)
-            screen.phase("pause at first use")
-            guard await waitForHoarderAndProber(after: "the start") else { return false }
-            screen.phase("faults")
-            let end = ContinuousClock.now + plan.duration
-            repeat {
-                for fault in failover.faults {
-                    guard await waitForEndOfPauses(), await wait(timeBeforeFault), try await survive(fault) else { return false }
-                }
-            } while .now < end && plan.hasFaults
-            return await settle()
-        } catch {
-            if !Interruption.hasCome { log.fail("\(error)") }
-            return false
-        }
+        } while .now < end && plan.hasFaults
+        screen.phase("calm")
+        return await referee.wait(min(plan.duration, Self.timeToJudgeJobs + plan.maxTTL))
+    }
+
+    /// Waits for the end of the pause at first use, and tells the checkers of it. Returns false if the run must end.
+    private func waitForFirstTerms() async -> Bool {
+        let start = log.history().operations.first?.at ?? BootClock.now()
+        var end = Instant.distantFuture
+        defer { for node in 0..<plan.nodes { log.note(.impaired(node: node, until: end, .failingOver), at: start) } }
+        guard await waitForHoarderAndProber(after: "the start"), await waitForEndOfPauses() else { return false }
+        end = BootClock.now()
+        return true
     }
 
     /// How long to wait before the next fault, so that the last one does not excuse what this one causes.
@@ -106,10 +115,10 @@ struct FailoverRun: Sendable {
         let holder = fault.spares(failover.kind) ? try await WatchedHolder(of: "kept", on: node, in: plan) : nil
         let start = BootClock.now()
         let number = log.begin(named: fault.rawValue, breaking: fault.breaks)
-        defer { log.end(number) }
         screen.say("\(fault.rawValue): \(fault.summary)")
         let injection = try await fault.inject(into: node, in: plan, log: log)
         log.describe(number, injection, injection.what)
+        log.noteInForce(number, since: BootClock.now())
         // Until then, a grant may come from the former primary.
         let formerTermEnd = BootClock.now() + timing.overlap
         guard await waitForGrant(to: plan.prober, after: formerTermEnd, fault.rawValue) else { return false }
@@ -117,14 +126,19 @@ struct FailoverRun: Sendable {
         log.notePause(pause, of: number)
         screen.say("\(fault.rawValue): locks are back after a pause of \(pause.duration.latency)")
         // Both sides of a partition work for a while, so that a second holder would be seen.
-        guard await wait(Self.calmTime) else { return false }
+        guard await referee.wait(Self.calmTime) else { return false }
         let loss = await holder?.end()
         if let loss { screen.say("\(fault.rawValue): a holder lost its lock: \(loss)") }
         let isLockKept = holder.map { _ in loss == nil }
-        judge(fault, number, pause: pause, isLockKept: isLockKept, marker: try? await node.markers()[0])
+        // The servers of a divided Cluster agree on no primary, so the search for its marker could only time out.
+        let isDivided = fault == .partition && failover.kind.isCluster
+        let markers = isDivided ? nil : try? await node.markers()
+        judge(fault, number, pause: pause, isLockKept: isLockKept, marker: markers?[0])
         try await injection.undo()
         try await node.settle()
         guard await waitForHoarderAndProber(after: "the repair of \(fault.rawValue)") else { return false }
+        guard await waitForEndOfPauses() else { return false }
+        log.end(number)
         return await waitForJob(after: formerTermEnd, fault.rawValue)
     }
 
@@ -149,20 +163,10 @@ struct FailoverRun: Sendable {
         let limit = (timing.pause + Self.recoveryTimeout).duration
         let isOver = await eventually(within: limit, every: .milliseconds(200)) {
             let markers = (try? await node.markers()) ?? [nil]
-            return mustEnd || markers.allSatisfy { $0?.hasOutlasted(pause: timing.pause) == true }
+            return referee.shouldEnd || markers.allSatisfy { $0?.hasOutlasted(pause: timing.pause) == true }
         }
         if !isOver { log.violate("locks come back", "a node was still paused after \(limit.text)") }
-        return isOver && !mustEnd
-    }
-
-    /// Lets every client take every lock once, and returns whether all have done so.
-    private func settle() async -> Bool {
-        screen.phase("settling")
-        clients.tell(.rest)
-        guard await waitForClients(.rest, "end its work") else { return false }
-        log.note(.healed(liveBy: BootClock.now() + Self.recoveryTimeout, cleanWithin: .seconds(1)))
-        clients.tell(.settle)
-        return await waitForClients(.settle, "get every lock")
+        return isOver && !referee.shouldEnd
     }
 
     /// Waits for a new grant to each of the two. The next pause is measured from one to the prober.
@@ -174,61 +178,20 @@ struct FailoverRun: Sendable {
 
     private func waitForGrant(to client: Int, after instant: Instant, _ event: String) async -> Bool {
         let limit = (timing.overlap + timing.pause + Self.recoveryTimeout).duration
-        return await require("locks come back", "client \(client + 1) got no lock within \(limit.text) after \(event)", within: limit) {
+        return await referee.require(
+            "locks come back", "client \(client + 1) got no lock within \(limit.text) after \(event)", within: limit
+        ) {
             log.clients.lastGrant[client + 1] ?? .distantPast > instant
         }
     }
 
     private func waitForJob(after instant: Instant, _ event: String) async -> Bool {
         let limit = (timing.pause + Self.recoveryTimeout).duration
-        return await require("jobs come back", "\(ClientPlan.frequentJob) had no run within \(limit.text) after \(event)", within: limit) {
+        return await referee.require(
+            "jobs come back", "\(ClientPlan.frequentJob) had no run within \(limit.text) after \(event)", within: limit
+        ) {
             log.clients.lastJobRun > instant
         }
-    }
-
-    private func waitForClients(_ phase: ClientPhase, _ goal: String) async -> Bool {
-        let limit = Self.recoveryTimeout.duration + plan.maxTTL * 3
-        return await require("no hang", "some client did not \(goal) within \(limit.text), although everything had healed", within: limit) {
-            log.clients.said[phase, default: 0] >= plan.clients
-        }
-    }
-
-    /// Waits for a condition, and records a violation of `promise` if the limit passes first. Returns false if the run must end.
-    private func require(_ promise: String, _ sentence: String, within limit: Duration, _ condition: () -> Bool) async -> Bool {
-        let isOver = await eventually(within: limit, every: .milliseconds(50)) { condition() || mustEnd }
-        if !isOver { log.violate(promise, sentence) }
-        return isOver && !mustEnd
-    }
-
-    /// Sleeps, and returns false if the run must end.
-    private func wait(_ duration: Duration) async -> Bool {
-        await !eventually(within: duration, every: .milliseconds(50)) { mustEnd }
-    }
-
-    private var mustEnd: Bool { Interruption.hasCome || !clients.crashes.isEmpty }
-
-    /// Ends the clients and the servers, and keeps the servers' logs.
-    private func stop(isComplete: Bool) async {
-        let killed = await clients.finish()
-        // If the run ends early, clients are in the middle of their work, which may take longer.
-        for client in killed where isComplete {
-            log.violate("no hang", "client \(client + 1) did not end when it was told to, and was killed")
-        }
-        await node.stop(keepingLogsIn: plan.folder)
-    }
-
-    private func judge(startedAt: Instant, isComplete: Bool) -> RunResult {
-        log.collect(clients.histories)
-        screen.say("checking \(log.clients.operations) operations")
-        for operation in Impairments.ofLinks(log.faults, in: plan) {
-            log.note(operation.what, process: operation.process, at: operation.at)
-        }
-        log.note(.note("end"))
-        let crashes = clients.crashes
-        for crash in crashes where !crash.isHarnessFailure { log.violate("no crash", crash.sentence) }
-        return RunResult(
-            plan, log.history(), log.faults, startedAt: startedAt, clients: log.violations, failures: log.failures,
-            gaps: crashes.filter(\.isHarnessFailure).map(\.sentence) + log.clients.unreadable, isComplete: isComplete)
     }
 }
 

@@ -122,9 +122,12 @@ extension ChaosCluster {
 
     /// Connects a holder and a rival client, runs `body`, and shuts both down.
     ///
-    /// - Parameter proxy: the proxy through which the holder connects, or nil for direct connections.
-    private func withRivals(
-        through proxy: FaultProxy? = nil, _ body: (_ holder: Redlock, _ other: Redlock) async throws -> Void
+    /// - Parameters:
+    ///   - proxy: the proxy through which the holder connects, or nil for direct connections.
+    ///   - configure: changes the settings of both clients.
+    func withRivals(
+        through proxy: FaultProxy? = nil, configure: ((inout RedlockConfiguration) -> Void)? = nil,
+        _ body: (_ holder: Redlock, _ other: Redlock) async throws -> Void
     ) async throws {
         let proxiedURLs = proxy?.urls(for: 0, trusting: fleet[0].options.tls?.authorityPath)
         let clients = try [proxiedURLs ?? fleet.urls, fleet.urls].map { nodes in
@@ -133,6 +136,7 @@ extension ChaosCluster {
             configuration.connection.clientName = "chaos-rivals"
             configuration.maxTTL = plan.maxTTL
             configuration.quarantinesRestartedNodes = plan.quarantine
+            configure?(&configuration)
             return try Redlock(configuration: configuration, logger: .silent)
         }
         try await ending(with: { for client in clients { await client.shutdown(grace: .zero) } }) {

@@ -59,13 +59,13 @@ struct FaultKind: Sendable {
     static var outsideThePromise: [FaultKind] { all.filter { $0.breaks != nil } }
 
     private static let groups = [
-        "all": all, "within": withinThePromise, "outside": outsideThePromise, "watched": watched, "none": [],
+        "all": all, "within": withinThePromise, "outside": outsideThePromise, "watched": watched, "refusals": refusals, "none": [],
     ]
 
-    /// Parses the value of `--nemesis`: comma-separated names of faults, or `all`, `within`, `outside`, `watched` or
-    /// `none`.
+    /// Parses the value of `--nemesis`: comma-separated names of faults, or `all`, `within`, `outside`, `watched`,
+    /// `refusals` or `none`.
     static func named(_ text: String) throws(ToolFailure) -> [FaultKind] {
-        let singles = all + watched
+        let singles = all + watched + refusals
         var chosen: [FaultKind] = []
         for word in text.split(separator: ",").map(String.init) {
             guard let group = groups[word] ?? singles.first(where: { $0.name == word }).map({ [$0] }) else {

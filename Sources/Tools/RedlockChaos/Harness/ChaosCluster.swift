@@ -7,7 +7,7 @@ import RedlockNode
 import RedlockSimulation
 
 /// Everything that a fault can affect: nodes, links and clients.
-struct ChaosCluster: Sendable {
+struct ChaosCluster: RunStage {
     let plan: RunPlan
     let log: RunLog
     let fleet: RedisFleet
@@ -49,22 +49,19 @@ struct ChaosCluster: Sendable {
                 process: client + 1, firstLease: 0, seed: random.next(),
                 nodes: proxy.urls(for: client, trusting: certificate?.authorityPath), vault: vault.url, resources: plan.resources,
                 ttl: plan.ttl, maxTTL: plan.maxTTL, quarantine: plan.quarantine, settings: plan.settings, history: "",
-                runsJobs: !plan.faults.contains(where: \.isWatched))
+                runsJobs: !plan.faults.contains { $0.isWatched && !$0.isRefusal })
         }
         return ChaosCluster(
             plan: plan, log: log, fleet: fleet, replicas: replicas, vault: vault, proxy: proxy,
             crew: ClientProcesses(plans, folder: plan.folder, log: log), nodeClocks: clocks)
     }
 
-    /// Stops everything, and keeps the servers' logs. Returns the clients that did not end when they were told to.
-    @discardableResult func stop() async -> [Int] {
-        let killed = await crew.finish()
+    func stop() async {
         await proxy.stop()
         for (node, server) in fleet.servers.enumerated() {
             try? Data(server.log.utf8).write(to: URL(filePath: "\(plan.folder)/node-\(node + 1).log"))
         }
         await concurrently(fleet.servers + replicas + [vault]) { await $0.stop() }
-        return killed
     }
 
     func urls(for client: Int) -> [String] { proxy.urls(for: client, trusting: fleet[0].options.tls?.authorityPath) }
@@ -137,17 +134,7 @@ struct ChaosCluster: Sendable {
 
     func divert(_ node: Int, to port: Int) async { for link in proxy.links(Array(0..<clients), [node]) { await link.divert(to: port) } }
 
-    /// For each node, counted from 1: which locks of the clients it stores, also permits, with the beginning of each token as a number.
-    func remainingKeys() async -> [(node: Int, token: UInt64)] {
-        var found: [(node: Int, token: UInt64)] = []
-        for (node, server) in fleet.servers.enumerated() {
-            let names = (try? await server.cli("KEYS", "\(ClientPlan.keyPrefix)*")) ?? ""
-            // A job's record and cooldown stay on purpose.
-            for name in names.split(separator: "\n") where !name.contains(ClientPlan.jobPrefix) {
-                guard let token = try? await server.cli("GET", String(name)), !token.isEmpty else { continue }
-                found.append((node + 1, token.utf8.prefix(7).reduce(0) { $0 << 8 | UInt64($1) }))
-            }
-        }
-        return found
-    }
+    func stallWitness(of node: Int) -> RedisServer { fleet[node] }
+
+    func remainingKeys() async throws -> [RemainingKey] { try await RemainingKey.all(on: fleet.servers.map { ($0, ClientPlan.keyPrefix) }) }
 }

@@ -25,11 +25,14 @@ enum Impairments {
     static func settings(of plan: RunPlan) -> RunSettings {
         RunSettings(
             nodes: plan.nodes, attemptTimeout: Nanoseconds(ClientPlan.attemptTimeout), maxTTL: Nanoseconds(plan.maxTTL),
-            waiting: Nanoseconds(ClientPlan.waiting), waitingForNodes: nil, recovery: .seconds(5), slack: .seconds(1))
+            waiting: Nanoseconds(ClientPlan.waiting), waitingForNodes: nil, recovery: .seconds(5), slack: .seconds(1),
+            failoverOverlap: plan.failover?.timing(maxTTL: plan.maxTTL).overlap, jitter: noticeableStall)
     }
 
     /// What the faults of a run did to its nodes.
     static func of(_ faults: [FaultRecord], in plan: RunPlan) -> [Operation] {
+        if let failover = plan.failover { return faults.flatMap { of($0, on: failover, in: plan) } }
+        let refusals = Set(FaultKind.refusals.map(\.name))
         let watched = Set(FaultKind.watched.map(\.name))
         return faults.enumerated().flatMap { index, fault -> [Operation] in
             // A broken assumption or a clock that stays wrong may keep nodes from voting for good. A watched fault does not say when it
@@ -37,6 +40,8 @@ enum Impairments {
             if fault.breaks != nil || watched.contains(fault.kind) || fault.detail.isEmpty {
                 return impair(0..<plan.nodes, .restarting, during: fault.from...Instant.distantFuture)
             }
+            // A refusal records its own times, which are a small part of the fault's.
+            if refusals.contains(fault.kind) { return [] }
             let nodes = ofAllNodes.contains(fault.kind) ? Array(0..<plan.nodes) : fault.nodes
             let doubts = impair(nodes, withoutRestart.contains(fault.kind) ? .degraded : .restarting, during: fault.interval)
             guard stopping.contains(fault.kind), let inForce = fault.inForce else { return doubts }
@@ -48,13 +53,23 @@ enum Impairments {
         }
     }
 
+    /// What one fault did to a node that fails over, or to its voters. Its record ends when the servers show that no pause is left.
+    private static func of(_ fault: FaultRecord, on failover: FailoverPlan, in plan: RunPlan) -> [Operation] {
+        guard let kind = FailoverFault(rawValue: fault.kind) else { return [] }
+        let doubts = impair(kind.reachesAllVoters ? 0..<plan.nodes : 0..<1, .failingOver, during: fault.interval)
+        let earliestEndOfPause = fault.from + failover.timing(maxTTL: plan.maxTTL).pause * 9 / 10
+        guard kind.killsPrimary, let deadSince = fault.inForce?.lowerBound, deadSince < earliestEndOfPause else { return doubts }
+        return doubts + impair([0], .down, during: deadSince...earliestEndOfPause)
+    }
+
     /// The faults that may have kept a client from the nodes while another one reached them. Only a stopped server is the same for all.
     static func ofLinks(_ faults: [FaultRecord], in plan: RunPlan) -> [Operation] {
         let isAlike: (FaultRecord) -> Bool = plan.failover == nil ? { stopping.contains($0.kind) } : { $0.clients.isEmpty }
         return faults.filter { !isAlike($0) }.flatMap { fault in
             let clients = plan.failover == nil ? Array(0..<plan.clients) : fault.clients
             // A fault that names no node is one of a client's process, which the history tells by itself.
-            return impair(fault.nodes.prefix(1), .degraded, during: fault.interval).flatMap { operation in
+            let nodes = plan.failover == nil ? Array(fault.nodes.prefix(1)) : Array(0..<plan.nodes)
+            return impair(nodes, .degraded, during: fault.interval).flatMap { operation in
                 clients.map { Operation(at: operation.at, process: $0 + 1, operation.what) }
             }
         }

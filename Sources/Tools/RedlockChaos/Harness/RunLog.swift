@@ -20,8 +20,8 @@ import Synchronization
     /// Each part as it is now.
     subscript<Value>(dynamicMember part: KeyPath<Content, Value>) -> Value { content.withLock { $0 }[keyPath: part] }
 
-    func note(_ what: Operation.What, process: Int = Operation.world, at instant: Instant = BootClock.now()) {
-        content.withLock { $0.operations.append(Operation(at: instant, process: process, what)) }
+    func note(_ what: Operation.What, process: Int = Operation.world, lease: Int = 0, at instant: Instant = BootClock.now()) {
+        content.withLock { $0.operations.append(Operation(at: instant, process: process, lease: lease, what)) }
     }
 
     func fail(_ text: String) { content.withLock { $0.failures.append(text) } }

@@ -60,7 +60,7 @@ struct RunPlan: Sendable {
     /// Runs this plan on real servers, and saves the report.
     func run(screen: RunScreen) async throws -> RunResult {
         if let failover { return try await FailoverRun.run(self, failover, screen: screen) }
-        return try await ChaosRun(self, screen: screen).run()
+        return try await ChaosRun.run(self, screen: screen)
     }
 
     /// Creates the report folder, and removes the clients' files that an earlier run left there.

@@ -38,9 +38,14 @@ struct RunResult: Sendable {
     /// Real servers do not tell which keys they delete, and real clients do not tell what happens inside them.
     ///
     /// A holder must be told before its validity ends. A process that was frozen, or got no CPU, shortly before that is excused.
-    private static func checkers(_ plan: RunPlan, without missing: Set<RedlockHistory.Need> = []) -> [Checker] {
-        Judgement.checkers(without: missing.union([.keys, .steps]), margin: ClientPlan.safetyMargin(plan.ttl))
+    static func checkers(_ plan: RunPlan, without missing: Set<RedlockHistory.Need> = []) -> [Checker] {
+        var missing = missing.union([.keys, .steps])
+        if !plan.faults.contains(where: \.isRefusal) { missing.insert(.refusals) }
+        return Judgement.checkers(without: missing, margin: ClientPlan.safetyMargin(plan.ttl))
     }
+
+    /// What every run has to record. Without one of these, it is not valid.
+    private static let recorded: [RedlockHistory.Need] = [.healing, .impairments, .keySearch, .callLimits, .outageReports]
 
     /// Fencing tokens must protect the storage even if two clients hold the lock. So a lost update is never excused.
     private static let neverExcused = Checker.resource.name
@@ -63,10 +68,11 @@ struct RunResult: Sendable {
         self.history = history
         self.faults = faults
         self.startedAt = startedAt
-        findings = Judgement(on: history, checkers: Self.checkers(plan)).findings
+        let judgement = Judgement(on: history, checkers: Self.checkers(plan), requiring: Self.recorded)
+        findings = judgement.findings
         violations = Self.violations(findings, faults, plan.maxTTL) + clients
         let grants = history.leases.count
-        let unknown = findings.lazy.compactMap { if case .unknown(let what) = $0.verdict { what } else { nil } }.first
+        let reservation = findings.contains { $0.verdict.lack != nil } ? " that this run could check" : ""
         (word, reason) =
             if let gap = gaps.first {
                 (.harnessFailure, gap)
@@ -80,10 +86,10 @@ struct RunResult: Sendable {
                 (.unknown, "the run was ended before everything had healed; up to then no promise was broken")
             } else if !plan.hasFaults, let skipped = plan.skipped.first {
                 (.unknown, "no fault was made; skipped \(skipped)")
-            } else if let unknown {
-                (.unknown, unknown)
+            } else if let need = judgement.unmetNeed {
+                (.unknown, need.lack)
             } else {
-                (.valid, "\(grants) grants, and every promise was kept")
+                (.valid, "\(grants) grants, and every promise was kept\(reservation)")
             }
     }
 

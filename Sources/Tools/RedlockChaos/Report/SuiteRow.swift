@@ -1,4 +1,5 @@
 import CommandOutput
+import RedlockHistory
 
 /// The result of one run of `redlock-chaos suite`. The properties are the keys of the JSON output.
 struct SuiteRow: Encodable, Sendable {
@@ -10,6 +11,12 @@ struct SuiteRow: Encodable, Sendable {
     private(set) var grants = 0, faults = 0, turnedAway = 0, violations = 0, outside = 0
     /// The longest time that a client waited for a lock that it got, in milliseconds.
     private(set) var longestWait: Int64 = 0
+    /// A line for each of the `violations`.
+    private(set) var brokenPromises: [String] = []
+    /// The checkers that could not have failed in this run.
+    private(set) var unchecked: [String] = []
+    /// For a run that is not valid: the folder of its reports, and the command that repeats it.
+    private(set) var report, command: String?
 
     init(_ run: String, _ verdict: RunResult.Word, _ reason: String, seed: UInt64, _ time: Duration) {
         self.run = run
@@ -28,23 +35,34 @@ struct SuiteRow: Encodable, Sendable {
         longestWait = Waits.forLocks(result.history, result.faults).compactMap(\.times.last).max()?.milliseconds ?? 0
         violations = result.broken.count
         outside = result.outside.count
+        brokenPromises = result.brokenPromises
+        unchecked = result.findings.filter { $0.verdict.lack != nil }.map(\.checker)
+        guard verdict != .valid else { return }
+        report = result.plan.folder
+        command = result.plan.command
     }
 
     /// The table's header. Each row is printed when its run ends, so the padded titles fix the column widths in
     /// advance.
     private static let table = Table(
         "RUN          ", "VERDICT        ", .right("  SEED"), .right("SECONDS"), .right("GRANTS"), .right("FAULTS"), .right("LONGEST WAIT"),
-        .right("TURNED AWAY"), .right("VIOLATIONS"), .right("OUTSIDE"))
+        .right("TURNED AWAY"), .right("VIOLATIONS"), .right("OUTSIDE"), .right("NOT CHECKED"))
 
     static var titles: String { table.lines()[0] }
 
-    /// The row as a line of the table, followed by the reason unless the verdict is `valid`.
+    /// The row as a line of the table, followed by all that went wrong unless the verdict is `valid`.
     var text: String {
         var table = Self.table
         table.add(
             [run, verdict.rawValue, "\(seed)", "\(seconds)", "\(grants)", "\(faults)", "\(longestWait) ms"]
-                + [turnedAway, violations, outside].map { "\($0)" })
-        return table.lines()[1] + (verdict == .valid ? "" : "\n    \(reason)")
+                + [turnedAway, violations, outside, unchecked.count].map { "\($0)" })
+        var lines = [table.lines()[1]]
+        // The reason for a broken run is its first violation.
+        let isReasonListed = verdict == .broken && !brokenPromises.isEmpty
+        if verdict != .valid, !isReasonListed { lines.append(reason) }
+        lines += brokenPromises
+        if let report, let command { lines += ["report: \(report)/report.html", "again: \(command)"] }
+        return lines.joined(separator: "\n    ")
     }
 
     /// The exit code of a suite. A violation takes precedence over a harness failure, and that over an unknown result.

@@ -13,17 +13,22 @@ extension RunResult {
             "\(file.granted) granted, \(refused)\(file.turnedAway) stale accesses turned away by the resource, \(faults.count) faults",
         ]
         if file.completedJobRuns > 0 { lines.append("\(file.completedJobRuns) completed runs of jobs") }
-        lines += broken.prefix(5).map { "  \($0.checker) at \(seconds($0.evidence.at)) s: \($0.evidence.sentence)" }
+        lines += brokenPromises.map { "  \($0)" }
         if !outside.isEmpty {
             lines.append("outside the promise, so not counted: \(outside.count)")
             lines += outside.prefix(3).map {
                 "  \($0.checker) at \(seconds($0.evidence.at)) s, because \($0.excuse?.sentence ?? ""): \($0.evidence.sentence)"
             }
         }
+        let unchecked = findings.compactMap { finding in finding.verdict.lack.map { "  \(finding.checker): \($0)" } }
+        if !unchecked.isEmpty { lines += ["not checked:"] + unchecked }
         lines += file.failover?.lines(faults) ?? latencyTable
         if let after = firstViolationAfter { lines.append("first seen after \(after.count / 1_000_000_000) s") }
         return (lines + ["clients: \(plan.settings)", "again: \(plan.command)"]).joined(separator: "\n")
     }
+
+    /// A line for each violation that nothing excuses.
+    var brokenPromises: [String] { broken.map { "\($0.checker) at \(seconds($0.evidence.at)) s: \($0.evidence.sentence)" } }
 
     private var latencyTable: [String] {
         var table = Table(

@@ -4,6 +4,8 @@ import RedlockCore
 struct GroundTruth {
     let settings: RunSettings
     let availability: Availability
+    /// The same without `RunSettings.jitter`. That may cost one attempt, but it leaves no key behind, and delays nothing by seconds.
+    let lastingAvailability: Availability
     let calls: [Call]
 
     /// Nil if the history does not tell its settings.
@@ -12,6 +14,7 @@ struct GroundTruth {
         guard let settings = configured.first else { return nil }
         self.settings = settings
         availability = Availability(operations, settings)
+        lastingAvailability = settings.jitter == nil ? availability : Availability(operations.withoutJitter(settings), settings)
         calls = Call.all(in: operations)
     }
 }
@@ -23,8 +26,7 @@ extension Checker {
     /// The claim must fall into the last seconds of the call. A call for several locks needs a claim on one of them, and a call for a
     /// permit needs one on each permit. Refusals are not judged while stray keys may block a quorum; a failed minority is no such excuse.
     /// In an outage that the client has had the time to notice, `contended` is wrong whoever holds the lock.
-    static let contention = Checker("contended has a holder", isLiveness: true) { search in
-        guard let truth = search.truth else { return }
+    static let contention = Checker("contended has a holder", isLiveness: true, needs: [.callWithoutStrayKeys]) { search, truth in
         let detection = truth.settings.detection
         let claims = Claims(truth.calls, leases: search.byID, truth.settings)
         for call in truth.calls where call.isJudged && call.outcome == .refused("contended") {
@@ -33,7 +35,7 @@ extension Checker {
                 continue
             }
             let window = call.interval.suffix(lasting: detection)
-            if truth.availability.strayKeys.overlaps(window) { continue }
+            if truth.lastingAvailability.strayKeys.overlaps(window) { continue }
             let free = call.resources.filter { !claims.isClaimed($0, in: window, against: call) }
             guard let resource = free.first, call.wantsPermit || free.count == call.resources.count else { continue }
             search.found("lease \(call.id) was refused as contended, although nobody had or got \(resource)", at: call.endedAt, call.id)
@@ -42,8 +44,7 @@ extension Checker {
 
     /// `unreachable` needs a missing quorum: at some time during the call's last two attempts, too many nodes were impaired, recovering or
     /// quarantined for its process, or the process was paused. An outage that ended earlier is no reason.
-    static let reachability = Checker("unreachable lacks a quorum", isLiveness: true) { search in
-        guard let truth = search.truth else { return }
+    static let reachability = Checker("unreachable lacks a quorum", isLiveness: true, needs: [.callWithQuorum]) { search, truth in
         for call in truth.calls where call.isJudged && call.outcome == .refused("unreachable") {
             if truth.availability[call.process].doubts.overlaps(call.interval.suffix(lasting: truth.settings.overtime)) { continue }
             search.found("lease \(call.id) was refused as unreachable, although a quorum could vote", at: call.endedAt, call.id)
@@ -52,8 +53,7 @@ extension Checker {
 
     /// A call does not report a tie if one lease has held its lock all the time, on however few of the living nodes. Calls
     /// that may not have heard a quorum are not judged.
-    static let falseTies = Checker("a tie has no holder", isLiveness: true) { search in
-        guard let truth = search.truth else { return }
+    static let falseTies = Checker("a tie has no holder", isLiveness: true, needs: [.callWithQuorum]) { search, truth in
         for call in truth.calls where call.isJudged && call.outcome == .refused("tied") && call.resources.count == 1 {
             if truth.availability[call.process].doubts.overlaps(call.interval) { continue }
             let holder = search.leases.first {
@@ -69,9 +69,8 @@ extension Checker {
     /// Its time is `waiting`. With `waitingForNodes`, that is the time for `unreachable`, outages do not count as waiting, and the call
     /// outlasts none of them by more than that time. Pauses of the process never count. `tryAcquire` has no waiting time, except for its
     /// turn while the nodes are in doubt. A call may give up early as `unreachable` if a quarantine or pause may outlast it.
-    static let punctuality = Checker("calls keep their time", isLiveness: true) { search in
-        guard let truth = search.truth else { return }
-        for call in truth.calls where call.isJudged && call.outcome != .unknown {
+    static let punctuality = Checker("calls keep their time", isLiveness: true, needs: [.answers]) { search, truth in
+        for call in truth.calls where call.hasJudgedAnswer {
             let took = call.interval.length
             let least = call.shortestDuration(truth.settings, truth.availability[call.process])
             let most = call.longestDuration(truth.settings, truth.availability[call.process])
@@ -91,19 +90,9 @@ extension Checker {
 
     /// `Redlock.outage` follows the truth: it is not nil for longer than a few seconds of an outage, and not set for longer than a few
     /// seconds in which a quorum certainly serves.
-    static let readiness = Checker("outage follows the nodes", isLiveness: true) { search in
-        guard let truth = search.truth else { return }
-        var latest: [Int: Operation] = [:]
-        var periods: [(report: Operation, until: Instant)] = []
-        for operation in search.operations {
-            let isReport = operation.what == .reportsOutage || operation.what == .reportsReady
-            guard isReport || operation.what == .died || operation.what == .shutsDown else { continue }
-            if let report = latest.removeValue(forKey: operation.process) { periods.append((report, operation.at)) }
-            if isReport { latest[operation.process] = operation }
-        }
-        periods += latest.sorted { $0.key < $1.key }.map { ($0.value, search.history.end) }
-        for (report, until) in periods where report.at < until {
-            let view = truth.availability[report.process]
+    static let readiness = Checker("outage follows the nodes", isLiveness: true, needs: [.outageReports, .certainty]) { search, truth in
+        for (report, until) in search.outagePeriods {
+            let view = truth.lastingAvailability[report.process]
             let isReady = report.what == .reportsReady
             let wrong = isReady ? view.outages.parts(in: report.at...until) : view.doubts.gaps(in: report.at...until)
             guard let period = wrong.first(where: { $0.length > truth.settings.detection }) else { continue }
@@ -115,7 +104,49 @@ extension Checker {
     }
 }
 
+extension Need {
+    fileprivate static let answers = againstTruth(lack: "no call with known limits was answered") { _, truth in
+        truth.calls.contains(where: \.hasJudgedAnswer)
+    }
+
+    fileprivate static let callWithQuorum = againstTruth(lack: "a fault or a stall was near every call") { _, truth in
+        truth.calls.contains { call in
+            call.hasJudgedAnswer && call.resources.count == 1 && !truth.availability[call.process].doubts.overlaps(call.interval)
+        }
+    }
+
+    fileprivate static let callWithoutStrayKeys = againstTruth(lack: "every call may have met keys of a fault or a stall") { _, truth in
+        truth.calls.contains { $0.hasJudgedAnswer && !truth.lastingAvailability.strayKeys.overlaps($0.interval) }
+    }
+
+    fileprivate static let certainty = againstTruth(lack: "no quorum or outage was certain for long enough") { search, truth in
+        search.outagePeriods.contains { report, until in
+            let view = truth.lastingAvailability[report.process]
+            let certain = view.outages.parts(in: report.at...until) + view.doubts.gaps(in: report.at...until)
+            return certain.contains { $0.length > truth.settings.detection }
+        }
+    }
+}
+
+extension Search {
+    /// Each value of a process's `Redlock.outage`, and until when it stood.
+    fileprivate var outagePeriods: [(report: Operation, until: Instant)] {
+        var latest: [Int: Operation] = [:]
+        var periods: [(report: Operation, until: Instant)] = []
+        for operation in operations {
+            let isReport = operation.what == .reportsOutage || operation.what == .reportsReady
+            guard isReport || operation.what == .died || operation.what == .shutsDown else { continue }
+            if let report = latest.removeValue(forKey: operation.process) { periods.append((report, operation.at)) }
+            if isReport { latest[operation.process] = operation }
+        }
+        periods += latest.sorted { $0.key < $1.key }.map { ($0.value, history.end) }
+        return periods.filter { $0.report.at < $0.until }
+    }
+}
+
 extension Call {
+    fileprivate var hasJudgedAnswer: Bool { isJudged && outcome != .unknown }
+
     /// How long the call must have lasted to end as it did.
     fileprivate func shortestDuration(_ settings: RunSettings, _ view: Availability.View) -> Nanoseconds {
         switch outcome {

@@ -97,3 +97,24 @@ struct Availability {
         return pauses
     }
 }
+
+extension [Operation] {
+    /// Leaves out each pause that is no longer than `RunSettings.jitter`, and no part of another pause.
+    func withoutJitter(_ settings: RunSettings) -> [Operation] {
+        guard let jitter = settings.jitter else { return self }
+        var openPauses: [Int: [Int]] = [:]
+        var omitted: Set<Int> = []
+        for (index, operation) in enumerated() {
+            switch operation.what {
+            case .paused, .died, .shutsDown:
+                openPauses[operation.process, default: []].append(index)
+            case .resumed:
+                guard let starts = openPauses.removeValue(forKey: operation.process), starts.count == 1 else { continue }
+                let start = self[starts[0]]
+                if start.what == .paused, operation.at - start.at <= jitter { omitted.formUnion([starts[0], index]) }
+            default: break
+            }
+        }
+        return indices.filter { !omitted.contains($0) }.map { self[$0] }
+    }
+}

@@ -6,8 +6,8 @@ extension Checker {
     /// A flush breaks A1, so the other checkers excuse the overlap itself (`HeldLease.flushedAt`). This one rejects an extension
     /// that comes after the other client's grant, and after which the holder goes on. An extension that was under way at the flush
     /// proves nothing, and a doubt takes one more round to settle, so each may take the time of an attempt.
-    static let flushTold = Checker("told after a flush", needs: [.keys]) { search in
-        let attempt = search.truth?.settings.attemptTimeout ?? .zero
+    static let flushTold = Checker("told after a flush", needs: [.keys, .flushes]) { search, truth in
+        let attempt = truth.settings.attemptTimeout
         var reported: Set<Int> = []
         for operation in search.operations {
             guard case .extended = operation.what, let holder = search.byID[operation.lease] else { continue }

@@ -4,7 +4,7 @@ package import RedlockCore
 extension Checker {
     /// Two clients never hold the same resource at once, unless both share it. A holder's time is from the grant to the end of validity, the
     /// release or the death of its process. Nobody gets a lock that is to stay taken.
-    static let mutualExclusion = Checker("mutual exclusion") { search in
+    static let mutualExclusion = Checker("mutual exclusion", needs: [.grants]) { search in
         var latest: [String: Latest] = [:]
         for lease in search.leases where lease.reliedOnUntil > lease.grantedAt {
             let before = latest[lease.resource] ?? Latest()
@@ -43,7 +43,7 @@ extension Checker {
 
     /// A lease has no gap. It is granted with some validity left, extended only inside the old validity (C6), never shortened (C5), and
     /// never valid again after its end. No quorum refuses to extend it before that.
-    static let continuity = Checker("continuity") { search in
+    static let continuity = Checker("continuity", needs: [.grants]) { search in
         let pauses = Pauses(search.history)
         var validUntil: [Int: Instant] = [:]
         var over: Set<Int> = []
@@ -85,7 +85,7 @@ extension Checker {
 
     /// Fencing tokens of a resource rise in the order of the grants, so they are unique (Protocol.md#fencing-tokens). And nobody has a larger one
     /// while a lease is valid, so the protected storage does not turn its holder away.
-    static let fencing = Checker("fencing order") { search in
+    static let fencing = Checker("fencing order", needs: [.fencingTokens]) { search in
         var highest: [String: HeldLease] = [:]
         for lease in search.leases where lease.fence > 0 {
             if let other = highest[lease.resource], other.fence >= lease.fence {
@@ -111,7 +111,13 @@ extension Checker {
     /// - Parameter margin: how long a process needs after a freeze to tell its holders: nothing in the simulator, and the safety margin on a
     ///   real machine.
     static func lossTold(margin: Nanoseconds) -> Checker {
-        Checker("loss told") { search in
+        let runningHolder = Need(lack: "no lease was due to end while its process ran") { search in
+            let pauses = Pauses(search.history, grace: margin)
+            return search.leases.contains {
+                $0.validUntil <= search.history.end && !pauses.overlap(from: $0.validUntil, until: $0.validUntil, of: $0.process)
+            }
+        }
+        return Checker("loss told", needs: [runningHolder]) { search in
             let pauses = Pauses(search.history, grace: margin)
             func isTold(_ lease: HeldLease, by instant: Instant) -> Bool {
                 min(lease.toldAt ?? .distantFuture, lease.endedAt ?? .distantFuture) <= instant
@@ -142,7 +148,7 @@ extension Checker {
     }
 
     /// A body that needs a lock begins only while its lease is valid.
-    static let entry = Checker("no body without a lock", needs: [.steps]) { search in
+    static let entry = Checker("no body without a lock", needs: [.steps, .bodies]) { search in
         for operation in search.operations where operation.what == .entered {
             guard let lease = search.byID[operation.lease] else {
                 search.found("a body began without a lease", in: operation)
@@ -156,10 +162,11 @@ extension Checker {
 
 /// When each process was frozen.
 package struct Pauses {
-    private var intervals: [Int: [(from: Instant, until: Instant)]] = [:]
+    private let byProcess: [Int: Intervals]
 
     /// - Parameter grace: how long a process needs after a freeze to tell its holders.
     package init(_ history: History, grace: Nanoseconds = .zero) {
+        var intervals: [Int: [(from: Instant, until: Instant)]] = [:]
         for operation in history.operations {
             switch operation.what {
             case .paused, .died:
@@ -174,10 +181,11 @@ package struct Pauses {
             default: break
             }
         }
+        byProcess = intervals.mapValues { own in Intervals(own.map { $0.from...max($0.from, $0.until) }) }
     }
 
     /// Whether the process was frozen at some time between the two.
     package func overlap(from: Instant, until: Instant, of process: Int) -> Bool {
-        intervals[process]?.contains { $0.from <= until && from <= $0.until } ?? false
+        byProcess[process]?.overlaps(from...max(from, until)) ?? false
     }
 }

@@ -42,9 +42,11 @@ struct Job {
     private var openRuns: [Int: Int] = [:]
 
     /// All jobs of a history, up to its first flush or broken assumption. A job's record never expires, so these may matter for good.
+    /// But a fault that is recorded as `Impairment.failingOver` is a loss of data with a known end, which jobs must get over.
     static func all(in operations: [Operation]) -> [Job] {
+        let failovers = operations.lazy.filter { if case .impaired(_, _, .failingOver) = $0.what { true } else { false } }
         let judged = operations.prefix { operation in
-            if case .outside = operation.what { false } else { operation.what != .flushed }
+            if case .outside = operation.what { failovers.contains { $0.at == operation.at } } else { operation.what != .flushed }
         }
         guard let end = judged.last?.at else { return [] }
         var jobs: [Job] = []

@@ -5,11 +5,8 @@ import RedlockCore
 ///
 /// It sees only the faults, and not the job's keys, so it judges real servers as well as simulated ones. In doubt, there is a cause.
 struct JobMemory {
-    /// How long a client may need to use the nodes again, in a history that does not tell its settings.
-    private static let defaultRecovery = Nanoseconds.seconds(5)
-
     private let job: Job
-    private let truth: GroundTruth?
+    private let truth: GroundTruth
     private let recovery: Nanoseconds
     private let pauses: Pauses
     /// When a node may have lost data.
@@ -19,17 +16,17 @@ struct JobMemory {
     /// When a node was impaired or recovering: by process, and under `Operation.world` for all processes alike.
     private let impairments: [Int: Intervals]
 
-    init(of job: Job, in search: Search) {
+    init(of job: Job, in search: Search, _ truth: GroundTruth) {
         self.job = job
-        truth = search.truth
-        recovery = search.truth?.settings.recovery ?? Self.defaultRecovery
+        self.truth = truth
+        recovery = truth.settings.recovery
         pauses = Pauses(search.history, grace: recovery)
         var losses: [Intervals.Interval] = []
         var stalls: [Intervals.Interval] = []
         var impairments: [Int: [Intervals.Interval]] = [:]
         for operation in search.operations {
             guard case .impaired(_, let until, let impairment) = operation.what, until >= operation.at else { continue }
-            if impairment == .restarting { losses.append(operation.at...until) }
+            if impairment == .restarting || impairment == .failingOver { losses.append(operation.at...until) }
             if impairment == .degraded, operation.process == Operation.world { stalls.append(operation.at...until + recovery) }
             impairments[operation.process, default: []].append(operation.at...until + recovery)
         }
@@ -55,7 +52,7 @@ struct JobMemory {
 
     /// Whether a run's process certainly had the lock and the nodes for long enough to store the outcome or the cooldown.
     func isStored(_ run: Job.Run) -> Bool {
-        guard let truth, run.cancelledAt == nil else { return false }
+        guard run.cancelledAt == nil else { return false }
         let member = job.members[run.member]
         let end = run.endedAt + truth.settings.overtime * 2
         guard end < member.leftAt else { return false }

@@ -9,9 +9,16 @@ extension Checker {
     ///
     /// - Parameter margin: how long a process needs after a freeze to cancel a body.
     static func jobExclusion(margin: Nanoseconds) -> Checker {
-        Checker("job runs never overlap") { search in
-            // Cancellation handlers run on another thread, which takes a moment even in the simulator.
-            let pauses = Pauses(search.history, grace: max(margin, .milliseconds(1)))
+        // Cancellation handlers run on another thread, which takes a moment even in the simulator.
+        let grace = max(margin, .milliseconds(1))
+        let promptRun = Need(lack: "no run began in a process without a stall") { search in
+            let pauses = Pauses(search.history, grace: grace)
+            return search.jobs.contains { job in
+                job.runs.contains { !pauses.overlap(from: $0.beganAt, until: $0.beganAt, of: job.members[$0.member].process) }
+            }
+        }
+        return Checker("job runs never overlap", needs: [.jobs, promptRun]) { search in
+            let pauses = Pauses(search.history, grace: grace)
             for job in search.jobs {
                 for (index, run) in job.runs.enumerated() {
                     for other in job.runs[..<index].suffix(comparedRuns) where other.cancelledAt ?? other.endedAt > run.beganAt {
@@ -27,9 +34,9 @@ extension Checker {
     }
 
     /// No run begins in a period that has a completed run, or within the cooldown of another run, without a cause (`JobMemory`).
-    static let jobRepetition = Checker("a repeated run has a cause", needs: [.impairments]) { search in
+    static let jobRepetition = Checker("a repeated run has a cause", needs: [.jobs, completedRun]) { search, truth in
         for job in search.jobs {
-            let memory = JobMemory(of: job, in: search)
+            let memory = JobMemory(of: job, in: search, truth)
             for (index, run) in job.runs.enumerated() {
                 for other in job.runs[..<index].suffix(comparedRuns).reversed() where job.isRepetition(run, of: other) {
                     guard let reason = memory.reasonToKnow(other, at: run) else { continue }
@@ -42,17 +49,32 @@ extension Checker {
     }
 
     /// A run reports no more missed periods than have passed since a completed run that the nodes have stored.
-    static let missedPeriods = Checker("missed periods were missed", isLiveness: true, needs: [.impairments]) { search in
+    static let missedPeriods = Checker("missed periods were missed", isLiveness: true, needs: [.jobs, storedRun]) { search, truth in
         for job in search.jobs {
-            let memory = JobMemory(of: job, in: search)
+            let memory = JobMemory(of: job, in: search, truth)
             for (index, run) in job.runs.enumerated() where run.missedPeriods > 0 {
-                let known = job.runs[..<index].suffix(comparedRuns).last { $0.isCompleted && memory.isOnNodes($0, at: run) }
+                let known = latestStoredRun(of: job, before: index, memory)
                 guard let known, run.missedPeriods > job.mostPeriods(between: known, and: run) else { continue }
                 search.found(
                     "run \(run.id) of \(job.name) reported \(run.missedPeriods) missed periods, but fewer had passed since run \(known.id)",
                     at: run.beganAt, known.id, run.id)
             }
         }
+    }
+
+    private static let completedRun = Need(lack: "no run of a periodic job was completed") { search in
+        search.jobs.contains { job in job.runs.contains { $0.isCompleted && job.members[$0.member].settings.kind != .cooldown } }
+    }
+
+    private static let storedRun = Need.againstTruth(lack: "no run followed one that the nodes certainly had") { search, truth in
+        search.jobs.contains { job in
+            let memory = JobMemory(of: job, in: search, truth)
+            return job.runs.indices.contains { latestStoredRun(of: job, before: $0, memory) != nil }
+        }
+    }
+
+    private static func latestStoredRun(of job: Job, before index: Int, _ memory: JobMemory) -> Job.Run? {
+        job.runs[..<index].suffix(comparedRuns).last { $0.isCompleted && memory.isOnNodes($0, at: job.runs[index]) }
     }
 }
 

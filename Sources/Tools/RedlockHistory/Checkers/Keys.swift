@@ -11,7 +11,7 @@ extension Checker {
     }
 
     /// No key is left at the end. After the faults, released keys are deleted at once, and do not wait for their expiry.
-    static let orphans = Checker("no orphan key") { search in
+    static let orphans = Checker("no orphan key", needs: [.keySearch]) { search in
         var healing: (at: Instant, cleanWithin: Nanoseconds)?
         var owed: [UInt64: Instant] = [:]
         var tried: Set<UInt64> = []
@@ -50,7 +50,7 @@ extension Checker {
     }
 
     /// After a forced release, no extension of the former holder stores the lock again.
-    static let removal = Checker("taken away for good", needs: [.keys]) { search in
+    static let removal = Checker("taken away for good", needs: [.keys, .forcedReleases]) { search in
         var taken: Set<StoredKey> = []
         for operation in search.operations {
             switch operation.what {
@@ -63,7 +63,7 @@ extension Checker {
     }
 
     /// A client that was shut down in order leaves no key, so the next holder need not wait.
-    static let shutdown = Checker("nothing left after shutdown", isLiveness: true, needs: [.keys]) { search in
+    static let shutdown = Checker("nothing left after shutdown", isLiveness: true, needs: [.keys, .shutdowns]) { search in
         var owners: [UInt64: Int] = [:]
         var stored: Set<StoredKey> = []
         var due: [(at: Instant, process: Int, keys: [StoredKey])] = []
@@ -87,6 +87,11 @@ extension Checker {
             }
         }
     }
+}
+
+extension Operation.What {
+    /// Every node was asked for its keys when all locks had been released, and each one that it had is recorded as `left`.
+    package static let keysSearched = Operation.What.note("the nodes were searched for leftover keys")
 }
 
 /// The key of a token on one node.

@@ -3,7 +3,7 @@ import RedlockCore
 /// The checkers of liveness and fairness.
 extension Checker {
     /// After the faults, every lock that is requested is granted in time, and every call returns.
-    static let liveness = Checker("liveness", isLiveness: true) { search in
+    static let liveness = Checker("liveness", isLiveness: true, needs: [.healing]) { search in
         var (liveBy, open): (Instant?, [(lease: Int, process: Int, at: Instant)]) = (nil, [])
         for operation in search.operations {
             switch operation.what {
@@ -18,7 +18,7 @@ extension Checker {
             default: break
             }
         }
-        guard let liveBy else { return search.unknown = "the run was never healed" }
+        guard let liveBy else { return }
         for asked in open where search.history.end >= liveBy {
             search.found("process \(asked.process) asked for a lock after healing and never got it", at: asked.at, asked.lease)
         }
@@ -26,7 +26,7 @@ extension Checker {
 
     /// While a majority of the nodes serves, no client is told that they are unreachable, and no lease that extends itself is lost. After the
     /// faults, that is so in every run. A lossless failover may make a node unreachable for a moment, but costs no lease either.
-    static let steadiness = Checker("nothing lost without a fault", isLiveness: true, needs: [.steps]) { search in
+    static let steadiness = Checker("nothing lost without a fault", isLiveness: true, needs: [.steps, .healing]) { search in
         var serves = false
         var mayBeUnreachable = false
         var keepThemselves: Set<Int> = []
@@ -61,8 +61,8 @@ extension Checker {
     ///
     /// Judges only runs that say so with `Operation.What.allAskAtOnce`: all clients ask for the same lock at the same moments and live on, and
     /// a majority of the nodes serves.
-    static let ties = Checker("ties", isLiveness: true, needs: [.steps]) { search in
-        guard search.operations.contains(where: { $0.what == .allAskAtOnce }) else { return }
+    static let ties = Checker("ties", isLiveness: true, needs: [.steps, .simultaneousCalls]) { search in
+        guard Need.simultaneousCalls.isMet(search) else { return }
         // How much later the other client may ask.
         let tolerance = Nanoseconds.milliseconds(100)
         // A call for a permit names its semaphore, and the permit's lease has a number behind that name.
@@ -83,7 +83,7 @@ extension Checker {
     }
 
     /// Waiters get a lock in the order of their requests, and soon after it is released.
-    static let queueOrder = Checker("served in order", isLiveness: true, needs: [.steps]) { search in
+    static let queueOrder = Checker("served in order", isLiveness: true, needs: [.steps, .orderedWaiters]) { search in
         // How long a released lock may stay free while somebody waits for it.
         let pause = Nanoseconds.seconds(1)
         var resources: [Int: String] = [:]

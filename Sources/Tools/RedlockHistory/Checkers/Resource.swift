@@ -5,7 +5,7 @@ extension Checker {
     ///
     /// Decided from what the holders saw. Every value is unique and follows from the one that was read before. So if two values follow
     /// from the same one, an update was lost. An unconfirmed write counts only if somebody has read its value.
-    package static let resource = Checker("protected resource") { search in
+    package static let resource = Checker("protected resource", needs: [.writes]) { search in
         var lastRead: [Int: UInt64] = [:]
         var pending: [Int: Int] = [:]
         var writes: [Write] = []

@@ -29,7 +29,7 @@ package struct StallRecovery {
 
 extension Checker {
     /// Clients do not keep servers slow once a stall is over. Judges only runs that record a stall under a steady demand.
-    static let recovery = Checker("locks resume after a stall", isLiveness: true, needs: [.steps]) { search in
+    static let recovery = Checker("locks resume after a stall", isLiveness: true, needs: [.steps, .stalls]) { search in
         guard let start = search.operations.first(where: { $0.what == .stallBegins })?.at,
             let end = search.operations.first(where: { $0.what == .stallEnds && $0.at >= start })?.at
         else { return }

@@ -84,8 +84,9 @@ package struct Simulation: Hashable, Sendable {
     package func run(traced: Bool = false, notingSteps: Bool = false) -> SimulationResult {
         let simulator = Simulator(self, traced: traced, notingSteps: notingSteps)
         simulator.run()
+        let judgement = Judgement(on: simulator.history, requiring: [.healing, .impairments, .keySearch])
         return SimulationResult(
-            simulation: self, history: simulator.history, judgement: Judgement(on: simulator.history), statistics: simulator.statistics,
+            simulation: self, history: simulator.history, judgement: judgement, statistics: simulator.statistics,
             digest: simulator.digest, trace: simulator.trace ?? [], steps: simulator.steps?.lines ?? [])
     }
 

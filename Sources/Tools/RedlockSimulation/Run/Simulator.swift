@@ -217,7 +217,7 @@ final class Simulator: @unchecked Sendable {
         for (index, server) in servers.enumerated() {
             for token in lockTokens(on: server) { record(.left(node: index, token: token)) }
         }
-        record(.note("end"))
+        record(.keysSearched)
         isOver = true
     }
 
