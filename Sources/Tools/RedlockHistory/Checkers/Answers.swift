@@ -6,6 +6,8 @@ struct GroundTruth {
     let availability: Availability
     /// The same without `RunSettings.jitter`. That may cost one attempt, but it leaves no key behind, and delays nothing by seconds.
     let lastingAvailability: Availability
+    /// When each process was frozen, or was recovering from that.
+    let pauses: Pauses
     let calls: [Call]
 
     /// Nil if the history does not tell its settings.
@@ -15,6 +17,7 @@ struct GroundTruth {
         self.settings = settings
         availability = Availability(operations, settings)
         lastingAvailability = settings.jitter == nil ? availability : Availability(operations.withoutJitter(settings), settings)
+        pauses = Pauses(History(operations), grace: settings.recovery)
         calls = Call.all(in: operations)
     }
 }

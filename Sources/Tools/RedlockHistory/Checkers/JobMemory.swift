@@ -20,7 +20,7 @@ struct JobMemory {
         self.job = job
         self.truth = truth
         recovery = truth.settings.recovery
-        pauses = Pauses(search.history, grace: recovery)
+        pauses = truth.pauses
         var losses: [Intervals.Interval] = []
         var stalls: [Intervals.Interval] = []
         var impairments: [Int: [Intervals.Interval]] = [:]
