@@ -8,7 +8,7 @@ import Testing
 @testable import RedlockSimulation
 
 /// Each checker that a kind of run lists can fail there: it rejects a violation that is planted in a history of such a run.
-@Suite(.takesTurns, .serialized, .timeLimit(.minutes(10)))
+@Suite(.takesTurns, .timeLimit(.minutes(10)))
 struct EvidenceTests {
     private static let shortFailover = ["failover", "--faults", "kill", "--clients", "2", "--seed", "1"]
 

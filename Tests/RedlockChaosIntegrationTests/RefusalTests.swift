@@ -4,7 +4,7 @@ import Testing
 
 @testable import RedlockChaos
 
-@Suite(.takesTurns, .serialized, .timeLimit(.minutes(2)))
+@Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct RefusalTests {
     @Test(
         "A server that refuses answers a script's write with that error, keeps its keys, and serves again afterwards",

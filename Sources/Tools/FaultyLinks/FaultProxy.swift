@@ -45,6 +45,9 @@ package final class FaultProxy: Sendable {
     /// The number of Pub/Sub messages that were dropped on the links of a client.
     package func lostMessages(of client: Int) -> Int { links[client].reduce(0) { $0 + $1.lostMessages } }
 
+    /// Returns when the event loop has finished its current pass over the connections.
+    package func waitUntilResponsive() async { try? await group.next().submit {}.get() }
+
     package func stop() async {
         for link in links.joined() { link.close() }
         try? await group.shutdownGracefully()

@@ -1,3 +1,4 @@
+import CommandOutput
 import Foundation
 import Logging
 import Redlock
@@ -104,7 +105,10 @@ final class Client: Sendable {
     private func recordOutages() async {
         var last: Bool?
         while !Task.isCancelled {
-            let isOutage = redlock?.outage != nil
+            let outage = redlock?.outage
+            let isOutage = outage != nil
+            // The library logs the health of its first lane only.
+            if let outage, last != true { try? Terminal.error.write("outage at \(now): \(outage.debugDescription)\n") }
             if isOutage != last { file.note(isOutage ? .reportsOutage : .reportsReady) }
             last = isOutage
             try? await Task.sleep(for: .milliseconds(100))

@@ -8,6 +8,7 @@ struct ClusterNode: FailoverNode {
     private let cluster: RedisCluster
     /// The links from each client to the three Cluster nodes that its URL lists.
     private let lookups: FaultProxy
+    var proxy: FaultProxy { lookups }
     /// One link in front of each server's Cluster bus, which all other servers use.
     private let bus: FaultProxy
     /// The servers' own bus ports, behind those links.

@@ -9,6 +9,8 @@ protocol FailoverNode: Sendable {
     typealias Heal = @Sendable () async throws -> Void
 
     var servers: [RedisServer] { get }
+    /// The links in the clients' URLs.
+    var proxy: FaultProxy { get }
 
     /// The URL for one client. It leads through that client's own links, so that a partition can tell clients apart.
     func url(for client: Int) -> String

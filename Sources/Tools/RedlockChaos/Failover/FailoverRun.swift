@@ -1,4 +1,5 @@
 import CommandOutput
+import FaultyLinks
 import Foundation
 import RedisServers
 import Redlock
@@ -67,6 +68,8 @@ struct FailoverRun: RunStage {
         }
         crew = ClientProcesses(plans, folder: plan.folder, log: log)
     }
+
+    var proxy: FaultProxy { node.proxy }
 
     /// Faults stop and replace the node's own servers, so only the vault can tell a stall of the machine from them.
     func stallWitness(of node: Int) -> RedisServer { vault }

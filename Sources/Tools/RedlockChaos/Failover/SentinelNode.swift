@@ -7,6 +7,7 @@ struct SentinelNode: FailoverNode {
     private let group: SentinelGroup
     /// The links from each client to each Sentinel.
     private let lookups: FaultProxy
+    var proxy: FaultProxy { lookups }
 
     private static let failoverAttempts = 8
     private static let failoverAttemptTime = Duration.seconds(8)

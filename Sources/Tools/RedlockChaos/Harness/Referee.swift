@@ -1,4 +1,5 @@
 import CommandOutput
+import FaultyLinks
 import Foundation
 import RedisServers
 import RedlockCore
@@ -9,12 +10,25 @@ import Synchronization
 /// The servers and clients of a run, as its `Referee` uses them.
 protocol RunStage: Sendable {
     var crew: ClientProcesses { get }
+    /// The proxy through which the clients reach the nodes, or look them up.
+    var proxy: FaultProxy { get }
     /// A server whose slow answers show that this node may have been slow.
     func stallWitness(of node: Int) -> RedisServer
     /// The locks and permits that the nodes store. Throws unless every node has answered.
     func remainingKeys() async throws -> [RemainingKey]
     /// Stops the servers and links, and keeps the servers' logs.
     func stop() async
+}
+
+extension RunStage {
+    /// Waits for the proxy and the server, on both of which a client's request depends.
+    ///
+    /// The proxy is one thread for all connections. With too little CPU it answers late, clients connect again, and their
+    /// handshakes keep it behind. They are then cut off for tens of seconds, although every server answers at once.
+    func ping(_ node: Int) async {
+        await proxy.waitUntilResponsive()
+        await stallWitness(of: node).operate("PING")
+    }
 }
 
 /// Watches a run of the harness's own clients, ends it, and judges it. Runs differ only in their servers and faults.
@@ -48,7 +62,7 @@ final class Referee: Sendable {
         let watching = Task { await watch(crew) }
         let pinging = Task {
             await concurrently(Array(0..<plan.nodes)) { node in
-                await Impairments.recordStalls(of: node, in: self.log) { await stage.stallWitness(of: node).operate("PING") }
+                await Impairments.recordStalls(of: node, in: self.log) { await stage.ping(node) }
             }
         }
         var isComplete = false
