@@ -20,7 +20,7 @@ import Testing
             for node in 1...2 { await fleet.pause(node: node) }
             await fleet.resume(redlock)
             await fleet.advance(by: .seconds(4))
-            #expect(redlock.statistics.granted == 3, "`a` twice, and `b`")
+            #expect(redlock.statistics.granted == 2, "`a` and `b`")
             #expect(call.outcome == .pending)
             for node in 1...2 where nodesReturn { await fleet.resume(node: node) }
             await fleet.advance(by: .seconds(8))

@@ -165,6 +165,42 @@ import Testing
         }
     }
 
+    @Test func `each option that a reentrant call does not get is logged once`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let log = RecordedLog()
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            var options = LeaseOptions(extendsItself: true, maximumHold: .seconds(9), fencing: true, atLeast: .seconds(1), reentrant: true)
+            try await redlock.withLock("same", options: options) { [options] _ in try await redlock.withLock("same", options: options) {} }
+            for margin in [nil, Duration.seconds(5)] {
+                options.safetyMargin = margin
+                let token = try await redlock.withLock("r", options: LeaseOptions(extendsItself: false, fencing: false)) { [options] _ in
+                    try await redlock.withLock("r", options: options) { $0.fencingToken }
+                }
+                #expect(token == 0)
+            }
+            try await log.wait(for: "its safetyMargin has no effect", in: fleet)
+            for name in ["fencing", "extendsItself", "atLeast", "maximumHold"] { #expect(log.count("its \(name) has no effect") == 1) }
+            #expect(log.count("same") == 0)
+        }
+    }
+
+    @Test func `a reader that waits behind a writer inside its own lock is logged`() async throws {
+        try await withVirtualClient(seeds: 0..<1) { fleet, other in
+            let log = RecordedLog()
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            try await redlock.withLock("r", .shared) { _ in
+                try await Task { try await redlock.withLock("r", .shared) {} }.value
+                let writer = TimedCall(in: fleet) { try await other.acquire("r") }
+                await fleet.advance(by: .seconds(2))
+                try await Task { try await redlock.withLock("r", .shared, options: .reentrant) {} }.value
+                #expect(writer.outcome == .pending)
+                try await Task { try await redlock.withLock("r", .shared) {} }.value
+            }
+            try await log.wait(for: "a nested call waits", in: fleet)
+            #expect(log.count("a nested call waits") == 1)
+        }
+    }
+
     private final class Result: Sendable {}
 
     @Test func `a nested call leaves nothing behind until the outermost ends`() async throws {

@@ -61,6 +61,39 @@ import Testing
         }
     }
 
+    @Test func `a call whose lost lock has another holder does not keep a later one while it waits`() async throws {
+        try await withTwoVirtualClients { fleet, one, other in
+            await fleet.take("b")
+            let first = TimedCall(in: fleet) { try await one.acquire(["a", "b"], ttl: .seconds(3)) }
+            await fleet.advance(by: .milliseconds(100))
+            await fleet.free("a")
+            let second = TimedCall(in: fleet) { try await other.acquire(["a", "b"]) }
+            await fleet.advance(by: .seconds(2))
+            await fleet.free("b")
+            #expect(first.outcome == .pending && second.outcome == .granted)
+            await second.lease?.release()
+            await fleet.settle()
+            #expect(first.outcome == .granted)
+            await first.lease?.release()
+        }
+    }
+
+    @Test func `a lock that ends before a call without time has all of them is not reported as lost`() async throws {
+        try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
+            let redlock = try await fleet.connectedClient()
+            // The next fencing token of `b` is then larger than that of `a`, so the call needs a second round.
+            try await redlock.withLock("b") {}
+            await fleet.delay(node: 1, by: .milliseconds(10))
+            let call = TimedCall(in: fleet) { try await redlock.tryAcquire(["a", "b"], ttl: .seconds(1)) }
+            await fleet.advance(by: .milliseconds(15))
+            await fleet.pause(redlock)
+            await fleet.advance(by: .seconds(2))
+            await fleet.resume(redlock)
+            await fleet.advance(by: .seconds(1))
+            #expect(call.outcome == .failed(.expired) && redlock.statistics.lost == 0)
+        }
+    }
+
     /// Two outages of 2 s are longer than the limit of 3 s only when added up. A single lock is the reference.
     @Test(arguments: [["a"], ["a", "b"]], [true, false])
     func `each outage gets the whole limit`(names: [String], secondOutageEnds: Bool) async throws {

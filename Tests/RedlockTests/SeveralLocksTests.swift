@@ -18,7 +18,7 @@ import Testing
             let others = leases.count { $0.record.fence < largest }
             try #require(others > 1)
             for node in 1...3 { await fleet.pause(node: node) }
-            let raising = Task { [leases] in try await Lease(leases).agreeOnFencingToken() }
+            let raising = Task { [leases] in try await Lease(leases).agreeOnFencingToken(retries: 2) }
             let coordinator = redlock.runtime.coordinators[0]
             await fleet.settle()
             let asking = coordinator.withState { $0.leases.all.count { $0.loopState.status.isExtending } } ?? 0

@@ -71,6 +71,7 @@ struct WithoutScriptsTests {
                 let error = await #expect(throws: RedlockError.self) { try await body() }
                 #expect(
                     error?.code == .invalidConfiguration && error?.message.contains("needs scripts") == true, "\(error.debugDescription)")
+                #expect(error?.message.contains("fencing") == false, "it is off already")
             }
             await refuses { _ = try await redlock.acquire("a", .shared, ttl: .seconds(10)) }
             await refuses { try await redlock.lead("a", ttl: .seconds(10)) { _ in } }

@@ -148,7 +148,7 @@ extension Lease {
 extension Lease {
     /// Extends the lease, so that the nodes keep the lock for `ttl` from now.
     ///
-    /// For each resource in turn, the call sends one request to all nodes and waits for at most
+    /// The call sends one request for each resource to all nodes, and waits for at most
     /// ``RedlockConfiguration/attemptTimeout``. If another extension is under way, the call first waits for that one.
     ///
     /// **Guaranteed:** the lease never gets shorter. After any error but `lost`, it is still valid until its previous
@@ -165,8 +165,8 @@ extension Lease {
     public func extend(to ttl: Duration? = nil) async throws(RedlockError) {
         var newTTL = record.ttl
         if let ttl { newTTL = try record.coordinator.configuration.ttl(ttl, extending: record.ttl) }
+        guard parts.isEmpty else { return try await extendParts(to: newTTL) }
         try await requestChange(.extensionRequested(ttl: newTTL))
-        for part in parts.dropFirst() { try await part.requestChange(.extensionRequested(ttl: newTTL)) }
     }
 
     /// Submits an extension, or a raise of the fencing token, to the coordinator and waits for the result.
@@ -200,6 +200,8 @@ extension Lease {
     /// The call returns when a quorum of the nodes has confirmed, and after ``RedlockConfiguration/attemptTimeout`` at
     /// the latest. The release continues in the background for the remaining nodes, even if the calling task is
     /// cancelled. Releasing a lease that was already released or lost does nothing.
+    ///
+    /// More than 64 locks are released only as fast as the nodes answer, so that other leases can be extended meanwhile.
     public func release() async { await release(isUnused: false) }
 
     /// Releases a lock that was acquired but never used. The lock is freed at once, even if

@@ -70,6 +70,8 @@ extension Redlock {
         ///
         /// The lock is released when all bodies have ended. Nested calls that run concurrently share the lease, and do
         /// not exclude each other. If the lease has ended, the inner call throws `lost` without running its body.
+        ///
+        /// The lease keeps the outer call's ttl and options. If the inner call's options ask for more, a warning is logged.
         public var reentrant: Bool
 
         /// Creates lease options. Each parameter sets the property of the same name.

@@ -22,11 +22,14 @@ extension Redlock: Service {
     /// Runs the client as a service: waits until its `ServiceGroup` shuts down or the task is cancelled, and then calls
     /// ``shutdown(grace:)``.
     ///
+    /// A group in which a service has failed cancels all others at once. So after a cancellation, the client stays
+    /// connected until each running body has released its lock, or its lease has run out.
+    ///
     /// The client also works before this is called, and if it is never called.
     public func run() async {
         // Cancellation ends the wait, too.
         try? await gracefulShutdown()
-        await shutdown()
+        await shutdown(awaitingBodies: Task.isCancelled)
     }
 }
 #endif

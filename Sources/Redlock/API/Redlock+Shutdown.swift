@@ -14,13 +14,16 @@ extension Redlock {
     /// You may call this more than once. The grace period that ends first applies.
     ///
     /// - Parameter grace: How long holders have to finish. 5 s by default.
-    public func shutdown(grace: Duration = .seconds(5)) async {
+    public func shutdown(grace: Duration = .seconds(5)) async { await shutdown(grace: grace, awaitingBodies: false) }
+
+    /// Shuts the client down. With `awaitingBodies`, running bodies have until their validity ends, whatever `grace` is.
+    func shutdown(grace: Duration = .seconds(5), awaitingBodies: Bool) async {
         let grace = max(Nanoseconds(grace), .zero)
         // All coordinators begin before any is awaited, so that they shut down concurrently.
-        for coordinator in runtime.coordinators { coordinator.submit(.shutDown(grace, nil)) }
+        for coordinator in runtime.coordinators { coordinator.submit(.shutDown(grace, awaitsBodies: awaitingBodies, nil)) }
         semaphores.closeQueues()
         for coordinator in runtime.coordinators {
-            await coordinator.answer { (call: SuspendedCall<Void>) in .shutDown(grace, call) }
+            await coordinator.answer { (call: SuspendedCall<Void>) in .shutDown(grace, awaitsBodies: awaitingBodies, call) }
         }
     }
 }

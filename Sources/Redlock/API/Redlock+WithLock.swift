@@ -5,7 +5,8 @@ extension Redlock {
     /// be kept, the body's task is cancelled at ``Lease/mustStopBy``, while the lock is still valid. A local timer does
     /// that, so it works without a network.
     ///
-    /// The body runs in a task of its own, on the caller's actor. Cancelling the caller cancels the body.
+    /// The body runs in a task of its own, on the caller's actor if it captures that actor or that is a global one.
+    /// Cancelling the caller cancels the body.
     ///
     /// A body that stops early must throw, because a result that it returns in time counts as a success. Cancellation
     /// ends a `for await` loop without an error, so follow such a loop with `try Task.checkCancellation()`.

@@ -1,3 +1,4 @@
+import NIOCore
 import RedlockCore
 import RedlockNode
 
@@ -13,6 +14,7 @@ final class LockAcquirer: Sendable {
     /// Stored here too, because reading it through `runtime` makes the compiler copy all of it for each request.
     private let configuration: ValidatedConfiguration
     let jobNames = JobNames()
+    let ignoredOptions = IgnoredOptions()
     #if Services || Tracing
     /// Creates the spans of lock requests; nil if the client is not traced.
     let tracer: LeaseTracer?
@@ -40,9 +42,16 @@ final class LockAcquirer: Sendable {
             onGracefulShutdown: configuration.settings.waitsThroughShutdown ? .keepsWaiting : .takesOnlyFreeLock)
     }
 
+    /// Throws if the request's ttl or options cannot be used. For a call that may wait before it makes the request.
+    func validate(_ request: LockRequest) throws(RedlockError) {
+        _ = try configuration.leaseParameters(request, startedAt: runtime.now, giveUpAt: nil)
+    }
+
     /// Acquires the lock that `request` names, and waits for its holder for up to the request's `waiting`.
     func acquire(_ request: LockRequest) async throws(RedlockError) -> Lease {
         try nesting.refuseNesting(request)
+        let warning = request.mode == .shared ? nesting.scheduleWarning(forReader: request) : nil
+        defer { warning?.cancel() }
         let startedAt = runtime.now
         do {
             let giveUpAt = startedAt + (try configuration.waiting(request.waiting))

@@ -23,6 +23,11 @@ struct LockRequest: Sendable {
     var onGracefulShutdown = OnGracefulShutdown.takesOnlyFreeLock
     /// The call of which this request is a part; nil if the request is the whole call.
     var call: CompositeCall?
+    /// Whether the caller does not get the lock at its grant, because it is only a step of the call. Until `Lease.beginHold`,
+    /// its loss is not reported, and `maximumHold` and `atLeast` do not count.
+    var isProvisional = false
+    /// Whether the lock is one of so many that their holder's requests must wait until the nodes have capacity.
+    var isPaced = false
     /// The cooldown of an earlier lease, which this one is to store instead of one of its own.
     var cooldown: PlannedCooldown?
 }

@@ -25,19 +25,23 @@ struct BodyRunner {
         guard let scope = HeldScope.holding(request.key, in: runtime.coordinator(of: request.key)) else { return nil }
         try refuseEnded(scope.lease)
         try NestingCheck.refuseUpgrade(scope.lease, request)
-        return scope.makeNestedScope()
+        guard let nested = scope.makeNestedScope() else { return nil }
+        scope.lease.acquirer.ignoredOptions.check(request, inside: scope, in: runtime)
+        return nested
     }
 
     /// Opens a scope under a lease that was just granted. If the lease has already ended, because the caller was
     /// resumed late, this releases it and throws.
     func enter(_ lease: Lease, _ options: LeaseOptions) async throws(RedlockError) -> HeldScope {
+        lease.record.markAsHavingBody()
+        for part in lease.parts { part.record.markAsHavingBody() }
         do throws(RedlockError) {
             try refuseEnded(lease)
         } catch {
             await lease.releaseUnused()
             throw error
         }
-        return HeldScope(lease, waitsForRelease: options.waitsForRelease ?? runtime.configuration.settings.waitsForRelease)
+        return HeldScope(lease, options: options)
     }
 
     /// Throws if any lock of the lease is over or its holder was told to stop, because no body may begin then.
@@ -96,7 +100,7 @@ struct BodyRunner {
 
         let wasLastBody = scope.close()
         if wasLastBody {
-            if scope.waitsForRelease {
+            if scope.options.waitsForRelease ?? runtime.configuration.settings.waitsForRelease {
                 await lease.release()
             } else {
                 await lease.releaseWithoutConfirmation()

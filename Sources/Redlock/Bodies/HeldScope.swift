@@ -18,8 +18,8 @@ final class HeldScope: Sendable {
     let lease: Lease
     /// Whether this scope's call acquired the lock itself, instead of reusing an enclosing scope's lease.
     let isOutermost: Bool
-    /// Whether the `withLock` call that finally releases the lock waits until a quorum has confirmed the release.
-    let waitsForRelease: Bool
+    /// The options of the call that acquired the lease.
+    let options: LeaseOptions
     private let outerStorage: Mutex<HeldScope?>
     private let isOpenStorage = Atomic(true)
     /// The task that called `withLock`; 0 if no other body encloses that call, because nothing is compared with it then.
@@ -27,10 +27,10 @@ final class HeldScope: Sendable {
     /// The task in which the body runs; 0 until the body begins.
     private let bodyTaskID = Atomic(0)
 
-    init(_ lease: Lease, isOutermost: Bool = true, waitsForRelease: Bool) {
+    init(_ lease: Lease, isOutermost: Bool = true, options: LeaseOptions) {
         self.lease = lease
         self.isOutermost = isOutermost
-        self.waitsForRelease = waitsForRelease
+        self.options = options
         let enclosing = Self.open
         outerStorage = Mutex(enclosing)
         callerTaskID = enclosing == nil ? 0 : Self.currentTaskID
@@ -96,7 +96,7 @@ final class HeldScope: Sendable {
             count += 1
             return true
         }
-        return isStillHeld ? HeldScope(lease, isOutermost: false, waitsForRelease: waitsForRelease) : nil
+        return isStillHeld ? HeldScope(lease, isOutermost: false, options: options) : nil
     }
 
     /// Records that the body runs in the current task.

@@ -1,5 +1,8 @@
+import Logging
+import NIOCore
 import RedlockCore
 import RedlockNode
+import Synchronization
 
 /// Detects self-deadlock: a body that requests the lock which its own `withLock` holds.
 ///
@@ -7,6 +10,9 @@ import RedlockNode
 /// that the body started makes it, the body may or may not be waiting for that task. Such a call waits as usual, and
 /// only if it times out is its `contended` replaced with `nested`.
 struct NestingCheck {
+    /// How long a reader waits inside its own lock before that is logged. A body that does not await it has usually ended by then.
+    private static let readerPatience = Nanoseconds.seconds(1)
+
     let runtime: ClientRuntime
 
     /// Throws `nested` if an enclosing `withLock` holds the lock and is certainly waiting for this call.
@@ -29,6 +35,20 @@ struct NestingCheck {
         throw RedlockError(
             .nested, about: request.resource,
             "this task shares \(.lockName) with others and cannot have it alone; release it first, then lock it again")
+    }
+
+    /// Schedules a warning for a reader inside a body that shares the same lock. The caller cancels it when its wait ends.
+    ///
+    /// Such a reader queues behind a writer that waits for the body. The writer gives up first, so no error names the nesting.
+    func scheduleWarning(forReader request: LockRequest) -> Scheduled<Void>? {
+        guard let outer = holder(of: request)?.lease.record, outer.isShared else { return nil }
+        return runtime.schedule(in: Self.readerPatience) { [resource = request.resource] in
+            guard outer.phase == .held, outer.coordinator.outage.withLock({ $0 == nil }) else { return }
+            outer.coordinator.logger.log(
+                .warning,
+                "a nested call waits for a shared lock that the withLock around it holds; to pass waiting writers, use options: .reentrant",
+                resource: resource)
+        }
     }
 
     /// Replaces `contended` with `nested` if the lock's holder is an enclosing `withLock`. Returns other errors

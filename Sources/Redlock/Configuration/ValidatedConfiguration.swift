@@ -140,7 +140,7 @@ struct ValidatedConfiguration: Sendable {
         parameters.queues = endOfWait != nil && settings.usesScripts
         parameters.restores = settings.usesScripts
         parameters.fencing = fencing
-        if options.extendsItself { parameters.autoExtension = AutoExtension(maximumHold: maximumHold) }
+        if options.extendsItself { parameters.autoExtension = AutoExtension(maximumHold: request.isProvisional ? nil : maximumHold) }
         return parameters
     }
 

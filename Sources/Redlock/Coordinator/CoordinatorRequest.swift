@@ -6,6 +6,8 @@ import RedlockCore
 enum CoordinatorRequest {
     case acquire(LeaseRecord, SuspendedCall<Result<Void, RedlockError>>)
     case cancel(LeaseRecord)
+    /// Gives provisional leases to their holder. `limit` is their `maximumHold`.
+    indirect case beginHold([LeaseRecord], limit: Nanoseconds?, SetReports, SuspendedCall<Void>)
     /// Extends a held lease, or raises its fencing token, as the event says.
     indirect case change(LeaseRecord, LeaseEvent, SuspendedCall<Result<Void, RedlockError>>)
     /// Releases a lease. `isUnused` means that no work ran under it, so the lock is freed at once, despite the
@@ -17,8 +19,9 @@ enum CoordinatorRequest {
     case whenWritten(SuspendedCall<Void>)
     /// Records a metrics event that belongs to no single lease, such as the end of a call for several locks.
     indirect case note(MetricsReport.Event)
-    /// Shuts the coordinator down, and gives holders this much time to finish.
-    case shutDown(Nanoseconds, SuspendedCall<Void>?)
+    /// Shuts the coordinator down, and gives holders this much time to finish. With `awaitsBodies`, those that run a body
+    /// have until their validity ends.
+    case shutDown(Nanoseconds, awaitsBodies: Bool, SuspendedCall<Void>?)
 }
 
 extension CoordinatorRequest {
@@ -31,8 +34,8 @@ extension CoordinatorRequest {
             record.markReleased(at: now)
             record.notifyObservers(of: nil)
             call?.resume()
-        case .shutDown(_, let call): call?.resume()
-        case .whenWritten(let call): call.resume()
+        case .shutDown(_, _, let call): call?.resume()
+        case .whenWritten(let call), .beginHold(_, _, _, let call): call.resume()
         case .cancel, .drop, .note: break
         }
     }

@@ -45,7 +45,7 @@ extension CoordinatorState {
             coordinator.statistics.withLock { $0.granted += 1 }
             record.publishValidity()
             leases.markHeld(record, since: now)
-            record.cooldown?.recordGrant(at: now, nodeTimeMs: nodeTimeMs(of: now, at: now))
+            if !record.loopState.isProvisional { record.cooldown?.recordGrant(at: now, nodeTimeMs: nodeTimeMs(of: now, at: now)) }
             metrics?.acquired(record, at: now)
             record.answerAcquireCall(with: .success(()))
         case .failed(let failure):
@@ -109,6 +109,7 @@ extension CoordinatorState {
 
     /// Counts and logs a lost lease. The log may be the only sign: a cancelled body may go on, or return as if it were done.
     private func note(_ loss: LeaseLoss, of record: LeaseRecord, at now: Instant) {
+        guard record.claimReport(of: .loss) else { return }
         coordinator.statistics.withLock { $0.lost += 1 }
         metrics?.note(.lost(loss))
         guard record.isValid(at: now), !record.wasRefusedExtension else { return }
@@ -116,7 +117,7 @@ extension CoordinatorState {
     }
 
     private func warnOfOverrun(of record: LeaseRecord) {
-        guard record.phase != .released else { return }
+        guard record.phase != .released, record.claimReport(of: .overrun) else { return }
         logger.log(
             .warning, "a lease ended before its holder released it; another client may work at the same time",
             resource: record.resource, reason: "\(record.loss ?? .notExtended)")

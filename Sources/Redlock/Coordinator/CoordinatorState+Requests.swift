@@ -1,3 +1,4 @@
+import DequeModule
 import Logging
 import NIOCore
 import RedlockCore
@@ -5,6 +6,8 @@ import RedlockNode
 
 /// Handles the requests that callers post to the mailbox.
 extension CoordinatorState {
+    private static let timeForReads = TimeAmount.microseconds(100)
+
     /// Handles the mailbox's requests in one tick, or in several if `RequestQueue` says that replies must be read in
     /// between.
     mutating func drainMailbox() {
@@ -15,7 +18,7 @@ extension CoordinatorState {
                 let now = state.environment.now()
                 guard let count = state.requests.nextChunkSize(at: now) else { return state.resumeDrainingAfterReads() }
                 for _ in 0..<count {
-                    if let request = state.requests.popFirst() { state.accept(request, at: now) }
+                    if let request = state.requests.popFirstUnlessPaced() { state.accept(request, at: now) }
                 }
             }
             if hadLeftovers { state.coordinator.onLoop { $0.drainMailbox() } }
@@ -25,9 +28,23 @@ extension CoordinatorState {
     /// Goes on with the remaining requests after a short delay, because the event loop reads sockets only when it has
     /// no task to run.
     private func resumeDrainingAfterReads() {
-        coordinator.onLoop(in: .microseconds(100)) { state in
+        coordinator.onLoop(in: Self.timeForReads) { state in
             state.requests.isYielding = false
             state.drainMailbox()
+        }
+    }
+
+    /// Handles paced requests for as long as the nodes have capacity, or for a few milliseconds.
+    mutating func acceptPacedRequests() {
+        guard !requests.paced.isEmpty else { return }
+        var now = environment.now()
+        let end = now + RequestQueue.longestTick
+        // After a shutdown has begun, no lease is extended, and the releases must be sent before the connections close.
+        while shutdown.hasBegun || nodeGroup.acceptsAttempts(at: now), let request = requests.paced.popFirst() {
+            accept(request, at: now)
+            now = environment.now()
+            // In an outage, no reply would bring another tick.
+            if now >= end, !shutdown.hasBegun { return coordinator.onLoop(in: Self.timeForReads) { $0.tick() } }
         }
     }
 
@@ -37,6 +54,9 @@ extension CoordinatorState {
             acquire(record, call, at: now)
         case .cancel(let record):
             cancel(record, at: now)
+        case .beginHold(let records, let limit, let reports, let call):
+            beginHold(of: records, limitedTo: limit, sharing: reports, at: now)
+            call.resume()
         case .change(let record, let event, let call):
             requestChange(event, of: record, call, at: now)
         case .release(let record, let isUnused, let call):
@@ -44,16 +64,18 @@ extension CoordinatorState {
             release(record, call, at: now)
         case .drop(let record):
             guard record.isOpen else { return }
-            logger.log(
-                .warning, "a lease was dropped without a release; it is released now, in the background", resource: record.resource)
+            if record.claimReport(of: .drop) {
+                logger.log(
+                    .warning, "a lease was dropped without a release; it is released now, in the background", resource: record.resource)
+            }
             release(record, nil, at: now)
         case .whenWritten(let call):
             // The next task of the event loop runs after this tick's flush.
             eventLoop.execute { call.resume() }
         case .note(let event):
             metrics?.note(event)
-        case .shutDown(let grace, let call):
-            shutDown(within: grace, call, at: now)
+        case .shutDown(let grace, let awaitsBodies, let call):
+            shutDown(within: grace, awaitingBodies: awaitsBodies, call, at: now)
         }
     }
 
@@ -75,6 +97,18 @@ extension CoordinatorState {
         record.loopState.isCancelled = true
         leases.postponed.remove(record)
         step(record, .cancelled, at: now)
+    }
+
+    /// Starts `maximumHold` and `atLeast` for the locks of a set, unless one has ended, so that the call cannot return them.
+    private func beginHold(of records: [LeaseRecord], limitedTo limit: Nanoseconds?, sharing reports: SetReports, at now: Instant) {
+        guard records.allSatisfy({ $0.phase == .held && $0.isValid(at: now) }) else { return }
+        let timeMs = nodeTimeMs(of: now, at: now)
+        for record in records {
+            record.loopState.isProvisional = false
+            record.loopState.setReports = reports
+            record.cooldown?.recordGrant(at: now, nodeTimeMs: timeMs)
+            if let limit { record.loopState.machine.limitHold(until: now + limit) }
+        }
     }
 
     /// Queues a holder's request for an extension or a larger fencing token, and begins it unless another is in flight.

@@ -11,7 +11,7 @@ extension CoordinatorState {
     ///
     /// An attempt that began anyway would spend its timeout and its validity in the nodes' input queues.
     mutating func attempt(_ record: LeaseRecord, at now: Instant) {
-        if leases.postponed.isEmpty, nodeGroup.acceptsAttempts(at: now) {
+        if leases.postponed.isEmpty, requests.paced.isEmpty, nodeGroup.acceptsAttempts(at: now) {
             beginAttempt(record, at: now)
         } else {
             leases.postpone(record)
@@ -20,7 +20,7 @@ extension CoordinatorState {
 
     /// Begins the postponed attempts, oldest first. Stops when the nodes accept no more, or after a few milliseconds.
     mutating func beginPostponedAttempts() {
-        guard !leases.postponed.isEmpty else { return }
+        guard !leases.postponed.isEmpty, requests.paced.isEmpty else { return }
         var now = environment.now()
         let end = now + RequestQueue.longestTick
         while now < end, nodeGroup.acceptsAttempts(at: now), let record = leases.postponed.popFirst() {

@@ -6,11 +6,14 @@ import Synchronization
 /// Shuts a coordinator down in the stages of `ShutdownProgress`.
 extension CoordinatorState {
     /// Refuses new work, ends all waiting calls, and tells holders to stop. Holders get `grace` to finish and release.
-    mutating func shutDown(within grace: Nanoseconds, _ call: SuspendedCall<Void>?, at now: Instant) {
+    mutating func shutDown(within grace: Nanoseconds, awaitingBodies: Bool = false, _ call: SuspendedCall<Void>?, at now: Instant) {
+        if !awaitingBodies { shutdown.awaitedBodies = [] }
         guard shutdown.begin(holdersFinishBy: now + grace, call) else { return }
+        if awaitingBodies { shutdown.awaitedBodies = leases.all.filter(\.hasBody) }
         nodeGroup.beginShutdown()
         coordinator.outage.withLock { $0 = RedlockError(.shutDown, "no lock can be taken, because the client was shut down") }
         resendRejectedReleases()
+        acceptPacedRequests()
         for record in leases.all {
             leases.postponed.remove(record)
             step(record, .shutDown, at: now)
@@ -28,6 +31,8 @@ extension CoordinatorState {
 
     /// Advances the shutdown when its current stage is done or out of time. Called at the end of every tick.
     mutating func closeIfDrained(at now: Instant) {
+        while shutdown.awaitedBodies.last?.isOpen == false { shutdown.awaitedBodies.removeLast() }
+        guard shutdown.awaitedBodies.isEmpty else { return }
         if case .awaitingHolders(let end) = shutdown.stage, leases.openCount == 0 || now >= end {
             shutdown.stage = .awaitingReleases(now + configuration.attemptTimeout)
         }
@@ -73,17 +78,22 @@ struct ShutdownProgress {
     var stage = Stage.open
     /// The callers of `shutdown` that wait for the stage `closed`.
     var calls: [SuspendedCall<Void>] = []
+    /// The leases that prolong the stage `awaitingHolders` until they are released or have run out.
+    var awaitedBodies: [LeaseRecord] = []
 
     var hasBegun: Bool { if case .open = stage { false } else { true } }
     var isOver: Bool { if case .closed = stage { true } else { false } }
 
     /// When the current stage of the shutdown ends at the latest.
-    var stageDeadline: Instant {
+    private var stageDeadline: Instant {
         switch stage {
         case .awaitingHolders(let end), .awaitingReleases(let end): end
         case .open, .closed: .distantFuture
         }
     }
+
+    /// When the coordinator must advance the shutdown. The awaited bodies' leases have timers of their own.
+    var wakeAt: Instant { awaitedBodies.isEmpty ? stageDeadline : .distantFuture }
 
     /// Registers a call of `shutdown`. Of several calls, the one with the earliest deadline for holders counts.
     ///

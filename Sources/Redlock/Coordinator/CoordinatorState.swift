@@ -75,6 +75,7 @@ struct CoordinatorState {
     /// Ends a tick: resumes the leases that can go on, writes the batch, and sets the timer.
     private mutating func flush() {
         let now = environment.now()
+        acceptPacedRequests()
         beginPostponedAttempts()
         resumeUnblockedLeases()
         nodeGroup.write()
@@ -93,7 +94,7 @@ struct CoordinatorState {
         let fire = { @Sendable [coordinator] in coordinator.enter { $0.handleDeadlines() } }
         guard !timer.fireIfDue(at: now, on: eventLoop, fire) else { return }
         let nextNodeCheck = shutdown.isOver ? .distantFuture : nodeGroup.checkAt
-        let next = min(leases.nextDeadline, nextNodeCheck, shutdown.stageDeadline, nextClockReading)
+        let next = min(leases.nextDeadline, nextNodeCheck, shutdown.wakeAt, nextClockReading)
         // Timers do not count time in which the machine is suspended. Waking every second notices expired leases soon after.
         let longestSleep = leases.openCount > 0 ? .seconds(1) : Nanoseconds(.max)
         timer.set(to: next, at: now, within: longestSleep, on: eventLoop, fire)

@@ -40,6 +40,10 @@ struct LeaseLoopState {
     var heldSince: Instant?
     /// Why the latest extension failed, which becomes the reason if the lease is lost; nil if it succeeded.
     var lastExtensionFailure: ExtensionFailure?
+    /// See `LockRequest.isProvisional`.
+    var isProvisional = false
+    /// Nil unless the lease is a part of a set that has been granted.
+    var setReports: SetReports?
     /// The holder's requests for an extension or a larger fencing token. They run one at a time, oldest first.
     var changeRequests: [(event: LeaseEvent, call: SuspendedCall<Result<Void, RedlockError>>)] = []
     /// The rollbacks of failed attempts and the lease's final release, for as long as nodes have not confirmed them.

@@ -32,6 +32,9 @@ final class LeaseRecord: Sendable {
     private let fenceBox = Atomic<UInt64>(0)
     private let phaseBox = Atomic<Phase>(.pending)
     private let isSharedBox: Atomic<Bool>
+    private let hasBodyBox = Atomic(false)
+    /// See `LockRequest.isPaced`.
+    let isPaced: Bool
     /// The call of which this request is a part; nil if the request is the whole call.
     let call: CompositeCall?
 
@@ -49,6 +52,7 @@ final class LeaseRecord: Sendable {
         key = request.key
         cooldown = request.cooldown ?? PlannedCooldown.plan(atLeast: request.options.atLeast)
         isSharedBox = Atomic(request.mode == .shared)
+        isPaced = request.isPaced
         self.coordinator = coordinator
         self.ttl = parameters.ttl
         self.startedAt = request.call?.startedAt ?? startedAt
@@ -57,6 +61,7 @@ final class LeaseRecord: Sendable {
         self.firstAttemptBy = firstAttemptBy
         self.journal = journal
         loopState = LeaseLoopState(machine: LeaseMachine(parameters: parameters))
+        loopState.isProvisional = request.isProvisional
     }
 
     // MARK: Read by any thread
@@ -69,6 +74,9 @@ final class LeaseRecord: Sendable {
     /// Whether the lease is in shared mode, so that other clients may hold the lock too.
     var isShared: Bool { isSharedBox.load(ordering: .acquiring) }
 
+    /// Whether the lease belongs to a body, at whose end it is certain to be released.
+    var hasBody: Bool { hasBodyBox.load(ordering: .acquiring) }
+
     func isValid(at now: Instant) -> Bool {
         switch phase {
         case .held, .mustStop: now < validUntil
@@ -80,6 +88,8 @@ final class LeaseRecord: Sendable {
 
     /// Downgrades the lease to shared mode. The nodes learn of that with the lease's next extension.
     func share() { isSharedBox.store(true, ordering: .releasing) }
+
+    func markAsHavingBody() { hasBodyBox.store(true, ordering: .releasing) }
 
     // MARK: Written by the coordinator
 

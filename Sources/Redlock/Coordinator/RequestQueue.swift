@@ -12,6 +12,9 @@ struct RequestQueue {
     private static let chunkSize = 64
 
     private var requests = Deque<CoordinatorRequest>()
+    /// The requests for the locks of large sets, which wait until the nodes have capacity, ahead of new attempts. All at
+    /// once, they would time out behind each other, and leave no room for the extensions of other leases.
+    var paced = Deque<CoordinatorRequest>()
     /// When the coordinator began to handle callers' requests without reading any reply from a node; nil if it has just read one.
     var busySince: Instant?
     /// Whether the coordinator takes no requests until the event loop has had a chance to read replies.
@@ -42,11 +45,24 @@ struct RequestQueue {
         return min(Self.chunkSize, requests.count)
     }
 
-    mutating func popFirst() -> CoordinatorRequest? { requests.popFirst() }
+    /// Removes the oldest request, and returns it; nil if it has moved to `paced`.
+    mutating func popFirstUnlessPaced() -> CoordinatorRequest? {
+        guard let request = requests.popFirst() else { return nil }
+        guard isPaced(request) else { return request }
+        paced.append(request)
+        return nil
+    }
+
+    private func isPaced(_ request: CoordinatorRequest) -> Bool {
+        switch request {
+        case .change(let record, _, _), .release(let record, _, _), .drop(let record): record.isPaced
+        case .whenWritten: !paced.isEmpty
+        case .acquire, .cancel, .beginHold, .note, .shutDown: false
+        }
+    }
 
     /// Removes and returns the callers' requests that the coordinator has fetched but not handled yet.
     mutating func takeRest() -> Deque<CoordinatorRequest> {
-        defer { requests = [] }
-        return requests
+        exchange(&paced, with: []) + exchange(&requests, with: [])
     }
 }

@@ -64,6 +64,8 @@ public struct RedlockError: Error, Sendable {
         /// This is also the code of a tie between clients that was not broken in time, which is worth retrying at once.
         public static let unreachable = Code(value: .unreachable)
         /// The nodes granted the lock so late that its ttl was used up. Worth retrying with a longer ttl.
+        ///
+        /// In a call for several locks, one of them ended before the call had all, and no time was left to take it again.
         public static let expired = Code(value: .expired)
         /// The lease has ended, and another client may hold the lock. Stop the work.
         ///

@@ -108,8 +108,7 @@ extension Redlock {
         options.waitingForNodes = .zero
         let shortTTL = min(max(period / 4, .seconds(1)), LockAcquirer.defaultTTL, runtime.configuration.maxTTL.duration)
         let request = try acquirer.request(name, ttl: ttl ?? shortTTL, options)
-        // Unusable options are refused now, and not when the job is first due.
-        _ = try runtime.configuration.leaseParameters(request, startedAt: runtime.now, giveUpAt: nil)
+        try acquirer.validate(request)
 
         acquirer.jobNames.enter(name, in: runtime)
         defer { acquirer.jobNames.leave(name) }

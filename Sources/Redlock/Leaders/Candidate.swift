@@ -66,6 +66,7 @@ struct Candidate {
     private func electionRequest(
         _ resource: String, ttl: Duration?, options: LeaseOptions
     ) throws(RedlockError) -> LockRequest {
+        try runtime.configuration.requireScripts(for: "leader election", otherwise: "use withLock")
         var options = options
         options.fencing = true
         options.reentrant = false

@@ -4,10 +4,7 @@ import RedlockCore
 // are.
 
 extension Lease {
-    /// How many times a failed request to raise a lock's fencing token is retried.
-    private static let raiseRetries = 2
-
-    /// Combines one or more leases on distinct resources into one lease.
+    /// Combines one or more leases on distinct resources, sorted by their names, into one lease.
     convenience init(_ parts: [Lease]) {
         self.init(parts[0].record, of: parts[0].acquirer, parts: parts)
     }
@@ -17,9 +14,19 @@ extension Lease {
 
     /// Whether this lease includes the lock `key`, and was acquired by the client that owns `coordinator`.
     func covers(_ key: LockKey, in coordinator: QuorumCoordinator) -> Bool {
-        func matches(_ record: LeaseRecord) -> Bool { record.coordinator === coordinator && record.key == key }
-        return matches(record) || parts.contains { matches($0.record) }
+        // A binary search, because a call inside a large set asks this for each of its own names.
+        var candidates = parts[...]
+        while candidates.count > 1 {
+            let middle = candidates.startIndex + candidates.count / 2
+            let isBefore = LockSetAcquisition.isInLockOrder(key.name, candidates[middle].record.key.name)
+            candidates = isBefore ? candidates[..<middle] : candidates[middle...]
+        }
+        let candidate = candidates.first?.record ?? record
+        return candidate.coordinator === coordinator && candidate.key == key
     }
+
+    /// Whether a lease on one resource goes on. One that was told to stop is still valid for a moment, but is never extended again.
+    var isKept: Bool { record.phase == .held && isValid }
 
     /// Whether the holder released every lock of this lease while it was still valid.
     var isReleased: Bool { record.phase == .released && parts.allSatisfy { $0.record.phase == .released } }
@@ -40,32 +47,42 @@ extension Lease {
         }
     }
 
+    /// Tells the coordinators that the call has all of its parts, which are provisional until then.
+    func beginHold(limitedTo maximumHold: Duration?) async {
+        let limit = maximumHold.map { Nanoseconds($0) }
+        let reports = SetReports()
+        for coordinator in acquirer.runtime.coordinators {
+            let records = parts.map(\.record).filter { $0.coordinator === coordinator }
+            if !records.isEmpty { await coordinator.answer { .beginHold(records, limit: limit, reports, $0) } }
+        }
+    }
+
+    /// Extends all parts at once, and throws the error of one that has failed. A loss comes before errors that invite a retry.
+    func extendParts(to ttl: Nanoseconds) async throws(RedlockError) {
+        let results = await parts.concurrentResults { part throws(RedlockError) in
+            try await part.requestChange(.extensionRequested(ttl: ttl))
+        }
+        for case .failure(let error) in results where !error.isRetryable { throw error }
+        for result in results { try result.get() }
+    }
+
     /// For a lease on several resources, raises the fencing token of each lock to the largest among them, so that
     /// one token protects all resources.
-    func agreeOnFencingToken() async throws(RedlockError) {
+    func agreeOnFencingToken(retries: Int) async throws(RedlockError) {
         let largest = parts.map(\.record.fence).max() ?? 0
-        let firstError = await withTaskGroup(of: RedlockError?.self) { group in
-            for part in parts where part.record.fence < largest {
-                group.addTask {
-                    do throws(RedlockError) {
-                        try await part.raiseFencingToken(to: largest)
-                        return nil
-                    } catch {
-                        return error
-                    }
-                }
-            }
-            return await group.reduce(nil as RedlockError?) { $0 ?? $1 }
+        let behind = parts.filter { $0.record.fence < largest }
+        let results = await behind.concurrentResults { part throws(RedlockError) in
+            try await part.raiseFencingToken(to: largest, retries: retries)
         }
-        if let firstError { throw firstError }
+        for result in results { try result.get() }
     }
 
     /// Raises this lock's fencing token on a quorum of the nodes.
     ///
     /// A raise fails if a connection breaks at that moment, or if a node that has the key is paused. So the lease is
     /// extended before each retry, which stores the key on further nodes.
-    private func raiseFencingToken(to fence: UInt64) async throws(RedlockError) {
-        for _ in 0..<Self.raiseRetries {
+    private func raiseFencingToken(to fence: UInt64, retries: Int) async throws(RedlockError) {
+        for _ in 0..<retries {
             if try await tryChange(.raiseRequested(fence: fence)) { return }
             _ = try await tryChange(.extensionRequested(ttl: record.ttl))
         }

@@ -5,8 +5,9 @@ import RedlockCore
 /// Every call first requests all of its locks at once, which takes one round trip if they are free. If one is refused,
 /// the call has to avoid deadlock or livelock:
 ///
-/// **A call that waits** releases the locks that it got, and then waits for each lock in turn. All clients sort the
-/// names by their bytes, so no two calls can wait for each other.
+/// **A call that waits** keeps the locks before the refused one, releases those after it, and waits for it. Then it
+/// requests the rest together, with any that it has lost meanwhile. All clients sort the names by their bytes, and none
+/// waits for a lock while it has a later one, so no two calls can wait for each other.
 ///
 /// **Calls that do not wait** can tie: A gets `a`, B gets `b`, both release, and neither runs. A call that held some of
 /// its locks may be the reason why another call was refused, so it retries instead of giving up. A retry requests one
@@ -16,16 +17,20 @@ import RedlockCore
 /// * the lock that was refused, which ends the call after one round trip if that lock has a real holder;
 /// * the first lock in sort order, which picks one winner among calls for the same locks.
 struct LockSetAcquisition {
+    /// The most locks of one call. Each costs a kilobyte, and an extension in every third of its ttl.
+    private static let maximumLocks = 100_000
+    /// How many requests at once are no burden for a node.
+    private static let smallBatch = 64
     /// The most rounds that a call makes to break a tie. The retries also end after two attempt timeouts.
     private static let maximumTieRounds = 12
     /// How many retries of a tie have no backoff: one for each of the two pivots.
     private static let immediateRetries = 2
 
-    /// The result of requesting several locks concurrently.
-    private struct Round {
-        var granted: [Lease] = []
-        /// The first request, in sort order, whose lock has a holder; nil if all locks were granted.
-        var refusal: (request: LockRequest, error: RedlockError)?
+    /// A lock that was not granted.
+    private struct Refusal {
+        /// The lock's position in `requests`.
+        let index: Int
+        let error: RedlockError
     }
 
     private let acquirer: LockAcquirer
@@ -33,8 +38,10 @@ struct LockSetAcquisition {
     /// One request for each distinct resource, sorted by the bytes of the names.
     private let requests: [LockRequest]
     private let call: CompositeCall
-    /// The leases that the call has so far. `run` releases them if the call fails.
-    private var held: [Lease] = []
+    /// The lease that the call has for each of the `requests`. `run` releases them if the call fails.
+    private var leases: [Lease?]
+    /// Whether the call has waited for one lock, while others may have aged.
+    private var hasWaited = false
     /// Whether the call has found a lock held by someone else, for the metrics.
     private var wasRefused = false
 
@@ -49,9 +56,12 @@ struct LockSetAcquisition {
         // The first lock must outlast the wait for the last.
         var options = options
         options.extendsItself = true
+        try Self.refuseTooMany(resources)
         var requests: [LockRequest] = []
         for resource in resources.sorted(by: Self.isInLockOrder) {
-            let request = try acquirer.request(resource, mode, ttl: ttl, options)
+            var request = try acquirer.request(resource, mode, ttl: ttl, options)
+            request.isProvisional = true
+            request.isPaced = resources.count > Self.smallBatch
             let isDuplicate = requests.last?.key == request.key
             if !isDuplicate { requests.append(request) }
         }
@@ -60,11 +70,24 @@ struct LockSetAcquisition {
         }
         self.acquirer = acquirer
         self.requests = requests
+        leases = Array(repeating: nil, count: requests.count)
         call = try CompositeCall(in: acquirer.runtime, waiting: waiting, options: options)
     }
 
+    private static func refuseTooMany(_ resources: [String]) throws(RedlockError) {
+        guard resources.count > maximumLocks else { return }
+        var distinct = Set<LockKey>()
+        for resource in resources {
+            distinct.insert(LockKey(resource))
+            guard distinct.count > maximumLocks else { continue }
+            throw RedlockError(
+                .invalidConfiguration,
+                "the call names \(resources.count) resources, and can lock at most \(maximumLocks); use one name for a group of them")
+        }
+    }
+
     /// The order in which every client waits for locks: by the UTF-8 bytes of their names.
-    private static func isInLockOrder(_ first: String, _ second: String) -> Bool {
+    static func isInLockOrder(_ first: String, _ second: String) -> Bool {
         first.utf8.lexicographicallyPrecedes(second.utf8)
     }
 
@@ -80,7 +103,7 @@ struct LockSetAcquisition {
             runtime.recordEnd(of: call.startedAt, wasTaken: wasRefused)
             return lease
         } catch {
-            await rollBack(held, awaitingConfirmation: error.code != .unreachable)
+            await rollBack(requests.indices, awaitingConfirmation: error.code != .unreachable && error.code != .cancelled)
             runtime.recordEnd(of: call.startedAt, error, wasTaken: wasRefused || error.code == .contended)
             guard waitsForHolders, let request = requests.first(where: { $0.resource == error.resource }) else {
                 throw error
@@ -99,7 +122,7 @@ struct LockSetAcquisition {
             if waitsForHolders {
                 try await waitForAll()
             } else {
-                try await acquireWithoutWaiting(requests)
+                try await acquireWithoutWaiting(Array(requests.indices))
             }
             let startedAt = runtime.now
             do throws(RedlockError) {
@@ -107,14 +130,13 @@ struct LockSetAcquisition {
             } catch {
                 // One lock can run out while the request for another outlasts an outage, as `waitingForNodes` allows.
                 let wasLostInOutage = error.code == .lost && call.budget.timeInOutages > earlierOutages
-                let error = wasLostInOutage ? error : outage(behind: error) ?? error
+                let error = error.code == .lost ? failure(after: error, mayBlameOutage: !wasLostInOutage) : error
                 // The grants of each new try end the outage, so the failures are added up against its limit.
                 let outageLimit = error.code == .unreachable ? call.budget.waitingForNodes : nil
                 let hasTime = outageLimit.map { timeFailing < $0 } ?? (waitsForHolders && hasTimeToWait)
                 guard wasLostInOutage || (error.isRetryable && hasTime), !runtime.mustStopWaiting else { throw error }
                 if outageLimit != nil { call.updateBudget { $0.beginOutage(since: startedAt) } }
-                await rollBack(held, awaitingConfirmation: false)
-                held = []
+                await rollBack(requests.indices, awaitingConfirmation: false)
                 failures += 1
                 await backOff(failures, roundTrip: .zero, until: call.budget.giveUpAt)
                 if outageLimit != nil { timeFailing = timeFailing + (runtime.now - startedAt) }
@@ -122,75 +144,96 @@ struct LockSetAcquisition {
         }
     }
 
-    /// The outage that has ended a lease before the call could return it; nil if `error` has another reason, or if the
-    /// call does not wait for nodes.
-    private func outage(behind error: RedlockError) -> RedlockError? {
-        guard error.code == .lost, call.budget.waitingForNodes != nil else { return nil }
-        guard let lost = held.first(where: { $0.record.loss == .unreachable }) else { return nil }
-        return undecidedError(about: lost.resource, "too few nodes answered to keep \(.lockName); `redlock status` shows why")
+    /// The error for a lock that has ended before the call could return it. That is not `lost`, because no work has begun.
+    private func failure(after error: RedlockError, mayBlameOutage: Bool) -> RedlockError {
+        let isOutagePossible = mayBlameOutage && (call.budget.waitingForNodes != nil || runtime.outage != nil)
+        if isOutagePossible, let lost = held.first(where: { $0.record.loss == .unreachable }) {
+            return undecidedError(about: lost.resource, "too few nodes answered to keep \(.lockName); `redlock status` shows why")
+        }
+        return RedlockError(
+            .expired, about: error.resource, "the lease on \(.lockName) ended before the call had all of its locks; use a longer ttl",
+            nodes: error.nodes, elapsed: (runtime.now - call.startedAt).duration)
     }
 
     // MARK: Waiting for holders
 
     private var hasTimeToWait: Bool { call.budget.waiting(at: runtime.now) > .zero }
 
-    /// Acquires all locks: at once if they are free, and otherwise one at a time in sort order.
+    /// Acquires all locks, and again those that are lost during the wait for others.
     private mutating func waitForAll() async throws(RedlockError) {
-        guard hasTimeToWait else {
-            try await acquireWithoutWaiting(requests)
-            return
-        }
-        if try await acquireAllIfFree() { return }
-        while held.count < requests.count {
-            guard hasTimeToWait else {
-                // One round trip for each remaining lock would take the call far beyond its limit.
-                try await acquireWithoutWaiting(Array(requests[held.count...]))
-                return
-            }
-            let part = call.part(requests[held.count], waiting: call.budget.waiting(at: runtime.now))
-            held.append(try await acquirer.acquire(part))
+        var missing = Array(requests.indices)
+        while !missing.isEmpty {
+            guard hasTimeToWait else { return try await acquireWithoutWaiting(missing) }
+            try await acquireInOrder(missing)
+            let ended = leases.indices.filter { leases[$0]?.isKept == false }
+            await rollBack(ended, awaitingConfirmation: false)
+            missing = leases.indices.filter { leases[$0] == nil }
         }
     }
 
-    /// Requests all locks at once. Returns false, and holds nothing, if the call has to wait for them one at a time.
-    private mutating func acquireAllIfFree() async throws(RedlockError) -> Bool {
-        do throws(RedlockError) {
-            let round = try await requestConcurrently(requests)
-            if round.refusal == nil {
-                held += round.granted
-                return true
+    /// Acquires the `wanted` locks until the waiting time ends: together while they are free, and waiting for each that is not.
+    private mutating func acquireInOrder(_ wanted: [Int]) async throws(RedlockError) {
+        var rest = wanted[...]
+        var batchSize = rest.count
+        while !rest.isEmpty, hasTimeToWait {
+            let batch = Array(rest.prefix(batchSize))
+            // The last lock has no later ones to release, so its request can wait at once.
+            let isLastLock = batch == [requests.count - 1]
+            let isFirstBatch = rest.count == wanted.count
+            let blocked = isLastLock && !isFirstBatch ? batch.first : try await acquireUpToRefusal(batch)
+            if let blocked {
+                guard hasTimeToWait else { return }
+                try await wait(for: blocked)
             }
-            await rollBack(round.granted)
-        } catch {
-            guard hasTimeToWait, !call.isEnded(by: error) else { throw error }
+            let gained = batch.prefix { $0 <= blocked ?? .max }.count
+            rest = rest.dropFirst(gained)
+            // Asking for all the rest after each of many waits would take a quadratic number of requests.
+            if !isFirstBatch { batchSize = max(gained * 2, Self.smallBatch) }
         }
-        return false
+    }
+
+    /// Requests a batch of locks at once. Returns the first that was not granted, after releasing all later locks.
+    private mutating func acquireUpToRefusal(_ batch: [Int]) async throws(RedlockError) -> Int? {
+        let refusals = await requestConcurrently(batch)
+        guard let first = refusals.first else { return nil }
+        let failures = refusals.map(\.error).filter { $0.code != .contended }
+        if let failure = failures.first(where: { !hasTimeToWait || call.isEnded(by: $0) }) { throw failure }
+        // A call that has no time left breaks a tie next, in which it must not keep a part of the batch.
+        let firstToRelease = hasTimeToWait ? first.index : batch[0]
+        await rollBack(firstToRelease..<requests.count, awaitingConfirmation: !failures.contains { $0.code == .unreachable })
+        return first.index
+    }
+
+    private mutating func wait(for index: Int) async throws(RedlockError) {
+        hasWaited = true
+        let part = call.part(requests[index], waiting: call.budget.waiting(at: runtime.now))
+        leases[index] = try await acquirer.acquire(part)
     }
 
     // MARK: Breaking ties
 
     /// Acquires all `wanted` locks without waiting for a holder. If only some are granted, a concurrent call may
     /// have got the rest, so this releases them and retries a limited number of times.
-    private mutating func acquireWithoutWaiting(_ wanted: [LockRequest]) async throws(RedlockError) {
-        var round = try await requestConcurrently(wanted)
+    private mutating func acquireWithoutWaiting(_ wanted: [Int]) async throws(RedlockError) {
+        var latestRefusal = try await firstRefusal(ofRequesting: wanted)
         let tieEndsAt = min(runtime.now, call.budget.giveUpAt) + runtime.configuration.attemptTimeout * 2
         var retries = 0
-        while let refusal = round.refusal {
+        while let refusal = latestRefusal {
             // A call that got nothing cannot have caused the refusal of another call.
-            guard !round.granted.isEmpty else { throw refusal.error }
+            guard wanted.contains(where: { leases[$0] != nil }) else { throw refusal.error }
             let rollbackStartedAt = runtime.now
-            await rollBack(round.granted)
+            await rollBack(wanted)
 
             retries += 1
             let mayRetry = retries == 1 || (retries < Self.maximumTieRounds && runtime.now < tieEndsAt)
-            guard mayRetry else { throw undecidedError(about: refusal.request.resource, .tie) }
+            guard mayRetry else { throw undecidedError(about: requests[refusal.index].resource, .tie) }
             if retries > Self.immediateRetries {
                 await backOff(retries, roundTrip: runtime.now - rollbackStartedAt, until: tieEndsAt)
             }
-            let pivot = retries.isMultiple(of: 2) ? wanted[0] : refusal.request
-            round = try await requestPivotFirst(wanted, pivot: pivot)
+            let pivot = retries.isMultiple(of: 2) ? wanted[0] : refusal.index
+            if let refusal = try await firstRefusal(ofRequesting: [pivot]) { throw refusal.error }
+            latestRefusal = try await firstRefusal(ofRequesting: wanted.filter { $0 != pivot })
         }
-        held += round.granted
     }
 
     /// The error for a call that has neither got its locks nor found a holder.
@@ -205,83 +248,61 @@ struct LockSetAcquisition {
         await runtime.sleep(until: min(runtime.now + delay, end))
     }
 
-    /// Requests `pivot` alone, and the other `wanted` locks only if it is granted.
-    private mutating func requestPivotFirst(
-        _ wanted: [LockRequest], pivot: LockRequest
-    ) async throws(RedlockError) -> Round {
-        let pivotRound = try await requestConcurrently([pivot])
-        guard pivotRound.refusal == nil else { return pivotRound }
-        do throws(RedlockError) {
-            var round = try await requestConcurrently(wanted.filter { $0.key != pivot.key })
-            round.granted += pivotRound.granted
-            return round
-        } catch {
-            // `run` releases everything in `held`.
-            held += pivotRound.granted
-            throw error
-        }
+    /// Requests the `wanted` locks at once, and returns the first that has a holder. Throws any other failure.
+    private mutating func firstRefusal(ofRequesting wanted: [Int]) async throws(RedlockError) -> Refusal? {
+        let refusals = await requestConcurrently(wanted)
+        if let failure = refusals.first(where: { $0.error.code != .contended }) { throw failure.error }
+        return refusals.first
     }
 
     // MARK: One round of requests
 
-    /// Requests each of the `wanted` locks once, all at the same time. If a request fails for another reason than a
-    /// holder, this rolls back the granted locks and throws that error.
-    private mutating func requestConcurrently(_ wanted: [LockRequest]) async throws(RedlockError) -> Round {
+    /// Requests each of the `wanted` locks once, all at the same time. Keeps those that are granted, and returns the
+    /// refusals in sort order. Locks after the first refusal may not have been requested.
+    private mutating func requestConcurrently(_ wanted: [Int]) async -> [Refusal] {
         let waiting = acquirer.postponementLimit(within: call)
-        let parts = wanted.map { call.part($0, waiting: waiting) }
-        let results = await results(ofRequesting: parts)
-        var round = Round(granted: results.compactMap { try? $0.get() })
-        for (request, result) in zip(wanted, results) {
-            guard case .failure(let error) = result else { continue }
-            guard error.code == .contended else {
-                await rollBack(round.granted, awaitingConfirmation: error.code != .unreachable)
-                throw error
-            }
-            if round.refusal == nil { round.refusal = (request: request, error: error) }
+        let results = await wanted.concurrentResults { [acquirer, call, requests] index throws(RedlockError) in
+            try await acquirer.acquireWithoutWaiting(call.part(requests[index], waiting: waiting))
         }
-        if round.refusal != nil { wasRefused = true }
-        return round
-    }
-
-    /// Runs each request in a child task, and returns the results in the order of `parts`.
-    private func results(ofRequesting parts: [LockRequest]) async -> [Result<Lease, RedlockError>] {
-        await withTaskGroup(of: (index: Int, result: Result<Lease, RedlockError>).self) { [acquirer] group in
-            for (index, part) in parts.enumerated() {
-                group.addTask {
-                    do throws(RedlockError) {
-                        return (index, .success(try await acquirer.acquireWithoutWaiting(part)))
-                    } catch {
-                        return (index, .failure(error))
-                    }
-                }
+        var refusals: [Refusal] = []
+        for (index, result) in zip(wanted, results) {
+            switch result {
+            case .success(let lease): leases[index] = lease
+            case .failure(let error): refusals.append(Refusal(index: index, error: error))
             }
-            let finished = await group.reduce(into: []) { $0.append($1) }
-            return finished.sorted { $0.index < $1.index }.map(\.result)
         }
+        if refusals.contains(where: { $0.error.code == .contended }) { wasRefused = true }
+        return refusals
     }
 
     // MARK: Leases
 
-    /// Releases locks because the call could not get or keep all of them.
+    private var held: [Lease] { leases.compactMap { $0 } }
+
+    /// Releases those of these locks that the call has, because it could not get or keep all of them.
     ///
     /// - Parameter awaitingConfirmation: Whether to wait until a quorum has confirmed the release, which cannot
-    ///   happen while too few nodes can vote.
-    private func rollBack(_ leases: [Lease], awaitingConfirmation: Bool = true) async {
-        guard !leases.isEmpty else { return }
+    ///   happen while too few nodes can vote, and for which a cancelled call has no time.
+    private mutating func rollBack(_ indices: some Sequence<Int>, awaitingConfirmation: Bool = true) async {
+        let unused = indices.compactMap { leases[$0].take() }
+        guard !unused.isEmpty else { return }
         if awaitingConfirmation {
-            await Lease(leases).releaseUnused()
+            await Lease(unused).releaseUnused()
         } else {
-            for lease in leases { lease.releaseUnusedInBackground() }
+            for lease in unused { lease.releaseUnusedInBackground() }
         }
     }
 
-    /// Combines the held leases into one with a common fencing token. Throws if one of them has ended meanwhile.
+    /// Grants the set: combines its leases into one with a common fencing token. Throws if one of them has ended meanwhile.
     private func combineHeldLeases() async throws(RedlockError) -> Lease {
-        let lease = Lease(held.sorted { Self.isInLockOrder($0.resource, $1.resource) })
-        try await lease.agreeOnFencingToken()
-        // A part that was told to stop is still valid for a moment, but is never extended again.
-        let isKept = held.allSatisfy { $0.record.phase == .held }
-        guard isKept, lease.isValid else { throw lease.lossError ?? lease.record.lostError("it ran out during the wait") }
+        let lease = Lease(held)
+        precondition(lease.parts.count == requests.count, "a set was granted without all of its locks")
+        // If this process dies, only a whole ttl keeps a lock taken for `atLeast`. The extension has the time of one retry.
+        let needsWholeTTL = hasWaited && lease.record.cooldown != nil
+        if needsWholeTTL { try await lease.extend() }
+        try await lease.agreeOnFencingToken(retries: needsWholeTTL ? 1 : 2)
+        await lease.beginHold(limitedTo: requests[0].options.maximumHold)
+        if let ended = lease.parts.first(where: { !$0.isKept }) { throw ended.lossError ?? ended.record.lostError("it ran out") }
         return lease
     }
 }

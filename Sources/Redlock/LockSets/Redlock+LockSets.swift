@@ -15,10 +15,10 @@ extension Redlock {
     /// given.
     ///
     /// **Not guaranteed:** that nothing is locked while the call waits. If another client holds one of the locks, the
-    /// call waits for them one at a time, sorted by their bytes, and keeps those that it already has.
+    /// call waits for it, and meanwhile keeps those whose names come before it by their bytes.
     ///
     /// - Parameters:
-    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
     ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
     ///   - ttl: How long the nodes keep the locks if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL`
     ///     if that is less.
@@ -28,7 +28,7 @@ extension Redlock {
     ///   - body: The work to do under the locks. It receives one lease that stands for all of them.
     /// - Returns: The result of `body`.
     /// - Throws: The errors of `withLock` for one resource, including `lost` after the body has done its work; and
-    ///   `invalidConfiguration` if `resources` is empty.
+    ///   `invalidConfiguration` if `resources` is empty or has too many names.
     public func withLock<Result>(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending,
@@ -43,7 +43,7 @@ extension Redlock {
     /// holder.
     ///
     /// - Parameters:
-    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
     ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
     ///   - options: How the leases are kept. They always extend themselves.
     ///   - body: The work to do under the locks.
@@ -61,7 +61,7 @@ extension Redlock {
     /// Runs `body` if all `resources` are available in the given mode, and returns nil without waiting if one is not.
     ///
     /// - Parameters:
-    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
     ///   - mode: Whether to hold the locks exclusively or to share them: see <doc:LockTypes>.
     ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
     ///   - options: How the leases are kept. They always extend themselves.
@@ -91,14 +91,14 @@ extension Redlock {
     /// **Not guaranteed:** that nothing is locked while the call waits.
     ///
     /// - Parameters:
-    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
     ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
     ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
     ///   - waiting: How long to wait for all locks together. The default is ``RedlockConfiguration/waiting``.
     ///   - options: How the leases are kept. They always extend themselves.
     /// - Returns: One lease that stands for all of the locks.
-    /// - Throws: The errors of ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``; `lost` if one lock was lost
-    ///   during the wait for another; and `invalidConfiguration` if `resources` is empty.
+    /// - Throws: The errors of ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``, and `invalidConfiguration`
+    ///   if `resources` is empty or has too many names.
     public func acquire(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending
@@ -113,7 +113,7 @@ extension Redlock {
     /// timeouts, until one call has all.
     ///
     /// - Parameters:
-    ///   - resources: The names to lock, in any order. Duplicates count once.
+    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
     ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
     ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
     ///   - options: How the leases are kept. They always extend themselves.

@@ -48,7 +48,7 @@ final class ClientRuntime: Sendable {
     }
 
     deinit {
-        for coordinator in coordinators { coordinator.submit(.shutDown(Self.graceAfterDeinit, nil)) }
+        for coordinator in coordinators { coordinator.submit(.shutDown(Self.graceAfterDeinit, awaitsBodies: false, nil)) }
     }
 
     /// The grace period of the shutdown that begins when the runtime is deallocated.

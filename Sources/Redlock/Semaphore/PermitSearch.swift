@@ -68,6 +68,7 @@ struct PermitSearch {
     static func acquire(
         from semaphore: RedlockSemaphore, ttl: Duration?, waiting: Duration?, options: LeaseOptions, waitsForHolders: Bool
     ) async throws(RedlockError) -> Permit {
+        try semaphore.acquirer.validate(semaphore.acquirer.request("\(semaphore.name)#0", ttl: ttl, options))
         let call = try CompositeCall(in: semaphore.runtime, waiting: waiting, options: options)
         guard validPermitCounts.contains(semaphore.permits) else {
             throw RedlockError(

@@ -169,6 +169,12 @@ extension LeaseMachine {
         holding.extendAt = mayExtend(holding, at: next, under: plan) ? next : nil
     }
 
+    /// Sets the `maximumHold` of a held lease that had none, so that no automatic extension begins at `end` or later.
+    package mutating func limitHold(until end: Instant) {
+        guard let since = holding?.since else { return }
+        parameters.autoExtension?.maximumHold = end - since
+    }
+
     /// Whether an automatic extension may begin at `instant`: within `maximumHold`, and before the holder must stop.
     private func mayExtend(_ holding: Holding, at instant: Instant, under plan: AutoExtension) -> Bool {
         if let limit = plan.maximumHold, instant >= holding.since + limit { return false }
