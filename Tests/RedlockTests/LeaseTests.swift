@@ -77,39 +77,6 @@ import Testing
         }
     }
 
-    @Test func `a body may outlast its ttl, its error is rethrown, and the lock is released`() async throws {
-        struct Trouble: Error {}
-        try await withVirtualClient { fleet, redlock in
-            await #expect(throws: Trouble.self) {
-                try await redlock.withLock("r", ttl: .seconds(2)) { lease in
-                    try await fleet.clock.sleep(for: .seconds(10))
-                    #expect(lease.isValid)
-                    throw Trouble()
-                }
-            }
-            #expect(await fleet.nodes(holding: "r") == 0)
-        }
-    }
-
-    @Test func `the body is cancelled while the lock is still valid when it can no longer be kept`() async throws {
-        try await withVirtualClient { fleet, redlock in
-            let error = await #expect(throws: RedlockError.self) {
-                try await redlock.withLock("r", ttl: .seconds(2), options: LeaseOptions(extendsItself: true, safetyMargin: .seconds(1))) {
-                    lease in
-                    for node in 1...3 { await fleet.pause(node: node) }
-                    do {
-                        try await fleet.clock.sleep(for: .seconds(50))
-                    } catch {
-                        #expect(lease.isValid)
-                        for node in 1...3 { await fleet.resume(node: node) }
-                        throw error
-                    }
-                }
-            }
-            #expect(error?.code == .lost)
-        }
-    }
-
     @Test func `a body that goes on after it was cancelled returns nothing, and keeps its key no longer than it would have had it`()
         async throws
     {

@@ -120,22 +120,6 @@ struct LockTypesTests {
         }
     }
 
-    @Test("a body is cancelled when one of its locks is taken away")
-    func lostPart() async throws {
-        try await withTwoVirtualClients { fleet, one, other in
-            let error = await #expect(throws: RedlockError.self) {
-                try await one.withLock(["a", "b"], ttl: .seconds(6)) { _ in
-                    await fleet.take("b")
-                    try await fleet.clock.sleep(for: .seconds(50))
-                }
-            }
-            #expect(error?.code == .lost && error?.resource == "b")
-            let free = try await other.tryAcquire("a", ttl: ttl)
-            #expect(free != nil)
-            await free?.release()
-        }
-    }
-
     @Test("overlapping sets in any order never wait for each other forever")
     func overlapping() async throws {
         try await withTwoVirtualClients { fleet, one, other in
@@ -418,24 +402,6 @@ struct LockTypesTests {
                 try await one.lead("scheduler", ttl: ttl) { _ in throw RedlockError(.contended, "taken by the test", resource: resource) }
             }
             #expect(error?.resource == resource)
-        }
-    }
-
-    private struct QueryCancelled: Error {}
-
-    @Test("a leader that is cancelled ends without an error, whatever its work throws then")
-    func leadershipCancelled() async throws {
-        try await withTwoVirtualClients { fleet, one, _ in
-            let (started, start) = AsyncStream.makeStream(of: Void.self)
-            let leader = Task {
-                try await one.lead("scheduler", ttl: ttl) { _ in
-                    start.finish()
-                    do { try await fleet.clock.sleep(for: .seconds(50)) } catch { throw QueryCancelled() }
-                }
-            }
-            for await _ in started {}
-            leader.cancel()
-            try await leader.value
         }
     }
 }

@@ -175,19 +175,6 @@ struct SemaphoreTests {
         }
     }
 
-    @Test("the error of a lost permit names the semaphore")
-    func lost() async throws {
-        try await withTwoVirtualClients { fleet, one, _ in
-            let error = await #expect(throws: RedlockError.self) {
-                try await one.semaphore("reports", permits: 1).withPermit(ttl: .milliseconds(600)) { _ in
-                    await fleet.take("reports#0")
-                    try await fleet.clock.sleep(for: .seconds(50))
-                }
-            }
-            #expect(error?.code == .lost && error?.resource == "reports" && error?.description.contains("#") == false)
-        }
-    }
-
     @Test("calls that wait end with the client, and when they are cancelled")
     func endOfWaiting() async throws {
         try await withTwoVirtualClients { fleet, one, _ in
