@@ -75,7 +75,7 @@ package struct NodeServer {
         case "EVALSHA" where arguments.last?.elementsEqual(LockScripts.probeToken.utf8) == true:
             return complaint.map(Self.error) ?? bytes(of: .integer(0))
         case "EXISTS":
-            let count = arguments.dropFirst().count { node.entry(Self.key(String(decoding: $0, as: UTF8.self)), at: now) != nil }
+            let count = arguments.dropFirst().count { exists(String(decoding: $0, as: UTF8.self), at: now) }
             return complaint.map(Self.error) ?? Array(":\(count)\r\n".utf8)
         case "EVAL":
             if let reply = replyToMarkerScript(Words(arguments[...]), at: now) { return reply }
@@ -241,6 +241,14 @@ package struct NodeServer {
     private static func key(_ name: String) -> NodeKey {
         let prefix = "\(LockKey.fencePrefix)"
         return name.hasPrefix(prefix) ? .fence(LockKey(String(name.dropFirst(prefix.count)))) : .lock(LockKey(name))
+    }
+
+    private mutating func exists(_ name: String, at now: Instant) -> Bool {
+        let prefix = "\(LockKey.waitQueuePrefix)"
+        guard name.hasPrefix(prefix) else { return node.entry(Self.key(name), at: now) != nil }
+        let key = LockKey(String(name.dropFirst(prefix.count)))
+        node.dropExpiredQueue(key, at: now)
+        return !node.waitQueue(of: key).isEmpty
     }
 
     /// Parses a lock's value, which is 32 hexadecimal digits and perhaps a holder's name, and remembers the name.

@@ -34,6 +34,25 @@ extension EndToEnd {
             }
         }
 
+        @Test("does not call a semaphore in use free, and shows who waits for it")
+        func semaphore() async throws {
+            try await withRedisFleet(1) { fleet in
+                let program = Program(trusting: fleet.urls)
+                for key in ["pool#0", "pool#999"] { _ = try await fleet[0].cli("SET", key, "taken", "PX", "600000") }
+                let text = try await program("inspect", "pool").output
+                #expect(text.contains("a semaphore with 2 permits taken") && !text.contains("free"), "\(text)")
+                #expect(try await inspect(program, "pool")["locks.0.permits_taken"] == 2)
+
+                let waiter = try program.start(["run", "pool", "--permits", "1", "--name", "web", "--wait", "100s", "--", "true"])
+                try await eventually("the waiter shows", within: .seconds(60)) {
+                    try await program("inspect", "pool", "--permits", "1").output.contains("waiting for pool: 1 (web")
+                }
+                _ = try await fleet[0].cli("DEL", "pool#0")
+                #expect(await waiter.end.status == 0)
+                #expect(try await fleet[0].cli("EXISTS", "pool#turnstile-1") == "0")
+            }
+        }
+
         @Test("finds a lock under the escaped or shortened name that list shows, but not for programs")
         func listedNames() async throws {
             try await withRedisFleet(1) { fleet in

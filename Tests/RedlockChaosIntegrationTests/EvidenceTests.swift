@@ -37,7 +37,7 @@ struct EvidenceTests {
     func simulated() throws {
         var random = PRNG(seed: 1)
         let crowd = Simulation(seed: 1, options: .crowd(drawing: &random))
-        let focuses: [Mutant?] = [.lostKeyIgnored, .jobRecordDeleted, .arbiterIsNearest]
+        let focuses: [Mutant?] = [.lostKeyIgnored, .jobRecordDeleted, .arbiterIsNearest, .turnstileSkipped]
         let focused = focuses.flatMap { focus in (1...3).map { Simulation(seed: $0, focus: focus) } }
         var untried = Judgement.checkers().filter { $0.name != "locks resume after a refusal" }
         for simulation in focused + [crowd] + (1...200).map({ Simulation(seed: $0) }) where !untried.isEmpty {

@@ -54,6 +54,7 @@ enum PlantedViolations {
         case ("taken away for good", .takenAway(let node, let token)): [old, old.as(.stored(node: node, token: token))]
         case ("nothing left after shutdown", .closed): [old.as(.tried(token: 1)), old.as(.stored(node: 0, token: 1)), old]
         case ("served in order", .granted) where old.lease.isMultiple(of: 2): []
+        case ("permits go in order", .granted) where old.lease.isMultiple(of: 2): []
         case ("told after a flush", .mustStop), ("told after a flush", .released), ("told after a flush", .lost):
             [Operation(at: end, process: old.process, lease: old.lease, .extended(validUntil: .distantFuture))]
         default: nil

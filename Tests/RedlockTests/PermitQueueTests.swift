@@ -1,3 +1,4 @@
+import RedlockCore
 import RedlockTesting
 import TestSupport
 import Testing
@@ -7,7 +8,7 @@ import Testing
 @Suite(.takesTurns, .timeLimit(.minutes(5))) struct PermitQueueTests {
     @Test func `a long queue keeps its order while calls leave from anywhere`() {
         let queue = PermitQueue(permits: 1)
-        let waiters = (0..<20_000).map { _ in queue.join() }
+        let waiters = (0..<20_000).map { _ in queue.join(at: .distantPast) }
         for waiter in waiters.reversed() { queue.beginVerifying(waiter) }
         for waiter in waiters where waiter.joinedAt.isMultiple(of: 7) { queue.leave(waiter) }
         for waiter in waiters {

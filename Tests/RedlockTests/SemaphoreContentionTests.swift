@@ -67,9 +67,9 @@ import Testing
             let observed = observations.withLock { $0 }
             for task in tasks { task.cancel() }
 
-            // At best, each permit changes hands once per hold and round trip.
-            let mostGrants = Double(Self.permits) * (Self.window / (Self.hold + Self.roundTrips[1]))
-            #expect(Double(observed.grants) >= 0.9 * mostGrants)
+            // At best, the turnstile changes hands once in two round trips to a quorum.
+            let mostGrants = Self.window / (Self.roundTrips[freezesOneNode ? 2 : 1] * 2)
+            #expect(Double(observed.grants) >= 0.97 * mostGrants)
             #expect(observed.overtakes == 0)
             let answeringNodes = freezesOneNode ? 2 : 3
             #expect(commands <= 12 * answeringNodes * observed.grants)

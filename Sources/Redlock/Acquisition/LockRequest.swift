@@ -12,10 +12,30 @@ struct LockRequest: Sendable {
         case stops
     }
 
+    /// What a lock is for, which decides how it is reported.
+    enum Role {
+        case lock
+        /// The call counts itself as waiting, because it has any number of requests, and often none.
+        case permit
+        /// The lock only keeps a waiting call's place. No work runs under it, so the log and the metrics leave it out.
+        case placeholder
+    }
+
+    /// What the coordinator does together with a request's first command. Indirect, because few leases have one.
+    indirect enum FollowUp: Sendable {
+        /// Releases the client's earlier lease on the same lock, after the request has joined the nodes' wait queues. No
+        /// younger call can then get the lock in between.
+        case release(LeaseRecord)
+        /// Runs on the event loop, so it must not block.
+        case notify(@Sendable () -> Void)
+    }
+
     /// The name that the caller gave, without the key prefix.
     let resource: String
     let key: LockKey
     var mode = LockMode.exclusive
+    var role = Role.lock
+    var followUp: FollowUp?
     let ttl: Duration
     /// How long to wait for a holder; nil for the client's setting.
     var waiting: Duration?

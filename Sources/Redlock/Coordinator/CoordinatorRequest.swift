@@ -19,6 +19,8 @@ enum CoordinatorRequest {
     case whenWritten(SuspendedCall<Void>)
     /// Records a metrics event that belongs to no single lease, such as the end of a call for several locks.
     indirect case note(MetricsReport.Event)
+    /// Adds to the gauge of waiting calls, or subtracts from it.
+    case countWaiting(Int)
     /// Shuts the coordinator down, and gives holders this much time to finish. With `awaitsBodies`, those that run a body
     /// have until their validity ends.
     case shutDown(Nanoseconds, awaitsBodies: Bool, SuspendedCall<Void>?)
@@ -36,7 +38,7 @@ extension CoordinatorRequest {
             call?.resume()
         case .shutDown(_, _, let call): call?.resume()
         case .whenWritten(let call), .beginHold(_, _, _, let call): call.resume()
-        case .cancel, .drop, .note: break
+        case .cancel, .drop, .note, .countWaiting: break
         }
     }
 }

@@ -20,13 +20,13 @@ extension CoordinatorState {
         record.loopState.apply(event, at: now, availability: availability, into: &effects)
         for index in effects.indices { perform(effects[index], of: record, at: now) }
         if record.loopState.status.isEnded { finish(record, at: now) }
-        if let length = leases.settle(record) { metrics?.note(.joinedWaitQueue(length: length)) }
+        if let length = leases.settle(record), record.role == .lock { metrics?.note(.joinedWaitQueue(length: length)) }
         leases.updatePatience(of: record, at: now)
     }
 
     /// Answers the calls that still wait for a lease that has ended.
     private func finish(_ record: LeaseRecord, at now: Instant) {
-        if let since = record.loopState.heldSince { metrics?.ended(since: since, at: now) }
+        if let since = record.loopState.heldSince { metrics(for: record)?.ended(since: since, at: now) }
         if record.loopState.releases.isEmpty { record.loopState.resumeReleaseCall() }
         while !record.loopState.changeRequests.isEmpty {
             record.loopState.resumeChangeCall(with: .failure(error(.notHeld, record, at: now)))
@@ -42,19 +42,19 @@ extension CoordinatorState {
         case .release(let token, let nodes, let until):
             sendRelease(of: token, for: record, to: nodes, until: until, at: now)
         case .granted:
-            coordinator.statistics.withLock { $0.granted += 1 }
+            updateStatistics(for: record) { $0.granted += 1 }
             record.publishValidity()
             leases.markHeld(record, since: now)
             if !record.loopState.isProvisional { record.cooldown?.recordGrant(at: now, nodeTimeMs: nodeTimeMs(of: now, at: now)) }
-            metrics?.acquired(record, at: now)
+            metrics(for: record)?.acquired(record, at: now)
             record.answerAcquireCall(with: .success(()))
         case .failed(let failure):
             let error = error(failure, record, at: now)
-            metrics?.acquired(record, failure: error.code, at: now)
+            metrics(for: record)?.acquired(record, failure: error.code, at: now)
             record.answerAcquireCall(with: .failure(error))
         case .extended(let requested):
-            coordinator.statistics.withLock { $0.extended += 1 }
-            metrics?.note(.extended(left: record.validUntil - now))
+            updateStatistics(for: record) { $0.extended += 1 }
+            metrics(for: record)?.note(.extended(left: record.validUntil - now))
             record.publishValidity()
             record.loopState.lastExtensionFailure = nil
             if requested { record.loopState.resumeChangeCall(with: .success(())) }
@@ -80,8 +80,8 @@ extension CoordinatorState {
             record.loopState.nodesWithForeignKey = .empty
             record.journal?.note("attempt", at: now)
         case .raise:
-            coordinator.statistics.withLock { $0.raised += 1 }
-            metrics?.note(.raised)
+            updateStatistics(for: record) { $0.raised += 1 }
+            metrics(for: record)?.note(.raised)
         case .extend, .probeHolder:
             break
         }
@@ -90,8 +90,8 @@ extension CoordinatorState {
     private func noteExtensionFailure(_ failure: ExtensionFailure, of record: LeaseRecord) {
         // These two failures are local, and say nothing about the nodes.
         guard failure != .notHeld, failure != .underWay else { return }
-        coordinator.statistics.withLock { $0.failedExtensions += 1 }
-        metrics?.note(.extensionFailed(failure))
+        updateStatistics(for: record) { $0.failedExtensions += 1 }
+        metrics(for: record)?.note(.extensionFailed(failure))
         record.loopState.lastExtensionFailure = failure
         // Another client may already hold the lock, so the lease must not look valid to its holder.
         if failure == .refused { record.end(.lost) }
@@ -110,17 +110,24 @@ extension CoordinatorState {
     /// Counts and logs a lost lease. The log may be the only sign: a cancelled body may go on, or return as if it were done.
     private func note(_ loss: LeaseLoss, of record: LeaseRecord, at now: Instant) {
         guard record.claimReport(of: .loss) else { return }
-        coordinator.statistics.withLock { $0.lost += 1 }
-        metrics?.note(.lost(loss))
-        guard record.isValid(at: now), !record.wasRefusedExtension else { return }
+        updateStatistics(for: record) { $0.lost += 1 }
+        metrics(for: record)?.note(.lost(loss))
+        guard record.role != .placeholder, record.isValid(at: now), !record.wasRefusedExtension else { return }
         logger.log(.warning, "a holder was told to stop before its lease ends", resource: record.resource, reason: "\(loss)")
     }
 
     private func warnOfOverrun(of record: LeaseRecord) {
-        guard record.phase != .released, record.claimReport(of: .overrun) else { return }
+        guard record.phase != .released, record.role != .placeholder, record.claimReport(of: .overrun) else { return }
         logger.log(
             .warning, "a lease ended before its holder released it; another client may work at the same time",
             resource: record.resource, reason: "\(record.loss ?? .notExtended)")
+    }
+
+    /// Where a lease's events are counted; nil for a placeholder.
+    func metrics(for record: LeaseRecord) -> MetricsCollector? { record.role == .placeholder ? nil : metrics }
+
+    private func updateStatistics(for record: LeaseRecord, _ change: (inout RedlockStatistics) -> Void) {
+        if record.role != .placeholder { coordinator.statistics.withLock { change(&$0) } }
     }
 
     // MARK: Errors

@@ -74,6 +74,8 @@ extension CoordinatorState {
             eventLoop.execute { call.resume() }
         case .note(let event):
             metrics?.note(event)
+        case .countWaiting(let change):
+            metrics?.countWaiting(change)
         case .shutDown(let grace, let awaitsBodies, let call):
             shutDown(within: grace, awaitingBodies: awaitsBodies, call, at: now)
         }
@@ -87,9 +89,29 @@ extension CoordinatorState {
         }
         record.loopState.acquireCall = call
         leases.insert(record)
-        metrics?.asked()
+        metrics(for: record)?.asked(record)
         let turn = record.loopState.machine.parameters.queues ? leases.waitQueues.join(record) : .attempt
-        take(turn, of: record, at: now)
+        switch record.loopState.followUp.take() {
+        case nil:
+            // A placeholder expects a holder, so it saves the round trip of a plain attempt.
+            take(record.role == .placeholder && canEnqueue(record, at: now) ? .queue : turn, of: record, at: now)
+        case .notify(let notify):
+            take(turn, of: record, at: now)
+            notify()
+        case .release(let predecessor) where canEnqueue(record, at: now):
+            take(.queue, of: record, at: now)
+            resumeUnblockedLeases()
+            release(predecessor, nil, at: environment.now())
+        case .release(let predecessor):
+            release(predecessor, nil, at: now)
+            take(turn, of: record, at: now)
+        }
+    }
+
+    private mutating func canEnqueue(_ record: LeaseRecord, at now: Instant) -> Bool {
+        nodeGroup.updateAvailability(at: now)
+        let nodes = nodeGroup.availability.canEnqueue.intersection(nodeGroup.availability.reachable)
+        return record.loopState.machine.parameters.queues && nodes.count >= configuration.quorum.needed
     }
 
     private mutating func cancel(_ record: LeaseRecord, at now: Instant) {

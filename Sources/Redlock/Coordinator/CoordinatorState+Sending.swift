@@ -16,8 +16,10 @@ extension CoordinatorState {
         nodeGroup.shortenReplacementTimeout(to: record.loopState.machine.parameters.attemptTimeout / 4)
         if case .enqueue(_, let ttl, let previousToken, _) = request {
             // One node is asked for the holder's name, which the error needs if the wait is in vain.
-            let probe = NodeTicket(.probeHolder, lease: id, round: record.loopState.machine.allocateRoundID().number)
-            addToBatch(.probeHolder, of: record, to: NodeSet(nodes.prefix(1)), probe, at: now)
+            if record.role != .placeholder {
+                let probe = NodeTicket(.probeHolder, lease: id, round: record.loopState.machine.allocateRoundID().number)
+                addToBatch(.probeHolder, of: record, to: NodeSet(nodes.prefix(1)), probe, at: now)
+            }
             if let previousToken {
                 // The enqueue request itself releases the previous token. It is tracked in case that request is lost.
                 let until = record.loopState.machine.releaseDeadline(ttl: ttl, at: now)

@@ -52,7 +52,7 @@ extension CoordinatorState {
         nodeGroup.close()
         // Pending releases cannot be sent any more, so their keys expire.
         for record in leases.all {
-            if record.loopState.status.isHeld, let since = record.loopState.heldSince { metrics?.ended(since: since, at: now) }
+            if record.loopState.status.isHeld, let since = record.loopState.heldSince { metrics(for: record)?.ended(since: since, at: now) }
             record.loopState.resumeReleaseCall()
             record.loopState.releases = []
             warnIfCooldownIsMissing(of: record, at: now)

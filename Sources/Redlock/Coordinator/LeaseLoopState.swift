@@ -34,6 +34,8 @@ struct LeaseLoopState {
     var nodesWithForeignKey = NodeSet.empty
     /// The value of the lock's key when a node last reported it, from which the `contended` error names the holder.
     var blockingValue: [UInt8]?
+    /// Nil once the coordinator has accepted the request.
+    var followUp: LockRequest.FollowUp?
     /// The grants of the open round that do not count yet.
     var delayedGrants: [DelayedGrant] = []
     /// When the lock was granted; nil if it never was.

@@ -35,6 +35,7 @@ final class LeaseRecord: Sendable {
     private let hasBodyBox = Atomic(false)
     /// See `LockRequest.isPaced`.
     let isPaced: Bool
+    let role: LockRequest.Role
     /// The call of which this request is a part; nil if the request is the whole call.
     let call: CompositeCall?
 
@@ -50,6 +51,7 @@ final class LeaseRecord: Sendable {
     ) {
         resource = request.resource
         key = request.key
+        role = request.role
         cooldown = request.cooldown ?? PlannedCooldown.plan(atLeast: request.options.atLeast)
         isSharedBox = Atomic(request.mode == .shared)
         isPaced = request.isPaced
@@ -62,6 +64,7 @@ final class LeaseRecord: Sendable {
         self.journal = journal
         loopState = LeaseLoopState(machine: LeaseMachine(parameters: parameters))
         loopState.isProvisional = request.isProvisional
+        loopState.followUp = request.followUp
     }
 
     // MARK: Read by any thread

@@ -57,7 +57,7 @@ struct RequestQueue {
         switch request {
         case .change(let record, _, _), .release(let record, _, _), .drop(let record): record.isPaced
         case .whenWritten: !paced.isEmpty
-        case .acquire, .cancel, .beginHold, .note, .shutDown: false
+        case .acquire, .cancel, .beginHold, .note, .countWaiting, .shutDown: false
         }
     }
 

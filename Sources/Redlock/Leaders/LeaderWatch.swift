@@ -53,11 +53,11 @@ struct LeaderWatch {
         let quorum = runtime.configuration.quorum
         let commands = [key.name, key.fenceName].map { [Array("GET".utf8), Array($0.utf8)] }
         let readings = await poll.ask(commands, parse: LeaderReading.init) { readings in
-            readings.haveIdenticalQuorum(quorum) || readings.proveNoLeader(in: quorum)
+            readings.haveIdenticalQuorum(quorum) || readings.holder(in: quorum) == .absent
         }
-        if readings.proveNoLeader(in: quorum) { return .known(nil) }
-        let agreeing = readings.ofMostCommonHolder
-        guard agreeing.count >= quorum.needed, let holder = agreeing[0].holder else { return .unknown }
+        let verdict = readings.holder(in: quorum)
+        guard case .agreed(let holder) = verdict else { return verdict == .absent ? .known(nil) : .unknown }
+        let agreeing = readings.filter { $0.holder == holder }
         // The term's token is the largest counter that a quorum has reached. Nodes that granted late may have a larger
         // one.
         let fencingToken = agreeing.map(\.fence).sorted(by: >)[quorum.needed - 1]
@@ -91,21 +91,10 @@ private struct LeaderReading: Equatable {
 }
 
 extension [LeaderReading] {
-    /// The answers of those nodes that name the most common holder of the leadership lock; empty if no node stores
-    /// the lock.
-    fileprivate var ofMostCommonHolder: [LeaderReading] {
-        let readingsByHolder = compactMap(\.holder).map { holder in filter { $0.holder == holder } }
-        return readingsByHolder.max { $0.count < $1.count } ?? []
-    }
+    fileprivate func holder(in quorum: Quorum) -> QuorumValue { QuorumValue(map(\.holder), in: quorum) }
 
     /// Whether a quorum of the nodes reports the same holder and the same fencing counter.
     fileprivate func haveIdenticalQuorum(_ quorum: Quorum) -> Bool {
         contains { reading in count { $0 == reading } >= quorum.needed }
-    }
-
-    /// Whether no holder can have a quorum, even if all nodes that did not answer have its key.
-    fileprivate func proveNoLeader(in quorum: Quorum) -> Bool {
-        let unanswered = quorum.nodes - count
-        return ofMostCommonHolder.count + unanswered < quorum.needed
     }
 }

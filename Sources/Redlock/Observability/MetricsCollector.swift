@@ -45,15 +45,21 @@ final class MetricsCollector: @unchecked Sendable {
     }
 
     /// Records that the coordinator has accepted a request for a lock.
-    func asked() {
+    func asked(_ record: LeaseRecord) {
         eventLoop.assertInEventLoop()
-        buffer.levels.waiting += 1
+        if record.role == .lock { buffer.levels.waiting += 1 }
+    }
+
+    /// Records that calls for permits have begun or, if `change` is negative, ended.
+    func countWaiting(_ change: Int) {
+        eventLoop.assertInEventLoop()
+        buffer.levels.waiting += change
     }
 
     /// Records that a request for a lock has ended. The lock was granted if `failure` is nil.
     func acquired(_ record: LeaseRecord, failure: RedlockError.Code? = nil, at now: Instant) {
         eventLoop.assertInEventLoop()
-        buffer.levels.waiting -= 1
+        if record.role == .lock { buffer.levels.waiting -= 1 }
         if failure == nil { buffer.levels.held += 1 }
         // A call with several requests reports its outcome itself, once.
         if record.call != nil { return }

@@ -38,7 +38,7 @@ struct MetricsReport: Sendable {
 
     /// The values of one coordinator's gauges.
     struct Levels: Sendable {
-        /// The number of lock requests that are neither granted nor failed yet.
+        /// The number of lock requests and calls for permits that are neither granted nor failed yet.
         var waiting = 0
         /// The number of leases that are held.
         var held = 0

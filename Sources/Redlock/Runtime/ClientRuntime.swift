@@ -15,6 +15,7 @@ final class ClientRuntime: Sendable {
     let configuration: ValidatedConfiguration
     /// The library's threads that this client occupies. Empty if the user or a test supplies the event loops.
     private let threads: [CoordinatorThread]
+    private let hasMetrics: Bool
 
     /// Validates the configuration, and starts the coordinators.
     ///
@@ -38,6 +39,7 @@ final class ClientRuntime: Sendable {
             let eventLoop = environment.makeEventLoop?() ?? eventLoops?.next() ?? threads[index].eventLoop
             coordinators.append(try QuorumCoordinator(validated, on: eventLoop, in: environment, logger: logQueue))
         }
+        hasMetrics = recordMetrics != nil
         self.configuration = validated
         self.coordinators = coordinators
 
@@ -115,6 +117,11 @@ final class ClientRuntime: Sendable {
         let event = MetricsReport.Event.acquired(
             failure: failure?.code, after: now - callStartedAt, attempts: max(failure?.attempts ?? 1, 1), wasTaken: wasTaken)
         coordinators[0].submit(.note(event))
+    }
+
+    /// Submits a request that only feeds the metrics, unless there are none.
+    func report(_ request: @autoclosure () -> CoordinatorRequest) {
+        if hasMetrics { coordinators[0].submit(request()) }
     }
 
     func logWarning(_ message: Logger.Message, about resource: String) {

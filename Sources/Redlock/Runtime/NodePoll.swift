@@ -31,10 +31,21 @@ final class NodePoll: Sendable {
     ///   - isDecided: Whether the answers so far suffice, so that the remaining nodes need not be awaited.
     /// - Returns: The answers. They may not satisfy `isDecided` if nodes failed or the task was cancelled. There are
     ///   none if the client is closed, or if fewer than a quorum of the nodes can be polled.
-    func ask<Answer>(_ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool) async -> [Answer] {
+    func ask<Answer>(
+        _ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool,
+        onErrorReply: (NodeFault) -> Void = { _ in }
+    ) async -> [Answer] {
         let votingNodes = await nodes(where: \.isReadable)
         guard votingNodes.count >= coordinator.configuration.quorum.needed else { return [] }
-        return await send(votingNodes.map { (node: $0, commands: commands) }, parse: { parse($1) }, until: isDecided)
+        let requests = votingNodes.map { (node: $0, commands: commands) }
+        return await send(requests, parse: { parse($1) }, until: isDecided, onErrorReply: onErrorReply)
+    }
+
+    /// Asks as `ask` does, and returns the answers of the first quorum; nil if there is none.
+    func askQuorum<Answer>(_ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?) async -> [Answer]? {
+        let needed = coordinator.configuration.quorum.needed
+        let answers = await ask(commands, parse: parse, until: { $0.count == needed })
+        return answers.count == needed ? answers : nil
     }
 
     /// Sends each node its own commands, and collects the answers as `ask` does.

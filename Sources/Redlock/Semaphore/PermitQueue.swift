@@ -40,7 +40,10 @@ final class PermitQueue: Sendable {
         var isSurveying = false
         /// When the last finished survey began or, if no quorum answered it, ended.
         var surveyedAt: LogicalTime = 0
-        var lastSurveyEndedAt: Instant?
+        var wasLastSurveyAnswered = false
+        var lastSurveyDuration = Nanoseconds.zero
+        /// The permit whose wait queue is joined next.
+        var nextSlotToWaitFor: Int?
         var fullSince: Instant?
         var isClosed = false
 
@@ -116,9 +119,9 @@ final class PermitQueue: Sendable {
     // MARK: Calls
 
     /// Appends a new call to the queue.
-    func join() -> PermitWaiter {
+    func join(at now: Instant) -> PermitWaiter {
         state.withLock { state in
-            let waiter = PermitWaiter(joinedAt: state.advanceClock())
+            let waiter = PermitWaiter(joinedAt: state.advanceClock(), startedAt: now)
             state.entries.append((waiter: waiter, isRequesting: false))
             return waiter
         }
@@ -133,6 +136,19 @@ final class PermitQueue: Sendable {
             if verification.isPresent { state.verifying.remove(at: verification.index) }
         }
     }
+
+    var callCount: Int { state.withLock { $0.entries.count } }
+
+    /// Whether a call is neither requesting a permit nor verifying.
+    var hasWaitingCall: Bool {
+        state.withLock { state in
+            state.entries.reversed().contains { entry in
+                !entry.isRequesting && !state.verifying.place(of: entry.waiter, by: \.self).isPresent
+            }
+        }
+    }
+
+    func wakeHead() { state.withLock { $0.head }?.wake() }
 
     /// Whether the call is the head.
     func isHead(_ waiter: PermitWaiter) -> Bool { state.withLock { $0.head === waiter } }
@@ -154,17 +170,26 @@ final class PermitQueue: Sendable {
     // MARK: Knowledge of permits
 
     /// Whether an unclaimed permit is probably free, by a survey or a release of this client.
-    var hasFreePermit: Bool { state.withLock { !$0.free.isEmpty } }
+    var hasFreePermit: Bool { freeCount > 0 }
+
+    var freeCount: Int { state.withLock { $0.free.count } }
+
+    /// Whether this client holds every permit, so that a survey could tell it nothing.
+    var hasAllPermits: Bool { state.withLock { $0.held.count == permits } }
+
+    func forgetFreePermits() { updatePermits { $0.free = [] } }
 
     /// Since when surveys have found no free permit; nil if this client has since acquired, released or found one.
     var fullSince: Instant? { state.withLock { $0.fullSince } }
 
     /// Whether a call may truthfully report that all permits are taken: each has been held at some moment since the call
     /// began, and older calls will take any that are free again.
-    func isVerifiedFull(for waiter: PermitWaiter) -> Bool {
+    ///
+    /// - Parameter isBehindOthers: whether such older calls wait in other clients.
+    func isVerifiedFull(for waiter: PermitWaiter, isBehindOthers: Bool) -> Bool {
         state.withLock { state in
             guard (0..<permits).allSatisfy({ state.wasTaken($0, since: waiter.joinedAt) }) else { return false }
-            if state.free.isEmpty { return true }
+            if state.free.isEmpty || isBehindOthers { return true }
             let olderCallsWithoutClaim = state.entries.prefix { $0.waiter !== waiter }.count { !$0.isRequesting }
             return state.free.count <= olderCallsWithoutClaim
         }
@@ -178,9 +203,11 @@ final class PermitQueue: Sendable {
     /// Chooses up to `count` permits whose wait queues to join, leaving out those that this client holds or is
     /// requesting.
     ///
-    /// Ambiguous permits come first, because they may be free.
-    func slotsToWaitFor(count: Int, startingAt start: Int) -> [Int] {
+    /// Ambiguous permits come first, because they may be free. The others take turns, so that in time each one is chosen.
+    func nextSlotsToWaitFor(count: Int, firstAt first: Int) -> [Int] {
         state.withLock { state in
+            let start = state.nextSlotToWaitFor ?? first
+            state.nextSlotToWaitFor = (start + count) % permits
             var chosen: [Int] = []
             for slot in state.ambiguous + slots(startingAt: start) where chosen.count < count {
                 if !state.isHeldOrClaimed(slot), !chosen.contains(slot) { chosen.append(slot) }
@@ -206,6 +233,15 @@ final class PermitQueue: Sendable {
     func claimFreePermitKeepingHead() -> Claim? {
         state.withLock { state in
             guard let slot = state.free.popLast() else { return nil }
+            return state.claim(slot)
+        }
+    }
+
+    /// Claims a permit that the nodes have granted to the call.
+    func claim(_ slot: Int, for waiter: PermitWaiter) -> Claim {
+        updateQueue { state in
+            state.free.removeAll { $0 == slot }
+            state.setRequesting(true, for: waiter)
             return state.claim(slot)
         }
     }
@@ -278,8 +314,10 @@ final class PermitQueue: Sendable {
 
     // MARK: Surveys
 
-    /// When the last survey ended, so that the next head continues the same polling schedule.
-    var lastSurveyEndedAt: Instant? { state.withLock { $0.lastSurveyEndedAt } }
+    var wasLastSurveyAnswered: Bool { state.withLock { $0.wasLastSurveyAnswered } }
+
+    /// How long the last survey that a quorum has answered took.
+    var lastSurveyDuration: Nanoseconds { state.withLock { $0.lastSurveyDuration } }
 
     /// Whether a finished survey began after `time`, or failed after it.
     func hasSurvey(since time: LogicalTime) -> Bool { state.withLock { $0.surveyedAt > time } }
@@ -301,11 +339,12 @@ final class PermitQueue: Sendable {
     /// Records the result of a survey.
     ///
     /// - Parameter survey: nil if no quorum answered. The calls that waited for it then start no other.
-    func endSurvey(_ survey: PermitSurvey?, startedAt: LogicalTime, now: Instant) {
+    func endSurvey(_ survey: PermitSurvey?, startedAt: LogicalTime, after duration: Nanoseconds, now: Instant) {
         updatePermits { state in
             state.isSurveying = false
-            state.lastSurveyEndedAt = now
+            state.wasLastSurveyAnswered = survey != nil
             if let survey {
+                state.lastSurveyDuration = duration
                 state.surveyedAt = startedAt
                 state.merge(survey, startedAt: startedAt)
             } else {

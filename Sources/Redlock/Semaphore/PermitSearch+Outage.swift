@@ -30,7 +30,9 @@ extension PermitSearch {
         verificationDeadline = nil
         // `Redlock.outage` misses nodes that fail only for the permits' keys, so only a request can end such an outage.
         guard isOutageReported, now < call.budget.giveUpAt, !queue.isHead(waiter) else {
-            return try await request(queue.claimAnyPermit(startingAt: randomSlot()))
+            // A client that is still connecting knows nothing of other clients yet.
+            let isUnchecked = hasTimeToWait && turnstile.order.finding == nil
+            return try await request(queue.claimAnyPermit(startingAt: randomSlot()), checkingOrder: isUnchecked)
         }
         await sleepUnlessShuttingDown(until: min(call.budget.giveUpAt, now + Self.outageCheckInterval))
         if !isOutageReported { call.updateBudget { [runtime] in $0.endOutage(at: runtime.now) } }
@@ -48,7 +50,7 @@ extension RedlockSemaphore {
         if healthy == 0 { return true }
         if healthy == runtime.coordinators.count { return false }
         return (0..<permits).allSatisfy { slot in
-            guard let key = try? runtime.configuration.key("\(name)#\(slot)") else { return false }
+            guard let key = try? runtime.configuration.key(lockName(of: slot)) else { return false }
             return runtime.coordinator(of: key).outage.withLock { $0 != nil }
         }
     }

@@ -17,13 +17,14 @@ extension PermitSearch {
 
     /// Requests the claimed permit once, and records the result in the `PermitQueue`.
     ///
+    /// - Parameter checkingOrder: whether to check the turnstile meanwhile, and give the permit back if others wait.
     /// - Returns: the permit, or nil if it is taken or the call should retry.
-    mutating func request(_ claim: PermitQueue.Claim) async throws(RedlockError) -> Permit? {
+    mutating func request(_ claim: PermitQueue.Claim, checkingOrder: Bool = false) async throws(RedlockError) -> Permit? {
+        let check = checkingOrder ? turnstile.beginCheck() : nil
+        // The next turn must not begin before this request is on its way, or it could take the same permit first.
+        let followUp: LockRequest.FollowUp? = endsTurnEarly ? .notify(semaphore.endTurn) : nil
         do throws(RedlockError) {
-            if let permit = try await attempt(claim.slot) {
-                track(permit)
-                return permit
-            }
+            if let permit = try await attempt(claim.slot, followUp: followUp) { return await keep(permit, after: check) }
         } catch {
             queue.recordNotGranted(claim, to: waiter, wasRefused: false)
             try recover(from: error)
@@ -37,19 +38,36 @@ extension PermitSearch {
     }
 
     /// Tries once to acquire the lock of a permit. Returns nil if the permit is taken.
-    private func attempt(_ slot: Int) async throws(RedlockError) -> Permit? {
+    private func attempt(_ slot: Int, followUp: LockRequest.FollowUp? = nil) async throws(RedlockError) -> Permit? {
         do {
-            let part = call.part(try lockRequest(for: slot), waiting: acquirer.postponementLimit(within: call))
+            var part = call.part(try lockRequest(for: slot), waiting: acquirer.postponementLimit(within: call))
+            part.followUp = followUp
             return try await acquirer.tryAcquire(part).map { Permit(slot: slot, lease: $0) }
         } catch {
             throw error.naming(semaphore.name)
         }
     }
 
+    /// Returns a granted permit, or gives it back if `check` finds that other clients wait, or outlasts its lease.
+    mutating func keep(_ permit: Permit, after check: Task<Void, Never>?) async -> Permit? {
+        guard let check else { return track(permit) }
+        await check.value
+        // A request waits for a new client's connections, and a check does not.
+        if turnstile.order.finding == nil { await turnstile.beginCheck().value }
+        let isUsable = permit.lease.record.phase == .held && permit.lease.isValid
+        if isUsable, turnstile.order.finding != .othersWait { return track(permit) }
+        permit.lease.releaseUnusedInBackground()
+        queue.recordNotGranted(queue.claim(permit.slot, for: waiter), to: waiter, wasRefused: false)
+        surveyCutoff = queue.advanceClock()
+        ignoresOutageUntil = runtime.now + attemptTimeout
+        return nil
+    }
+
     /// Records in the client's queue that `permit` is held, and arranges to record the end of its lease.
-    private func track(_ permit: Permit) {
+    func track(_ permit: Permit) -> Permit {
         queue.recordGranted(permit.slot)
         permit.lease.record.whenOver { [queue, slot = permit.slot] _ in queue.recordLeaseEnded(slot) }
+        return permit
     }
 
     // MARK: Concurrent requests
@@ -79,7 +97,7 @@ extension PermitSearch {
 
     /// Runs `branches` concurrently, and cancels the rest as soon as one gets a permit, returns `stop` or fails.
     ///
-    /// - Returns: the first permit that was granted, or nil if none was. Any further permits are released.
+    /// - Returns: the first permit that was granted, which the caller must `track`, or nil. Any further permits are released.
     func race(_ branches: [Branch]) async throws(RedlockError) -> Permit? {
         var winner: Permit?
         var failure: RedlockError?
@@ -92,7 +110,6 @@ extension PermitSearch {
                 case .stop:
                     break
                 case .granted(let permit) where winner == nil:
-                    track(permit)
                     winner = permit
                 case .granted(let surplus):
                     // Awaiting this release would use up the winner's validity.
@@ -117,8 +134,9 @@ extension PermitSearch {
     /// Draws a random permit number, so that different clients begin with different permits.
     func randomSlot() -> Int { Int(runtime.randomNumber() % UInt64(semaphore.permits)) }
 
-    /// The name of the lock behind a permit, such as `reports#2`.
-    func lockName(of slot: Int) -> String { "\(semaphore.name)#\(slot)" }
-
-    func lockRequest(for slot: Int) throws(RedlockError) -> LockRequest { try acquirer.request(lockName(of: slot), ttl: ttl, options) }
+    func lockRequest(for slot: Int) throws(RedlockError) -> LockRequest {
+        var request = try acquirer.request(semaphore.lockName(of: slot), ttl: ttl, options)
+        request.role = .permit
+        return request
+    }
 }

@@ -7,7 +7,13 @@ import RedlockCore
 /// a survey found it taken. The call surveys first, and then requests each permit that is still unverified. For
 /// example, one of three nodes is down, and only one of the other two has a permit's key. The permit may have a holder,
 /// or its release may be in flight, and only a lock request can decide that.
+///
+/// While other clients wait, the call gives them a moment to take a free permit. It takes what they leave, because they
+/// may be frozen, and "all permits are taken" must be true.
 extension PermitSearch {
+    /// How long a free permit is left to other clients, which is longer than the time between their surveys.
+    private static let longestYield = Nanoseconds.milliseconds(250)
+
     /// Performs a verifying call's next action: it requests a permit, surveys, or waits for other calls' requests.
     ///
     /// - Returns: the permit, or nil if the call has none yet and must go on.
@@ -15,7 +21,11 @@ extension PermitSearch {
     mutating func verifyingStep() async throws(RedlockError) -> Permit? {
         let deadline = verificationDeadline ?? beginVerifying()
         let isOverdue = runtime.now >= deadline
-        if queue.isVerifiedFull(for: waiter) {
+        let start = deadline - attemptTimeout
+        let yielding = start..<start + min(Self.longestYield, attemptTimeout / 2)
+        let keepsOrder = runtime.now < yielding.upperBound && !turnstile.order.isHeld && !TurnOrder.isSpare(oneOf: queue.freeCount)
+        let standing = keepsOrder ? standing : .mayTake
+        if queue.isVerifiedFull(for: waiter, isBehindOthers: standing == .behindOthers) {
             // The evidence may predate an outage. A lock request then decides between `contended` and `unreachable`.
             guard isOutageReported else { throw allTakenError }
             return try await request(queue.claimAnyPermit(startingAt: randomSlot()))
@@ -23,7 +33,14 @@ extension PermitSearch {
         // On a slow network, even a few more requests in sequence would take the call far beyond its limit.
         let refusalLimit = runtime.now >= deadline + attemptTimeout ? 1 : Self.maxConsecutiveRefusals
         if isOverdue, refusals >= refusalLimit { return try await requestAllUnverified() }
-        if let claim = queue.claimFreePermit(for: waiter, outOfTurn: isOverdue) { return try await verify(claim) }
+        if standing == .behindOthers, !isOutageReported {
+            await yieldToOthers(during: yielding)
+            return nil
+        }
+        // A head that waits for the turnstile chooses no permit.
+        if let claim = queue.claimFreePermit(for: waiter, outOfTurn: isOverdue || turnstile.order.isEnqueued) {
+            return try await verify(claim, checkingOrder: standing == .unchecked)
+        }
         if queue.hasFreePermit {
             // Older calls choose first.
             await sleep(until: deadline)
@@ -40,10 +57,20 @@ extension PermitSearch {
         return nil
     }
 
+    /// Waits for the next survey, which may show that the free permits have gone to older calls.
+    private mutating func yieldToOthers(during time: Range<Instant>) async {
+        if !needsSurvey {
+            let nextSurveyAt = min(timeOfNextSurvey(lookingSince: time.lowerBound), time.upperBound)
+            surveyCutoff = queue.advanceClock()
+            while runtime.now < nextSurveyAt, needsSurvey, !Task.isCancelled, !queue.isClosed { await sleep(until: nextSurveyAt) }
+        }
+        if needsSurvey { await surveyOrAwaitSurvey() }
+    }
+
     /// Requests the claimed permit. If its votes stay tied, the call ends with another permit or with that error.
-    private mutating func verify(_ claim: PermitQueue.Claim) async throws(RedlockError) -> Permit? {
+    private mutating func verify(_ claim: PermitQueue.Claim, checkingOrder: Bool = false) async throws(RedlockError) -> Permit? {
         do {
-            return try await request(claim)
+            return try await request(claim, checkingOrder: checkingOrder)
         } catch  where error.cause == .tie {
             let others = queue.unverifiedSlots(for: waiter).filter { $0 != claim.slot }
             guard let permit = try await requestConcurrently(others) else { throw error }
@@ -56,7 +83,7 @@ extension PermitSearch {
         for slot in slots {
             branches.append { [self] in await attemptAsBranch(slot) }
         }
-        return try await race(branches)
+        return try await race(branches).map(track)
     }
 
     /// Begins verifying, and returns the `verificationDeadline`.

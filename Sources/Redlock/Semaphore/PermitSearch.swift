@@ -13,21 +13,18 @@ import RedlockNode
 /// depends on it. A call repeats one of three steps until it has a permit or an error:
 ///
 /// * **Waiting** (`PermitSearch+Waiting.swift`). The head of the queue requests a permit that a survey or a local
-///   release has shown to be free. If there is none, it joins the nodes' wait queues for two permits, and surveys the
-///   others periodically. The calls behind it sleep.
+///   release has shown to be free. If there is none, or other clients wait, it queues for the `Turnstile`, and then looks
+///   for the next released permit (`PermitSearch+Looking.swift`). The calls behind it sleep.
 /// * **Verifying** (`PermitSearch+Verifying.swift`). A call that does not wait, or whose deadline has passed, takes a
 ///   free permit or proves that every permit has had a holder since the call began.
 /// * **Waiting out an outage** (`PermitSearch+Outage.swift`), if the call has a `waitingForNodes`.
 ///
 /// **Example.** Other clients hold permits 0 and 1 of 3, and calls A and B of this client wait. A surveys, finds permit
-/// 2 free, and acquires it. B becomes the head, and enqueues at the nodes for permits 0 and 1. If one of those is
-/// released, the nodes hand it over to B. If A releases permit 2 first, B requests that one, and keeps its queue entries
-/// in case another client was waiting for permit 2.
+/// 2 free and nobody waiting, and acquires it. B becomes the head, and takes the turnstile. Later calls of all clients
+/// queue behind B, which gets whichever permit is released first.
 struct PermitSearch {
     typealias Permit = RedlockSemaphore.Permit
 
-    /// The valid values of ``RedlockSemaphore/permits``.
-    private static let validPermitCounts = 1...1_000
     /// After this many refusals in a row, a call stops racing other clients for permits that seem free.
     static let maxConsecutiveRefusals = 8
 
@@ -41,7 +38,9 @@ struct PermitSearch {
     let call: CompositeCall
 
     /// Whether the call has waited behind another call or at the nodes. The metrics count such a call as contended.
-    var hasWaited = false
+    private(set) var hasWaited = false
+    /// Since when the call has looked for a permit in this turn.
+    var lookingSince: Instant?
     /// How many of the call's requests were refused since it last enqueued at the nodes, or began verifying.
     var refusals = 0
     /// The call ignores surveys that began before this time. Nil until it first needs one.
@@ -54,6 +53,8 @@ struct PermitSearch {
     var acquirer: LockAcquirer { semaphore.acquirer }
     var runtime: ClientRuntime { semaphore.runtime }
     var queue: PermitQueue { semaphore.queue }
+    var turnstile: Turnstile { semaphore.turnstile }
+    var mayRace: Bool { refusals < Self.maxConsecutiveRefusals }
     var attemptTimeout: Nanoseconds { runtime.configuration.attemptTimeout }
 
     /// Whether the call waits for holders, and has time left for that.
@@ -70,12 +71,14 @@ struct PermitSearch {
     ) async throws(RedlockError) -> Permit {
         try semaphore.acquirer.validate(semaphore.acquirer.request("\(semaphore.name)#0", ttl: ttl, options))
         let call = try CompositeCall(in: semaphore.runtime, waiting: waiting, options: options)
-        guard validPermitCounts.contains(semaphore.permits) else {
-            throw RedlockError(
-                .invalidConfiguration, "a semaphore cannot have \(semaphore.permits) permits; use 1 to 1000", resource: semaphore.name)
+        try semaphore.validatePermits()
+        let waiter = semaphore.queue.join(at: call.startedAt)
+        semaphore.runtime.report(.countWaiting(1))
+        defer {
+            semaphore.queue.leave(waiter)
+            semaphore.turnstile.releaseIfUnwanted(by: semaphore.queue)
+            semaphore.runtime.report(.countWaiting(-1))
         }
-        let waiter = semaphore.queue.join()
-        defer { semaphore.queue.leave(waiter) }
         var search = PermitSearch(
             semaphore: semaphore, ttl: ttl, options: options, waitsForHolders: waitsForHolders, waiter: waiter, call: call)
         return try await search.run()
@@ -128,6 +131,11 @@ struct PermitSearch {
     }
 
     // MARK: Sleeping
+
+    mutating func beginWaiting() {
+        if !hasWaited { runtime.report(.note(.joinedWaitQueue(length: queue.callCount))) }
+        hasWaited = true
+    }
 
     /// Suspends the call until `deadline`, a wake-up from the queue, or cancellation.
     func sleep(until deadline: Instant) async {

@@ -1,3 +1,4 @@
+import RedlockCore
 import Synchronization
 
 /// One call's entry in a `PermitQueue`, with the signal on which that call sleeps.
@@ -12,9 +13,13 @@ final class PermitWaiter: Sendable {
 
     /// When the call joined its queue.
     let joinedAt: PermitQueue.LogicalTime
+    let startedAt: Instant
     private let signal = Mutex(Signal())
 
-    init(joinedAt: PermitQueue.LogicalTime) { self.joinedAt = joinedAt }
+    init(joinedAt: PermitQueue.LogicalTime, startedAt: Instant) {
+        self.joinedAt = joinedAt
+        self.startedAt = startedAt
+    }
 
     /// Ends the call's current sleep, or its next one if it is not sleeping.
     func wake() {

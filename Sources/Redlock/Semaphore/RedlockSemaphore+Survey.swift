@@ -16,17 +16,23 @@ struct PermitSurvey {
 ///
 /// Safety does not depend on a survey: a permit is held only if its lock was granted.
 extension RedlockSemaphore {
+    /// Up to this many permits, reading each one costs less than a second round trip.
+    private static let fewPermits = 16
+    /// After this time, a full semaphore is unlikely to have a free permit at the next survey.
+    private static let timeToSettle = Nanoseconds.milliseconds(10)
+
     /// Makes a survey, and records the result in the `PermitQueue`.
     ///
     /// - Returns: false at once if another survey is in flight. Its end wakes the head and all verifying calls.
     @discardableResult
     func survey() async -> Bool {
         guard let startedAt = queue.beginSurvey() else { return false }
+        let start = runtime.now
         let survey = await readPermits()
         if survey == nil, Task.isCancelled {
             queue.abandonSurvey()
         } else {
-            queue.endSurvey(survey, startedAt: startedAt, now: runtime.now)
+            queue.endSurvey(survey, startedAt: startedAt, after: runtime.now - start, now: runtime.now)
         }
         return true
     }
@@ -34,13 +40,13 @@ extension RedlockSemaphore {
     /// Reads the permits' keys from a quorum, and classifies each permit as free, taken or ambiguous. Returns nil
     /// if no quorum answers, or ACL permissions forbid `EXISTS`.
     private func readPermits() async -> PermitSurvey? {
-        let keys = (0..<permits).map { slot in Array("\(runtime.configuration.settings.keyPrefix)\(name)#\(slot)".utf8) }
+        let keys = (0..<permits).map { slot in Array("\(runtime.configuration.settings.keyPrefix)\(lockName(of: slot))".utf8) }
         // While the semaphore stays full, one command with all keys confirms that.
-        if queue.fullSince != nil, permits > 1 {
+        if isProbablyFull {
             guard let counts = await countExisting([keys]) else { return nil }
             if counts.allSatisfy({ $0 == [Int64(permits)] }) { return PermitSurvey(taken: Array(0..<permits)) }
         }
-        guard let answers = await countExisting(keys.map { [$0] }) else { return nil }
+        guard let answers = await countExisting(keys.map { [$0] }, checkingWith: turnstile.checkCommand) else { return nil }
         var survey = PermitSurvey()
         for slot in 0..<permits {
             switch answers.count(where: { $0[slot] > 0 }) {
@@ -62,17 +68,27 @@ extension RedlockSemaphore {
         return Array(slots[first...] + slots[..<first])
     }
 
+    private var isProbablyFull: Bool {
+        guard permits > 1, queue.wasLastSurveyAnswered, let since = queue.fullSince else { return false }
+        return permits > Self.fewPermits || runtime.now - since > Self.timeToSettle
+    }
+
     /// Counts the existing keys of each group, with one `EXISTS` command per group.
     ///
+    /// - Parameter check: a check of the turnstile, which is made in the same round trip.
     /// - Returns: the counts, indexed by node and then by group, from the first quorum to answer; nil without a quorum.
-    private func countExisting(_ groups: [[[UInt8]]]) async -> [[Int64]]? {
-        let needed = runtime.configuration.quorum.needed
-        let answers: [[Int64]] = await poll.ask(groups.map { [Array("EXISTS".utf8)] + $0 }) { replies in
-            let counts: [Int64] = replies.compactMap { if case .integer(let count) = $0 { count } else { nil } }
-            return counts.count == groups.count ? counts : nil
-        } until: { answers in
-            answers.count == needed
+    private func countExisting(_ groups: [[[UInt8]]], checkingWith check: [[UInt8]]? = nil) async -> [[Int64]]? {
+        var commands = groups.map { [Array("EXISTS".utf8)] + $0 }
+        if let check { commands.append(check) }
+        let startedAt = runtime.now
+        let answers = await poll.askQuorum(commands) { replies -> (counts: [Int64], finding: TurnOrder.Finding?)? in
+            let counts: [Int64] = replies.prefix(groups.count).compactMap { if case .integer(let count) = $0 { count } else { nil } }
+            let finding = replies.dropFirst(groups.count).first.flatMap(TurnOrder.Finding.init(reply:))
+            return counts.count == groups.count ? (counts, finding) : nil
         }
-        return answers.count == needed ? answers : nil
+        if let findings = answers?.compactMap(\.finding), !findings.isEmpty {
+            turnstile.record(TurnOrder.Finding(merging: findings), ofCheckAt: startedAt)
+        }
+        return answers?.map(\.counts)
     }
 }

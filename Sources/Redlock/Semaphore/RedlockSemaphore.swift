@@ -38,6 +38,7 @@ public final class RedlockSemaphore: Sendable {
     let queue: PermitQueue
     /// Sends the commands of surveys.
     let poll: NodePoll
+    let turnstile: Turnstile
 
     init(_ name: String, permits: Int, acquirer: LockAcquirer, cache: SemaphoreCache) {
         self.name = name
@@ -46,11 +47,21 @@ public final class RedlockSemaphore: Sendable {
         self.cache = cache
         queue = PermitQueue(permits: permits)
         poll = NodePoll(on: acquirer.runtime.coordinators[0], timeout: acquirer.runtime.configuration.attemptTimeout)
+        turnstile = Turnstile(of: name, permits: permits, in: acquirer.runtime, poll: poll)
     }
 
     deinit { cache.forget(name, permits: permits) }
 
     var runtime: ClientRuntime { acquirer.runtime }
+
+    /// The name of the lock behind a permit, such as `reports#2`.
+    func lockName(of slot: Int) -> String { SemaphoreNames.permit(slot, of: name) }
+
+    func validatePermits() throws(RedlockError) {
+        guard SemaphoreNames.permitCounts.contains(permits) else {
+            throw RedlockError(.invalidConfiguration, "a semaphore cannot have \(permits) permits; use 1 to 1000", resource: name)
+        }
+    }
 
     /// Waits for a permit, runs `body` while holding it, and releases the permit when the body ends.
     ///
@@ -104,9 +115,8 @@ public final class RedlockSemaphore: Sendable {
 
     /// Waits for a permit and acquires it. The caller must release it with ``Permit/release()``.
     ///
-    /// While any permit is free, this takes one or two round trips. Otherwise, the calls of one client get permits in the
-    /// order in which they were made. The oldest call joins the nodes' wait queues for a few permits, and periodically
-    /// checks whether any other permit is free.
+    /// While a permit is free and nobody waits, this takes one or two round trips. Otherwise, calls get permits in the
+    /// order in which they were made, across all processes.
     ///
     /// - Parameters:
     ///   - ttl: how long the nodes keep the permit if nobody extends or releases it: 10 ms to `maxTTL`. By default 30 s,

@@ -29,6 +29,8 @@ extension Mutant {
             options.faults = [.powerCut, .amnesia, .kill, .kill]
         case .arbiterIsNearest:
             options.spreadOverRegions(drawing: &random)
+        case .turnstileSkipped:
+            options = .busySemaphore(drawing: &random)
         case .clockStopsInSuspend:
             options.nodes = 3
             options.maxTTL = 4_000_000_000

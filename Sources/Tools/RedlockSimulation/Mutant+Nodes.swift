@@ -75,6 +75,7 @@ extension Mutant {
             return Array(":1\r\n".utf8)
         // A client that does not ask for the promoted replica has only the address of `SENTINEL MASTER`.
         case .leaderTakenAtItsWord where command.contains(Array("GET-MASTER-ADDR-BY-NAME".utf8)): return Array("-NOPERM\r\n".utf8)
+        case .turnstileSkipped where command.last?.starts(with: "\(LockKey.waitQueuePrefix)".utf8) == true: return Array("-NOPERM\r\n".utf8)
         case .missingScriptCounted where reply.starts(with: "-NOSCRIPT".utf8): return Array(":1\r\n".utf8)
         case .missingScriptIgnored where reply.starts(with: "-NOSCRIPT".utf8): return Array(":0\r\n".utf8)
         default: return reply

@@ -8,7 +8,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case markOutlivesRestart
     case clockStopsInSuspend, leaseClockCorrected, staleNowWhileVoting, staleNowWhileExtending
     case tokenReused
-    case arbiterIsNearest
+    case arbiterIsNearest, turnstileSkipped
     case refusalCounted, extendNotQuarantined, raiseNotQuarantined, uptimeOfOldConnection
     case lostKeyIgnored
     case noRollback, singlePhaseFencing
@@ -47,6 +47,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .staleNowWhileExtending: ("C6: an extension is accepted after the old validity", nil)
         case .tokenReused: ("C2: a token serves several attempts", 900)
         case .arbiterIsNearest: ("ties: each client takes its own node for the arbiter, so only chance breaks a tie", 20)
+        case .turnstileSkipped: ("permits: waiting calls do not pass the turnstile", 10)
         case .refusalCounted: ("states: a refusal counts as a grant", 10)
         case .extendNotQuarantined: ("C6b: a restarted node's extension counts", nil)
         case .raiseNotQuarantined: ("C11c: a restarted node's RAISE counts", nil)

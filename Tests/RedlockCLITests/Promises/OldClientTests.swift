@@ -41,6 +41,31 @@ extension EndToEnd {
             #expect(file.lines == ["32"])
         }
 
+        @Test("together use all permits of a semaphore, and never more", arguments: [2, 5])
+        func permits(limit: Int) async throws {
+            let log = EventLog()
+            defer { log.remove() }
+            try await withRedisFleet(3) { fleet in
+                let work = """
+                    echo "+$REDLOCK_SLOT" >>"$0"; until grep -q go "$0"; do sleep 0.05; done
+                    sleep 0.2; echo "-$REDLOCK_SLOT" >>"$0"
+                    """
+                let arguments = ["pool", "--permits", "\(limit)", "--wait", "120s", "--", "sh", "-c", work, log.path]
+                let running = try (0..<16).map { try start($0 % 2 == 0 ? .old : .new, Program(nodes: fleet.urls), arguments) }
+                try await eventually("all permits are in use, and new clients queue", within: .seconds(60)) {
+                    try await fleet[0].cli("EXISTS", "redlock.line:pool#turnstile-\(limit)") == "1" && log.lines.count >= limit
+                }
+                log.append("go")
+                for process in running { #expect(await process.end.status == 0) }
+            }
+            var inUse: Set<Substring> = []
+            for line in log.lines {
+                if line.hasPrefix("+") { #expect(inUse.insert(line.dropFirst()).inserted && inUse.count <= limit, "\(log.lines)") }
+                if line.hasPrefix("-") { inUse.remove(line.dropFirst()) }
+            }
+            #expect(log.lines.count == 33)
+        }
+
         /// A client that ignored `?failover=` would lock without the pause that the other clients rely on (B3).
         @Test("a version either refuses the URL of a node that fails over, or keeps its pause")
         func failoverURLs() async throws {

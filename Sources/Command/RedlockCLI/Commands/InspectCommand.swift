@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandOutput
 import Foundation
+import Redlock
 import RedlockCore
 import RedlockNode
 
@@ -40,7 +41,9 @@ struct InspectCommand: AsyncParsableCommand {
                            held_by (how many nodes), ttl_ms, fencing_token, sharing,
                            sharing_names, waiting, waiting_names, nodes, and in its
                            cooldown also cooldown (true) and ran_at; for the lock of a
-                           scheduled job also job, as in redlock jobs
+                           scheduled job also job, as in redlock jobs; for a free lock
+                           with the name of a semaphore in use also permits_taken
+              semaphores   with --permits, for each: resource, waiting, waiting_names
               nodes        for each: node, state, holder, holder_name, ttl_ms,
                            fencing_token, quarantine_ms, type, reason
               The state is held, free, wrong_type, unreachable or unfit. Keys without a
@@ -79,7 +82,18 @@ struct InspectCommand: AsyncParsableCommand {
         for (index, job) in jobs.enumerated() where survey.isComplete && job.record != nil {
             locks[index].job = JobRow(job, template: deployment.commandTemplate)
         }
-        let inspection = InspectReport(locks, quorum: deployment.quorum)
+        let semaphores = SemaphoreSurvey(connections: connections)
+        for index in locks.indices where permits == nil && locks[index].verdict == .free {
+            locks[index].note(takenPermits: await semaphores.takenPermits(of: names[index]))
+        }
+        var inspection = InspectReport(locks, quorum: deployment.quorum)
+        if let permits {
+            inspection.semaphores = []
+            for name in resources {
+                let waiters = await semaphores.waiters(for: name, permits: permits)
+                inspection.semaphores?.append(.init(resource: name, waiting: waiters.count, waitingNames: waiters.names))
+            }
+        }
         try StandardOutput.write(inspection, json: json)
         if inspection.verdict == .unknown { throw ExitCode(ExitStatus.unavailable) }
     }
@@ -102,7 +116,7 @@ struct InspectCommand: AsyncParsableCommand {
 
     /// The names of the locks behind these resources. A semaphore has one for each permit.
     static func locks(of resources: [String], permits: Int?) -> [String] {
-        permits.map { permits in resources.flatMap { name in (0..<permits).map { "\(name)#\($0)" } } } ?? resources
+        permits.map { permits in resources.flatMap { name in (0..<permits).map { SemaphoreNames.permit($0, of: name) } } } ?? resources
     }
 }
 
@@ -112,9 +126,20 @@ struct InspectReport: Report {
     let quorum: Int
     let counts: [String: Int]
     let locks: [Lock]
+    var semaphores: [Semaphore]?
+
+    /// The clients that wait for any permit of a semaphore.
+    struct Semaphore: Encodable {
+        let resource: String
+        let waiting: Int
+        let waitingNames: [String]
+
+        var sentence: String? { WaiterTally(count: waiting, names: waitingNames).sentence("waiting for \(Escaping.name(resource))") }
+    }
 
     struct Lock: Encodable {
-        let resource, key, detail: String
+        let resource, key: String
+        var detail: String
         let verdict: LockVerdict.Name
         var holder, holderName: String?
         var heldBy: Int?
@@ -129,6 +154,14 @@ struct InspectReport: Report {
         let nodes: [NodeRow]
         /// The job that `Redlock.every` runs under this lock, if any.
         var job: JobRow?
+        var permitsTaken: Int?
+
+        /// Keeps an operator who means the semaphore of this name from reading "free".
+        mutating func note(takenPermits count: Int) {
+            guard count > 0 else { return }
+            permitsTaken = count
+            detail = "a semaphore with \(count) \(count == 1 ? "permit" : "permits") taken; add --permits with its limit to see the holders"
+        }
     }
 
     init(_ locks: [Lock], quorum: Int) {
@@ -139,7 +172,10 @@ struct InspectReport: Report {
         self.locks = locks
     }
 
-    func lines(width: Int) -> [String] { Array(locks.map { $0.lines(width: width) }.joined(separator: [""])) }
+    func lines(width: Int) -> [String] {
+        let queues = (semaphores ?? []).compactMap(\.sentence).map { wrapped($0, width: width, after: "") }
+        return Array((locks.map { $0.lines(width: width) } + queues).joined(separator: [""]))
+    }
 }
 
 extension InspectReport.Lock {
@@ -199,6 +235,10 @@ extension InspectReport.Lock {
             WaiterTally(count: count ?? 0, names: names ?? []).sentence(verb)
         }
         let sentences = [detail] + tokenOwners + others + quorumWarning + (job.map { [$0.sentence] } ?? [])
+        // The table would show the plain lock of this name, as free.
+        if permitsTaken != nil {
+            return [Escaping.name(resource).shortened(to: width)] + sentences.flatMap { wrapped($0, width: width, after: "  ") }
+        }
         return section(resource, sentences, table, width: width)
     }
 }

@@ -86,10 +86,16 @@ extension LockUser {
 
     /// Works under one permit of a semaphore.
     ///
-    /// - Parameter waiting: nil for a call that only tries.
-    func permit(of name: String, permits: Int, ttl: Duration, waiting: Duration?, for span: @escaping @Sendable () -> Int64) async {
+    /// - Parameters:
+    ///   - waiting: nil for a call that only tries.
+    ///   - isInOrder: whether the call's place among the others is judged.
+    func permit(
+        of name: String, permits: Int, ttl: Duration, waiting: Duration?, isInOrder: Bool = false, for span: @escaping @Sendable () -> Int64
+    ) async {
         guard let semaphore = redlock?.semaphore(name, permits: permits) else { return }
         let id = call(for: name, waiting: waiting, permits: permits)
+        // Calls that begin within 50 ms may share a turn.
+        if isInOrder, let orderTolerance { note(.waits(orderedWithin: orderTolerance + .milliseconds(50)), id) }
         let body: @Sendable (RedlockSemaphore.Permit) async -> Void = { permit in
             let holding = begin(permit.lease, ask(for: "\(name)#\(permit.slot)", asPartOf: id))
             defer { holding.end() }

@@ -19,6 +19,7 @@ struct SimulatedClient: LockUser {
             switch options.workload {
             case .mixed: await cycle()
             case .permits: await permitsAtOnce()
+            case .busySemaphore: await useBusySemaphore()
             case .queue: await queueUp(draw { $0.pick([3, 12, 20]) }, holdingUpTo: 1_500_000_000)
             case .fastQueue: await queueUp(150, holdingUpTo: 200_000_000)
             case .crowd:

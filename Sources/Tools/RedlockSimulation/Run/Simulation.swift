@@ -62,6 +62,9 @@ package struct Simulation: Hashable, Sendable {
         // A stream that leaves the recorded seeds as they are.
         var saving = PRNG(seed: ~seed &+ 4)
         if saving.chance(1, in: 2) { options.saveEveryWrite() }
+        // A stream in which no recorded seed draws a busy semaphore.
+        var permits = PRNG(seed: ~seed &+ 70003)
+        if mutant == nil, focus == nil, !failsOver, permits.chance(1, in: 40) { options = .busySemaphore(drawing: &permits) }
         // A stream in which no recorded seed draws a crowd.
         var crowds = PRNG(seed: ~seed &+ 40001)
         if mutant == nil, focus == nil, crowds.chance(1, in: 200) { options = .crowd(drawing: &crowds) }

@@ -9,12 +9,14 @@ package struct SimulationOptions: Hashable, Sendable {
     /// What clients do again and again: any call, several calls for permits at once, or many calls that wait for one lock. The holders
     /// of a `fastQueue` are so quick that most waiters get the lock at their first request. In a `crowd`, each client asks for
     /// the lock again as soon as it has had it.
-    package enum Workload: String, Hashable, Sendable { case mixed, permits, queue, fastQueue, crowd }
+    package enum Workload: String, Hashable, Sendable { case mixed, permits, queue, fastQueue, crowd, busySemaphore }
 
     package var nodes = 3
     package var processes = 2
     package var clients = 1
     package var resources = 1
+    /// The limit of a `busySemaphore`.
+    var permits = 1
     package var fencing = Fencing.always
 
     /// The shortest ttl that clients request. The longest is `maxTTL`.

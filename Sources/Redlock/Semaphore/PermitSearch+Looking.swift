@@ -1,0 +1,139 @@
+import RedlockCore
+
+/// Looking: how the call whose turn it is finds the next permit that is released.
+///
+/// Surveys find any free permit. But a permit is never free while clients that ignore the turnstile queue for it, so the
+/// call also joins the permits' own wait queues, a few at a time. What it asks for there is a *reservation*: the permit's
+/// lock with a short ttl, which it then exchanges for the real lease. Otherwise, a frozen client would be handed permits
+/// for their whole ttl.
+extension PermitSearch {
+    /// How many permits' wait queues the turnstile's holder is in. Each entry costs the nodes a few commands per second.
+    private static let reservationsAtOnce = 4
+    /// The same without a turnstile, when every client looks.
+    private static let requestsAtOnce = 2
+    /// How long a call stays in the same wait queues before it moves on to the next permits.
+    private static let nodeQueueTimeout = Nanoseconds.seconds(2)
+    /// How long a call only surveys. On a busy semaphore, that costs less than reservations.
+    private static let reservationDelay = Nanoseconds.milliseconds(10)
+    private static let shortestSurveyInterval = Nanoseconds(250_000)
+    private static let longestSurveyInterval = Nanoseconds.milliseconds(200)
+
+    /// Whether the call passes the turnstile on without waiting for the answer to its request. A refusal then costs it a
+    /// place, so it does that only while permits come so quickly that the turnstile limits their use.
+    var endsTurnEarly: Bool {
+        let order = turnstile.order
+        guard order.isHeld, order.finding == .othersWait, refusals == 0 else { return false }
+        return lookingSince.map { runtime.now < $0 + Self.reservationDelay } ?? true
+    }
+
+    /// Waits until a permit is handed over or seems free, but for at most `nodeQueueTimeout`.
+    ///
+    /// - Returns: the permit, or nil if the call has none yet and must go on.
+    mutating func look() async throws(RedlockError) -> Permit? {
+        beginWaiting()
+        try validateOptions()
+        let order = turnstile.order
+        if order.isHeld { turnstile.beginTurn(of: waiter) }
+        let now = runtime.now
+        let since = lookingSince ?? now
+        lookingSince = since
+        let deadline = now + min(call.budget.waiting(at: now), Self.nodeQueueTimeout)
+        if order.isUsable, mayRace, now < since + Self.reservationDelay {
+            await watch(since: since, until: min(deadline, since + Self.reservationDelay), order)
+            return nil
+        }
+
+        let count = order.isUsable ? Self.reservationsAtOnce : Self.requestsAtOnce
+        var branches: [Branch] = []
+        for slot in queue.nextSlotsToWaitFor(count: count, firstAt: randomSlot()) {
+            branches.append { [self] in await waitInNodeQueue(for: slot, waiting: deadline - now, reserving: order.isUsable) }
+        }
+        branches.append { [self] in await requestFreePermits(since: since, until: deadline, order) }
+        refusals = 0
+        guard let granted = try await race(branches) else { return nil }
+        if granted.lease.record.role == .placeholder { return try await exchange(granted) }
+        return await keep(granted, after: order.finding == nil ? turnstile.beginCheck() : nil)
+    }
+
+    /// Waits for the lock of one permit, as `Redlock.acquire` does for any lock.
+    private func waitInNodeQueue(for slot: Int, waiting: Nanoseconds, reserving: Bool) async -> BranchResult {
+        do throws(RedlockError) {
+            let request =
+                if reserving {
+                    try placeholderRequest(semaphore.lockName(of: slot), waiting: waiting)
+                } else {
+                    call.part(try lockRequest(for: slot), waiting: waiting)
+                }
+            return .granted(Permit(slot: slot, lease: try await acquirer.acquire(request)))
+        } catch {
+            // An enclosing call holds this permit, but another permit may become free.
+            if error.code == .nested { return .refused }
+            guard call.isEnded(by: error) else { return .refused }
+            return .failed(error.naming(semaphore.name))
+        }
+    }
+
+    /// Queues the real request behind the reservation, whose release then hands the permit over.
+    private func exchange(_ reservation: Permit) async throws(RedlockError) -> Permit? {
+        defer { if reservation.lease.record.phase != .released { reservation.lease.releaseUnusedInBackground() } }
+        var request = call.part(try lockRequest(for: reservation.slot), waiting: min(call.budget.waiting(at: runtime.now), attemptTimeout))
+        request.followUp = .release(reservation.lease.record)
+        let claim = queue.claim(reservation.slot, for: waiter)
+        if turnstile.order.finding == .othersWait { semaphore.endTurn() }
+        do {
+            return track(Permit(slot: claim.slot, lease: try await acquirer.acquire(request)))
+        } catch {
+            queue.recordNotGranted(claim, to: waiter, wasRefused: false)
+            try await backOff(after: error)
+            return nil
+        }
+    }
+
+    /// Requests each permit that seems free, while the call stays in its wait queues. The nodes may have handed that permit
+    /// to a client that ignores the turnstile, and the call would miss a handover if it left the queues.
+    private func requestFreePermits(since: Instant, until deadline: Instant, _ order: TurnOrder) async -> BranchResult {
+        while await watch(since: since, until: deadline, order), let claim = queue.claimFreePermitKeepingHead() {
+            let result = await attemptAsBranch(claim.slot)
+            guard case .refused = result else {
+                queue.withdraw(claim)
+                // A tie would not end the race, which would go on without surveys.
+                if case .failed(let error) = result, error.cause == .tie { return .stop }
+                return result
+            }
+            queue.recordNotGranted(claim, to: waiter, wasRefused: true)
+        }
+        return .stop
+    }
+
+    /// Surveys periodically, until that or a release by this client shows a free permit, or `order` is out of date.
+    ///
+    /// - Returns: whether a permit seems free.
+    @discardableResult
+    private func watch(since: Instant, until deadline: Instant, _ order: TurnOrder) async -> Bool {
+        var mustStop: Bool {
+            runtime.now >= deadline || Task.isCancelled || queue.isClosed || mustWaitOutOutage || runtime.mustStopWaiting
+        }
+        // After failed requests, the queue entries get time to succeed, and their retries have a backoff.
+        let backoffEnd = mayRace ? runtime.now : runtime.now + attemptTimeout / 2
+        var nextSurveyAt = max(timeOfNextSurvey(lookingSince: since), backoffEnd)
+        while !mustStop {
+            let current = turnstile.order
+            guard current.isUsable == order.isUsable, current.isHeld == order.isHeld else { return false }
+            if queue.hasFreePermit, runtime.now >= backoffEnd { return true }
+            if queue.hasAllPermits { nextSurveyAt = runtime.now + Self.longestSurveyInterval }
+            if runtime.now < nextSurveyAt {
+                await sleepUnlessShuttingDown(until: min(nextSurveyAt, deadline))
+            } else {
+                await semaphore.survey()
+                nextSurveyAt = timeOfNextSurvey(lookingSince: since)
+            }
+        }
+        return false
+    }
+
+    /// When a call surveys next. The interval backs off: it is a quarter of the time for which the call has looked.
+    func timeOfNextSurvey(lookingSince since: Instant) -> Instant {
+        let now = runtime.now
+        return now + min(max((now - since) / 4, Self.shortestSurveyInterval), Self.longestSurveyInterval)
+    }
+}

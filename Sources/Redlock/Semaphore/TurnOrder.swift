@@ -1,0 +1,87 @@
+import RedlockCore
+
+/// Decides which of a client's calls may take a free permit, from what the client knows of the `Turnstile`. Pure.
+struct TurnOrder {
+    /// What a *check*, which is a read of the turnstile's keys, has found.
+    enum Finding {
+        case nobodyWaits, othersWait
+        /// The client may not use the turnstile, so its calls keep no order with those of other clients.
+        case denied
+    }
+
+    enum Standing {
+        case mayTake
+        /// Probably nobody waits, but only a check can tell.
+        case unchecked
+        case behindOthers
+    }
+
+    /// What the head of the client's queue does if it cannot take a permit at once.
+    enum Step { case look, check, enqueue, sleep }
+
+    /// A check also speaks for calls that begin this much later, so that a loop over free permits rarely needs one.
+    private static let checkReach = Nanoseconds.milliseconds(5)
+    private static let findingLifetime = Nanoseconds.milliseconds(100)
+    /// How much later than the call whose turn it is another call may have begun, and still share that turn.
+    private static let turnReach = Nanoseconds.milliseconds(50)
+    /// How many free permits are left to the next turns. Only permits beyond these are *spare*.
+    private static let permitsForNextTurns = 6
+
+    /// The result of the latest check that a quorum has answered.
+    private(set) var finding: Finding?
+    private var lastCheck = (startedAt: Instant.distantPast, expiresAt: Instant.distantPast)
+    /// The calls that joined the `PermitQueue` up to this time have *passed*: their turn has come.
+    private var passedThrough: PermitQueue.LogicalTime = 0
+    private var turnReachesUntil = Instant.distantPast
+    /// Whether the call whose turn it is has requested a permit, so that the turnstile can go to the next one.
+    var isTurnOver = false
+    /// Whether one of the client's calls waits for the turnstile.
+    var isEnqueued = false
+    /// Whether the client holds the turnstile.
+    var isHeld = false
+
+    var isUsable: Bool { finding == .nobodyWaits || finding == .othersWait }
+
+    static func isSpare(oneOf freePermits: Int) -> Bool { freePermits > permitsForNextTurns }
+
+    /// - Parameter result: nil if no quorum has answered. Calls then go ahead, because order must not cost them a permit.
+    mutating func record(_ result: Finding?, ofCheckAt startedAt: Instant, now: Instant) {
+        guard startedAt >= lastCheck.startedAt else { return }
+        lastCheck = (startedAt, now + Self.findingLifetime)
+        finding = result ?? (isUsable ? .nobodyWaits : finding)
+    }
+
+    mutating func beginTurn(of waiter: PermitWaiter) {
+        passedThrough = max(passedThrough, waiter.joinedAt)
+        turnReachesUntil = waiter.startedAt + Self.turnReach
+        isTurnOver = false
+    }
+
+    func standing(of waiter: PermitWaiter, freePermits: Int, at now: Instant) -> Standing {
+        if finding == .denied || hasPassed(waiter) { return .mayTake }
+        if isEnqueued { return .behindOthers }
+        guard finding == .othersWait else { return isAheadOfOthers(waiter, at: now) ? .mayTake : .unchecked }
+        guard isHeld else { return now < lastCheck.expiresAt ? .behindOthers : .unchecked }
+        let sharesTurn = waiter.startedAt <= turnReachesUntil && Self.isSpare(oneOf: freePermits)
+        return sharesTurn ? .mayTake : .behindOthers
+    }
+
+    /// - Parameter isOldest: false while an older call's request is in flight. That call may yet be refused, and must not
+    ///   end up behind this one.
+    func step(of head: PermitWaiter, isOldest: Bool, at now: Instant) -> Step {
+        guard isOldest else { return isHeld && isTurnOver && finding == .othersWait && !hasPassed(head) ? .enqueue : .sleep }
+        guard isUsable else { return .look }
+        // A call that was refused after its turn cannot get ahead of a younger one in the turnstile's queue.
+        if isEnqueued { return hasPassed(head) ? .look : .sleep }
+        guard isHeld else { return .enqueue }
+        if hasPassed(head) || isAheadOfOthers(head, at: now) { return .look }
+        return finding == .othersWait ? .enqueue : .check
+    }
+
+    private func hasPassed(_ waiter: PermitWaiter) -> Bool { waiter.joinedAt <= passedThrough }
+
+    /// Whether no other client was waiting when the call had begun.
+    private func isAheadOfOthers(_ waiter: PermitWaiter, at now: Instant) -> Bool {
+        finding == .nobodyWaits && now < lastCheck.expiresAt && waiter.startedAt <= lastCheck.startedAt + Self.checkReach
+    }
+}
