@@ -212,7 +212,9 @@ import MetricsTestKit
             }
             let blocked = Task { try await redlock.every(.seconds(60), "blocked") {} }
             let living = Task { try await redlock.every(.seconds(10), "living") {} }
+            let cancelled = Task { try await redlock.every(.seconds(10), "cancelled") {} }
             await fleet.advance(by: .seconds(30))
+            cancelled.cancel()
             await fleet.take("blocked", for: .seconds(600))
             await fleet.advance(by: .seconds(95))
 
@@ -226,6 +228,7 @@ import MetricsTestKit
             }
             #expect(gauge(lastSuccess, "blocked").map { $0 < 1_800_000_005 } == true)
             #expect(gauge("redlock_job_period_seconds", "blocked") == 60 && gauge("redlock_job_period_seconds", "living") == 10)
+            #expect(gauge("redlock_job_period_seconds", "cancelled") == 0 && gauge(lastSuccess, "cancelled") != nil)
             #expect(gauge("redlock_job_overdue", "blocked", cause: "held") == 1)
             #expect(gauge("redlock_job_overdue", "living", cause: "held") == 0)
             await redlock.shutdown()

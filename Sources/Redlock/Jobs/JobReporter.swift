@@ -34,7 +34,7 @@ enum JobObstacle: String, CaseIterable, Sendable {
 /// The values of one job's gauges in one process.
 struct JobLevels: Hashable, Sendable {
     var lastSuccessMs: Int64?
-    /// The length of the period in which the last success fell; 0 for a retired job, of which none is expected.
+    /// The length of the period in which the last success fell; 0 if the job is retired, or this process has left it.
     var periodMs: Int64 = 0
     /// Why the job is overdue; nil if it is not.
     var obstacle: JobObstacle?
@@ -136,6 +136,14 @@ final class JobReporter: Sendable {
     func show(_ record: JobRecord?, overdueBecause obstacle: JobObstacle?) {
         var levels = JobLevels(lastSuccessMs: record?.lastSuccessMs, obstacle: obstacle)
         if let timeMs = levels.lastSuccessMs, record?.isRetired == false { levels.periodMs = schedule.period(containing: timeMs).lengthMs }
+        show(levels)
+    }
+
+    /// Sets the gauges of a job that this process has left. It would not learn of a later run or of a retirement, so it
+    /// expects no run.
+    func showDeparture(_ record: JobRecord?) { show(JobLevels(lastSuccessMs: record?.lastSuccessMs)) }
+
+    private func show(_ levels: JobLevels) {
         let isChanged = state.withLock { state in
             defer { state.levels = levels }
             return state.levels != levels

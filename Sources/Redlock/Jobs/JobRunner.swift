@@ -74,7 +74,7 @@ struct JobRunner {
     ///
     /// - Throws: `shutDown` if the client is shut down.
     mutating func run() async throws(RedlockError) {
-        defer { reporter.show(store.record, overdueBecause: nil) }
+        defer { reporter.showDeparture(store.record) }
         while !mustStop {
             guard !runtime.isClosed else {
                 throw RedlockError(.shutDown, about: request.resource)
