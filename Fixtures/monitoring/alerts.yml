@@ -103,7 +103,7 @@ groups:
           description: Run `redlock jobs`. The log says what is in the way.
 
       - alert: RedlockJobStale
-        # Whatever the cause, and also if the call of `every` has ended. The period of a retired job is 0.
+        # Whatever the cause. The period is 0 for a retired job, and in a process whose call of `every` has ended.
         expr: >-
           time() - max by (job, name) (redlock_job_last_success_timestamp_seconds)
           > 1.25 * (max by (job, name) (redlock_job_period_seconds) > 0) + 300

@@ -192,6 +192,19 @@ import Testing
         }
     }
 
+    @Test func `a waiter whose requests all expire keeps nobody from a free permit`() async throws {
+        try await TestFleet.inVirtualTime(nodes: 1) { fleet in
+            let doomed = try await fleet.connectedClient().semaphore("pool", permits: 2)
+            let other = try await fleet.connectedClient().semaphore("pool", permits: 2)
+            await fleet.delay(node: 1, by: .milliseconds(30))
+            let waiter = TimedCall(in: fleet) { try await doomed.acquire(ttl: .milliseconds(20), waiting: .seconds(60)).lease }
+            await fleet.advance(by: .seconds(2))
+            let call = TimedCall(in: fleet) { try await other.acquire(waiting: .seconds(60)).lease }
+            await fleet.advance(by: .seconds(5))
+            #expect(waiter.outcome == .pending && call.outcome == .granted)
+        }
+    }
+
     #if Services || Metrics
     @Test func `the gauges count each waiting call, and not the turnstile`() async throws {
         try await inEachOrder(seeds: 0..<1) { fleet in

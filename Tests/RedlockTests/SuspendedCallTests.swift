@@ -21,7 +21,7 @@ import Testing
             Task {
                 await redlock.runtime.coordinators[0].answer { (call: SuspendedCall<Void>) in
                     lateCopy.withLock { $0 = call }
-                    return .whenWritten(call)
+                    return .whenWritten(isPaced: false, call)
                 }
                 return TaskResult(isGone: isGone)
             }

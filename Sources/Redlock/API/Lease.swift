@@ -224,7 +224,7 @@ extension Lease {
             if !coordinators.contains(where: { $0 === record.coordinator }) { coordinators.append(record.coordinator) }
         }
         for coordinator in coordinators {
-            await coordinator.answer { .whenWritten($0) }
+            await coordinator.answer { .whenWritten(isPaced: record.isPaced, $0) }
         }
         endHoldSpan()
     }

@@ -15,8 +15,8 @@ enum CoordinatorRequest {
     case release(LeaseRecord, isUnused: Bool, SuspendedCall<Void>?)
     /// Releases a lease whose `Lease` object was deallocated without a release, and logs a warning.
     case drop(LeaseRecord)
-    /// Resumes the caller once all earlier requests have been written to the nodes.
-    case whenWritten(SuspendedCall<Void>)
+    /// Resumes the caller once all earlier requests have been written to the nodes. Paced ones count only with `isPaced`.
+    case whenWritten(isPaced: Bool, SuspendedCall<Void>)
     /// Records a metrics event that belongs to no single lease, such as the end of a call for several locks.
     indirect case note(MetricsReport.Event)
     /// Adds to the gauge of waiting calls, or subtracts from it.
@@ -37,7 +37,7 @@ extension CoordinatorRequest {
             record.notifyObservers(of: nil)
             call?.resume()
         case .shutDown(_, _, let call): call?.resume()
-        case .whenWritten(let call), .beginHold(_, _, _, let call): call.resume()
+        case .whenWritten(_, let call), .beginHold(_, _, _, let call): call.resume()
         case .cancel, .drop, .note, .countWaiting: break
         }
     }

@@ -69,7 +69,7 @@ extension CoordinatorState {
                     .warning, "a lease was dropped without a release; it is released now, in the background", resource: record.resource)
             }
             release(record, nil, at: now)
-        case .whenWritten(let call):
+        case .whenWritten(_, let call):
             // The next task of the event loop runs after this tick's flush.
             eventLoop.execute { call.resume() }
         case .note(let event):

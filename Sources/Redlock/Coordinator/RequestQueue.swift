@@ -55,8 +55,10 @@ struct RequestQueue {
 
     private func isPaced(_ request: CoordinatorRequest) -> Bool {
         switch request {
-        case .change(let record, _, _), .release(let record, _, _), .drop(let record): record.isPaced
-        case .whenWritten: !paced.isEmpty
+        case .change(let record, _, _), .drop(let record): record.isPaced
+        // A lease could run out while its release waits, and would then get no cooldown.
+        case .release(let record, let isUnused, _): record.isPaced && (isUnused || record.cooldown == nil)
+        case .whenWritten(let isPaced, _): isPaced && !paced.isEmpty
         case .acquire, .cancel, .beginHold, .note, .countWaiting, .shutDown: false
         }
     }

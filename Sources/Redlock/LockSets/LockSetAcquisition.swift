@@ -298,7 +298,8 @@ struct LockSetAcquisition {
         let lease = Lease(held)
         precondition(lease.parts.count == requests.count, "a set was granted without all of its locks")
         // If this process dies, only a whole ttl keeps a lock taken for `atLeast`. The extension has the time of one retry.
-        let needsWholeTTL = hasWaited && lease.record.cooldown != nil
+        let hasAged = hasWaited || runtime.now - call.startedAt > runtime.configuration.attemptTimeout
+        let needsWholeTTL = hasAged && lease.record.cooldown != nil
         if needsWholeTTL { try await lease.extend() }
         try await lease.agreeOnFencingToken(retries: needsWholeTTL ? 1 : 2)
         await lease.beginHold(limitedTo: requests[0].options.maximumHold)

@@ -31,7 +31,6 @@ extension PermitSearch {
     /// - Returns: the permit, or nil if the call has none yet and must go on.
     mutating func look() async throws(RedlockError) -> Permit? {
         beginWaiting()
-        try validateOptions()
         let order = turnstile.order
         if order.isHeld { turnstile.beginTurn(of: waiter) }
         let now = runtime.now

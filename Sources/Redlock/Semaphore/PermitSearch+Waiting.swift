@@ -56,7 +56,6 @@ extension PermitSearch {
     /// Waits until the call holds the turnstile, or its time is over.
     private mutating func waitForTurnstile() async throws(RedlockError) {
         beginWaiting()
-        try validateOptions()
         var request = try placeholderRequest(turnstile.name, waiting: call.budget.waiting(at: runtime.now))
         let (isAllowed, previous) = turnstile.beginWaiting()
         guard isAllowed else { return }
@@ -83,15 +82,6 @@ extension PermitSearch {
     func backOff(after error: RedlockError) async throws(RedlockError) {
         if call.isEnded(by: error) { throw error.naming(semaphore.name) }
         await runtime.sleep(until: runtime.now + min(call.budget.waiting(at: runtime.now), runtime.configuration.retry.base))
-    }
-
-    /// Throws what a request for a permit would, so that a call with an invalid ttl does not wait first.
-    func validateOptions() throws(RedlockError) {
-        do {
-            _ = try runtime.configuration.leaseParameters(lockRequest(for: 0), startedAt: runtime.now, giveUpAt: nil)
-        } catch {
-            throw error.naming(semaphore.name)
-        }
     }
 
     /// The request for the turnstile or for a reservation.

@@ -69,7 +69,12 @@ struct PermitSearch {
     static func acquire(
         from semaphore: RedlockSemaphore, ttl: Duration?, waiting: Duration?, options: LeaseOptions, waitsForHolders: Bool
     ) async throws(RedlockError) -> Permit {
-        try semaphore.acquirer.validate(semaphore.acquirer.request("\(semaphore.name)#0", ttl: ttl, options))
+        do {
+            // A call with an invalid ttl must not wait first.
+            try semaphore.acquirer.validate(semaphore.acquirer.request(semaphore.lockName(of: 0), ttl: ttl, options))
+        } catch {
+            throw error.naming(semaphore.name)
+        }
         let call = try CompositeCall(in: semaphore.runtime, waiting: waiting, options: options)
         try semaphore.validatePermits()
         let waiter = semaphore.queue.join(at: call.startedAt)

@@ -160,7 +160,8 @@ struct InspectReport: Report {
         mutating func note(takenPermits count: Int) {
             guard count > 0 else { return }
             permitsTaken = count
-            detail = "a semaphore with \(count) \(count == 1 ? "permit" : "permits") taken; add --permits with its limit to see the holders"
+            let permits = count == 1 ? "1 permit" : "\(count) permits"
+            detail = "not held, but also a semaphore with \(permits) taken; add --permits with its limit to see the holders"
         }
     }
 
