@@ -72,6 +72,12 @@ import Testing
         #expect(overtaking.outcome(at: .seconds(8), isAnswered: true) == .overtaken)
     }
 
+    @Test mutating func `a slow successor that ends up waiting has not overtaken`() {
+        for second in [2, 7] { _ = overtaking.admitRequest(after: 1, at: .seconds(second)) }
+        #expect(overtaking.outcome(at: .seconds(8), isAnswered: false) == nil)
+        #expect(overtaking.outcome(at: .seconds(9), isAnswered: false) == .successorWaits)
+    }
+
     @Test(arguments: [("orders/42", "orders/*"), ("feed-face", "feed-face"), ("user-de305d54-75b4-431b-adb2-eb6b9e546014:x", "user-*:x")])
     func `locks that differ in numbers are one`(key: String, pattern: String) {
         #expect(LockPattern(key).text == pattern)

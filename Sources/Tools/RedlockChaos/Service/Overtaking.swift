@@ -38,7 +38,8 @@ struct Overtaking {
     ///
     /// - Parameter isAnswered: whether the successors' last request has its answer.
     func outcome(at time: Duration, isAnswered: Bool) -> Outcome? {
-        let isOverdue = time - lastSuccessorAt >= patience
+        // A slow successor gets time to show whether its request waits for the sender.
+        let isOverdue = time - lastSuccessorAt >= (isAnswered ? patience : patience + silence)
         let isSilent = time - lastRequestAt >= silence
         if grants.isEmpty { return isOverdue ? .noSuccessor : nil }
         if isSilent, grants.count >= Self.wantedSuccessors { return .overtaken }
