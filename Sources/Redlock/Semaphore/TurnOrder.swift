@@ -25,7 +25,7 @@ struct TurnOrder {
     /// How much later than the call whose turn it is another call may have begun, and still share that turn.
     private static let turnReach = Nanoseconds.milliseconds(50)
     /// How many free permits are left to the next turns. Only permits beyond these are *spare*.
-    private static let permitsForNextTurns = 6
+    private static let permitsForNextTurns = 3
 
     /// The result of the latest check that a quorum has answered.
     private(set) var finding: Finding?

@@ -35,7 +35,7 @@ extension PromiseTests {
         }
     }
 
-    @Test(arguments: LockKind.allCases.filter { $0 != .job && $0 != .permit })
+    @Test(arguments: LockKind.allCases.filter { $0 != .job })
     func `callers are served in order, across clients`(kind: LockKind) async throws {
         try await PromiseCell.run(kind) { cell in
             let blocker = try await cell.block()
