@@ -65,7 +65,11 @@ final class ClientRuntime: Sendable {
 
     /// Why a coordinator cannot acquire locks at the moment; nil if each has a quorum.
     var outage: RedlockError? {
-        coordinators.lazy.compactMap { coordinator in coordinator.outage.withLock { $0 } }.first
+        // A lazy `compactMap` would read the outage twice, and trap if it ended in between.
+        for coordinator in coordinators {
+            if let outage = coordinator.outage.withLock({ $0 }) { return outage }
+        }
+        return nil
     }
 
     /// Whether at least one coordinator has completed its shutdown.
