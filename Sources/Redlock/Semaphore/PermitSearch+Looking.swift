@@ -83,6 +83,8 @@ extension PermitSearch {
             return track(Permit(slot: claim.slot, lease: try await acquirer.acquire(request)))
         } catch {
             queue.recordNotGranted(claim, to: waiter, wasRefused: false)
+            // The cause may be this call's own, such as too short a ttl, which must not keep others from free permits.
+            turnstile.stepAside()
             try await backOff(after: error)
             return nil
         }

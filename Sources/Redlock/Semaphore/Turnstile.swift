@@ -76,6 +76,9 @@ final class Turnstile: Sendable {
         unwanted?.releaseUnusedInBackground()
     }
 
+    /// Releases the turnstile if the client has it, although its calls go on waiting.
+    func stepAside() { state.withLock { $0.lease.take() }?.releaseUnusedInBackground() }
+
     // MARK: Checks
 
     /// The command that counts the signs of other waiting clients; nil if there is no turnstile.
