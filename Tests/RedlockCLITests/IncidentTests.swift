@@ -5,7 +5,7 @@ import Testing
 
 /// Plays the common incidents on each kind of deployment, and compares all that a service and `redlock run` say with
 /// Fixtures/cli/incidents. The kinds run side by side, because they mostly wait for pauses to end.
-@Suite(.takesTurns, .timeLimit(.minutes(10))) struct IncidentTests {
+@Suite(.takesTurns(alone: true), .timeLimit(.minutes(10))) struct IncidentTests {
     /// Not a parameterized test, because its cases would run one after another.
     @Test(.long) func `incidents read as in their transcript`() async throws {
         try await withThrowingDiscardingTaskGroup { group in

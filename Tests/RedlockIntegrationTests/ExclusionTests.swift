@@ -4,7 +4,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite(.takesTurns, .timeLimit(.minutes(3))) struct ExclusionTests {
+@Suite(.takesTurns(alone: true), .timeLimit(.minutes(3))) struct ExclusionTests {
     /// Reads a value and writes one more. Updates are lost as soon as two clients do that at once.
     final class Account: Sendable {
         private struct State {

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// More concurrent requests than the node clients have capacity for.
-@Suite(.takesTurns, .timeLimit(.minutes(5))) struct OverloadTests {
+@Suite(.takesTurns(alone: true), .timeLimit(.minutes(5))) struct OverloadTests {
     @Test func `everybody gets a lock, however many ask at once`() async throws {
         try await withRedisFleet(3) { fleet in
             let requests = 10_000

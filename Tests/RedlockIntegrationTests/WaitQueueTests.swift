@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// The wait queue on real servers (Protocol.md#wait-queue).
-@Suite(.takesTurns, .timeLimit(.minutes(2))) struct WaitQueueTests {
+@Suite(.takesTurns(alone: true), .timeLimit(.minutes(2))) struct WaitQueueTests {
     /// Records the order in which clients got the lock.
     private final class Order: Sendable {
         private let list = Mutex<[String]>([])

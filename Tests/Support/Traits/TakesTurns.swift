@@ -7,13 +7,15 @@ package import Testing
 /// reach their time limits while they wait for a core. So a suite first waits for its *turn*. A time limit begins with its
 /// test, and so does not include that wait.
 package struct TakesTurns: SuiteTrait, TestScoping {
+    fileprivate var isAlone = false
+
     package func provideScope(for suite: Test, testCase: Test.Case?, performing tests: @Sendable @concurrent () async throws -> Void)
         async throws
     {
         let target = suite.id.moduleName
-        let turns = Turns.of(target: target)
-        await turns.begin(timeLimit: suite.timeLimit)
-        defer { turns.end() }
+        let load = isAlone ? .alone : Turns.Load(ofTarget: target)
+        await Turns.shared.begin(load, timeLimit: suite.timeLimit)
+        defer { Turns.shared.end(load) }
         try await withTaskExecutorPreference(ElasticExecutor.of(target: target)) {
             try await ParallelizationTrait.serialized.provideScope(for: suite, testCase: testCase, performing: tests)
         }
@@ -23,6 +25,10 @@ package struct TakesTurns: SuiteTrait, TestScoping {
 extension Trait where Self == TakesTurns {
     /// Every suite with tests has this trait, which `SuiteTraitTests` checks.
     package static var takesTurns: Self { Self() }
+
+    /// With `alone`, no other suite runs meanwhile. All clients of a process share their threads, so that is for suites that flood
+    /// a client, or that no stall may disturb.
+    package static func takesTurns(alone: Bool) -> Self { Self(isAlone: alone) }
 }
 
 /// Runs jobs on as many threads as they need.

@@ -1,62 +1,87 @@
 import Foundation
 import Synchronization
 
-/// A counting semaphore for the suites that have the trait ``TakesTurns``.
+/// Decides when each suite with the trait ``TakesTurns`` begins.
 final class Turns: Sendable {
-    private static let cores = ProcessInfo.processInfo.activeProcessorCount
-    /// Suites without servers keep a core busy, and get half of the machine.
-    private static let computing = Turns(count: max(1, cores / 2))
-    /// A chaos run has a dozen busy processes. Two of them would keep the clients of all other tests from their timers.
-    private static let chaos = Turns(count: 1)
-    /// The other suites with servers mostly wait. More of them would come near the usual limit of open files.
-    private static let waiting = Turns(count: min(2 * cores, 4))
+    static let shared = Turns()
 
-    static func of(target: String) -> Turns {
-        switch target {
-        case "RedlockChaosIntegrationTests": chaos
-        case "RedlockCLITests", "RedlockIntegrationTests", "RedlockNodeIntegrationTests": waiting
-        default: computing
+    /// What a suite needs of the machine.
+    enum Load {
+        /// No servers, and one busy core.
+        case computing
+        /// Real servers, for which the suite mostly waits.
+        case servers
+        /// A dozen busy processes.
+        case chaos
+        /// The whole test process.
+        case alone
+
+        init(ofTarget target: String) {
+            switch target {
+            case "RedlockChaosIntegrationTests": self = .chaos
+            case "RedlockCLITests", "RedlockIntegrationTests", "RedlockNodeIntegrationTests": self = .servers
+            default: self = .computing
+            }
         }
     }
 
+    private static let cores = ProcessInfo.processInfo.activeProcessorCount
+
     private struct Waiter {
+        let load: Load
         let timeLimit: Duration
         let continuation: CheckedContinuation<Void, Never>
     }
 
     private struct State {
-        var free: Int
-        /// Sorted by time limit.
+        var running: [Load] = []
+        /// Sorted by time limit, longest first, so that no slow suite begins near the end.
         var waiters: [Waiter] = []
+
+        func hasRoom(for load: Load) -> Bool {
+            guard !running.contains(.alone) else { return false }
+            let alike = running.count { $0 == load }
+            switch load {
+            // Half of the cores stay free for clients whose leases run in real time.
+            case .computing: return alike < (alike == running.count ? Turns.cores : max(1, Turns.cores / 2))
+            // More would come near the usual limit of open files.
+            case .servers: return alike < min(2 * Turns.cores, 4)
+            // The long chaos runs load the machine for minutes, which the timeouts of other suites do not outlast.
+            case .chaos: return alike == 0 && !(LongChecks.areEnabled && isUnfinished(.servers))
+            case .alone: return running.isEmpty && waiters.allSatisfy { $0.load == .alone }
+            }
+        }
+
+        private func isUnfinished(_ load: Load) -> Bool { running.contains(load) || waiters.contains { $0.load == load } }
+
+        mutating func admitNext() -> Waiter? {
+            guard let index = waiters.firstIndex(where: { hasRoom(for: $0.load) }) else { return nil }
+            running.append(waiters[index].load)
+            return waiters.remove(at: index)
+        }
     }
 
-    private let state: Mutex<State>
+    private let state = Mutex(State())
 
-    init(count: Int) { state = Mutex(State(free: count)) }
-
-    /// Waits for a turn. Suites with long time limits come first, so that no slow one runs alone at the end.
-    func begin(timeLimit: Duration?) async {
+    func begin(_ load: Load, timeLimit: Duration?) async {
         await withCheckedContinuation { continuation in
-            let waiter = Waiter(timeLimit: timeLimit ?? .zero, continuation: continuation)
+            let waiter = Waiter(load: load, timeLimit: timeLimit ?? .zero, continuation: continuation)
             state.withLock { state in
-                let place = state.waiters.count { $0.timeLimit < waiter.timeLimit }
+                let place = state.waiters.count { $0.timeLimit >= waiter.timeLimit }
                 state.waiters.insert(waiter, at: place)
             }
-            admitNext()
+            admitWaiters()
         }
     }
 
-    func end() {
-        state.withLock { $0.free += 1 }
-        admitNext()
+    func end(_ load: Load) {
+        state.withLock { state in
+            if let index = state.running.firstIndex(of: load) { state.running.remove(at: index) }
+        }
+        admitWaiters()
     }
 
-    private func admitNext() {
-        let next: Waiter? = state.withLock { state in
-            guard state.free > 0, let next = state.waiters.popLast() else { return nil }
-            state.free -= 1
-            return next
-        }
-        next?.continuation.resume()
+    private func admitWaiters() {
+        while let next = state.withLock({ $0.admitNext() }) { next.continuation.resume() }
     }
 }
