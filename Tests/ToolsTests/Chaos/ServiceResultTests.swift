@@ -28,6 +28,8 @@ import Testing
         #expect(try result().run.reason.contains("not tested on b: no other copy"))
         seen.trials[LockPattern("b")].testedPositions = 1
         #expect(try result().run.reason.contains("only partly tested on b"))
+        seen.trials[LockPattern("b")].prevented = 1
+        #expect(try result().run.reason.contains("not tested on b: the storage closed"))
     }
 
     @Test func `faults that were not made are named`() throws {

@@ -44,9 +44,11 @@ struct FencingTrials: Sendable {
         let unseen = Self.names(rows.filter { $0.positions == 0 })
         let untested = Self.names(rows.filter { $0.positions > 0 && $0.testedPositions == 0 })
         let unfinished = Self.names(rows.filter { $0.testedPositions > 0 && $0.testedPositions < $0.positions })
+        let neverLate = Self.names(rows.filter { $0.prevented > 0 && $0.lateRequests == 0 })
         return [
             unseen.map { "fencing was not tested on \($0): no exclusive holder was seen to use CHAOS_STORAGE" },
             untested.map { "fencing was not tested on \($0): no other copy worked under the lock while a request was held back" },
+            neverLate.map { "fencing was not tested on \($0): the storage closed each held connection, or made the successor wait" },
             unfinished.map { "fencing was only partly tested on \($0): some requests had no turn within --duration" },
         ].compactMap(\.self)
     }

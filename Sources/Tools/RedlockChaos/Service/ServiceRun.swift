@@ -181,7 +181,9 @@ struct ServiceRun: Sendable {
     private var pausingMaxTTL: Duration? {
         let restarts = [FaultKind.kill.name, FaultKind.majority.name]
         let hasPause = stage.node != nil || log.faults.contains { restarts.contains($0.kind) }
-        return hasPause && stage.watch.longestMaxTTL > plan.maxTTL ? stage.watch.longestMaxTTL : nil
+        let maxTTL = stage.watch.longestMaxTTL
+        // A pause is shorter than twice `maxTTL`, so a longer wait without a lock is a hang all the same.
+        return hasPause && maxTTL > plan.maxTTL && maxTTL * 2 > service.timeout ? maxTTL : nil
     }
 
     private func waitForGrants(above count: Int) async -> Bool {

@@ -8,7 +8,11 @@ struct StorageURL: Sendable {
         "postgres": 5432, "postgresql": 5432, "mysql": 3306, "mariadb": 3306, "redis": 6379, "rediss": 6379, "valkey": 6379,
         "mongodb": 27017, "http": 80, "https": 443,
     ]
-    private static var passwordParameter: Regex<(Substring, Substring, Substring)> { /(?i)([?&;]\w*(?:password|pwd)=)([^&;]+)/ }
+    /// A semicolon ends a value only where it also separates the parameters, as for SQL Server.
+    private static func passwordParameter(in rest: String) -> Regex<(Substring, Substring, Substring)> {
+        if rest.contains("?") { return /(?i)([?&;]\w*(?:password|pwd|pass|auth)=)([^&]+)/ }
+        return /(?i)(;\w*(?:password|pwd|pass|auth)=)([^;]+)/
+    }
 
     let text: String
     let host: String
@@ -38,9 +42,10 @@ struct StorageURL: Sendable {
         let isUserSecret = password == nil && (scheme.hasPrefix("redis") || scheme.hasPrefix("valkey"))
         let secret = isUserSecret ? user : password
         let maskedStart = secret.map { "\(text[..<$0.startIndex])\(Self.mask)@" } ?? beforeAddress
-        let maskedEnd = afterAddress.replacing(Self.passwordParameter) { "\($0.1)\(Self.mask)" }
+        let passwordParameter = Self.passwordParameter(in: afterAddress)
+        let maskedEnd = afterAddress.replacing(passwordParameter) { "\($0.1)\(Self.mask)" }
         masked = "\(maskedStart)\(address)\(maskedEnd)"
-        let written = [String(secret ?? "")] + afterAddress.matches(of: Self.passwordParameter).map { String($0.2) }
+        let written = [String(secret ?? "")] + afterAddress.matches(of: passwordParameter).map { String($0.2) }
         passwords = (written + written.compactMap(\.removingPercentEncoding)).filter { !$0.isEmpty }.sorted { $0.count > $1.count }
     }
 
