@@ -38,9 +38,18 @@ struct EvidenceTests {
         var random = PRNG(seed: 1)
         let crowd = Simulation(seed: 1, options: .crowd(drawing: &random))
         let focuses: [Mutant?] = [.lostKeyIgnored, .jobRecordDeleted, .arbiterIsNearest, .turnstileSkipped]
-        let focused = focuses.flatMap { focus in (1...3).map { Simulation(seed: $0, focus: focus) } }
+        let drawn = (1...2_000).map { Simulation(seed: $0) }
+        // The runs in which the rarer needs are met, one of each sort in turn.
+        let sorts: [[Simulation]] =
+            focuses.map { [Simulation(seed: 1, focus: $0)] } + [
+                drawn.filter { $0.options.faults == [.takeAway] },
+                drawn.filter { $0.options.faults == [.shutDown] && $0.options.jobs == nil && $0.options.spikeEvery == 0 },
+                drawn.filter { $0.options.jobs?.canStall == true && $0.options.failoverNodes == 0 && $0.options.faultCount == 0 },
+                [crowd],
+            ]
+        let simulations = (0..<8).flatMap { round in sorts.compactMap { $0.dropFirst(round).first } }
         var untried = Judgement.checkers().filter { $0.name != "locks resume after a refusal" }
-        for simulation in focused + [crowd] + (1...200).map({ Simulation(seed: $0) }) where !untried.isEmpty {
+        for simulation in simulations where !untried.isEmpty {
             let result = simulation.run()
             let holding = result.judgement.findings.filter { $0.verdict == .valid }.map(\.checker)
             for checker in untried where holding.contains(checker.name) {
