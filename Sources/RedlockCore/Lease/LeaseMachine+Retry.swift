@@ -18,6 +18,9 @@ extension LeaseMachine {
         case .expired, .tied, .cancelled:
             if parameters.waits {
                 backOff(orEndWith: failure, &step)
+            } else if isBreakingTie, failure == .expired {
+                // A quorum has just granted the lock, so the earlier refusal shows no holder.
+                end(.expired, &step)
             } else {
                 end(lastFailure ?? failure, &step)
             }
