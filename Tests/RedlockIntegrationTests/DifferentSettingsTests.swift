@@ -10,7 +10,11 @@ import Testing
     private func warnings(
         _ fleet: RedisFleet, user: String = "", expecting expected: Int = 0, _ change: (inout RedlockConfiguration) -> Void
     ) async throws -> [String] {
-        try await withRedlock(fleet.urls, { $0.connection.clientName = "first" }) { first in
+        // A server may still list a client that has just shut down, and a warning of that one would be right.
+        for server in fleet.servers {
+            try await eventually("earlier clients are gone") { try await !server.cli("CLIENT", "LIST").contains(/name=(redlock|first);/) }
+        }
+        return try await withRedlock(fleet.urls, { $0.connection.clientName = "first" }) { first in
             try await first.acquire("a", ttl: .seconds(5)).release()
             try await eventually("the first is connected to all") {
                 var count = 0

@@ -20,9 +20,12 @@ import Testing
     }
 
     private func waitFor(_ expected: TermMarker.Origin, on server: RedisServer, prefix: String = "") async throws {
-        try await eventually("the marker says \(expected.word)", within: .seconds(60)) {
-            try await origin(on: server, prefix: prefix) == expected
+        var found: TermMarker.Origin?
+        _ = try await eventually(within: .seconds(60)) {
+            found = try await origin(on: server, prefix: prefix)
+            return found == expected
         }
+        try #require(found == expected)
     }
 
     /// Runs `body` with a primary and two replicas behind one address, and a client that holds the lock `held`.
@@ -33,6 +36,8 @@ import Testing
             try await withClients([node.url], maxTTL: Self.maxTTL) { mine, theirs in
                 try await node.admit()
                 let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                // A client that has not read the admission yet would give the primary's pause as the obstacle.
+                try await eventually("both clients know of the admission") { theirs.outage == nil }
                 try await eventually("both clients have their standing connection") {
                     try await group[0].cli("CLIENT", "LIST").split(separator: "\n").count { $0.contains("name=redlock;") } >= 4
                 }
