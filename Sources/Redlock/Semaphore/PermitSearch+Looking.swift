@@ -9,7 +9,7 @@ import RedlockCore
 extension PermitSearch {
     /// How many permits' wait queues the turnstile's holder is in. Each entry costs the nodes a few commands per second.
     private static let reservationsAtOnce = 4
-    /// The same without a turnstile, when every client looks.
+    /// How many wait queues a call is in if there is no turnstile, so that every client looks.
     private static let requestsAtOnce = 2
     /// How long a call stays in the same wait queues before it moves on to the next permits.
     private static let nodeQueueTimeout = Nanoseconds.seconds(2)

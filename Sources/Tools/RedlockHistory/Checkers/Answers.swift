@@ -4,7 +4,7 @@ import RedlockCore
 struct GroundTruth {
     let settings: RunSettings
     let availability: Availability
-    /// The same without `RunSettings.jitter`. That may cost one attempt, but it leaves no key behind, and delays nothing by seconds.
+    /// The availability without `RunSettings.jitter`, which may cost one attempt, but leaves no key and delays nothing by seconds.
     let lastingAvailability: Availability
     /// When each process was frozen, or was recovering from that.
     let pauses: Pauses
