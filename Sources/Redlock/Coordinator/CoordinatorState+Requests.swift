@@ -40,7 +40,7 @@ extension CoordinatorState {
         var now = environment.now()
         let end = now + RequestQueue.longestTick
         // After a shutdown has begun, no lease is extended, and the releases must be sent before the connections close.
-        while shutdown.hasBegun || nodeGroup.acceptsAttempts(at: now), let request = requests.paced.popFirst() {
+        while shutdown.hasBegun || nodeGroup.flushToMakeRoom(at: now), let request = requests.paced.popFirst() {
             accept(request, at: now)
             now = environment.now()
             // In an outage, no reply would bring another tick.

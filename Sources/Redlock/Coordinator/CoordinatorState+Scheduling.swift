@@ -11,7 +11,7 @@ extension CoordinatorState {
     ///
     /// An attempt that began anyway would spend its timeout and its validity in the nodes' input queues.
     mutating func attempt(_ record: LeaseRecord, at now: Instant) {
-        if leases.postponed.isEmpty, requests.paced.isEmpty, nodeGroup.acceptsAttempts(at: now) {
+        if leases.postponed.isEmpty, requests.paced.isEmpty, nodeGroup.flushToMakeRoom(at: now) {
             beginAttempt(record, at: now)
         } else {
             leases.postpone(record)
@@ -23,7 +23,7 @@ extension CoordinatorState {
         guard !leases.postponed.isEmpty, requests.paced.isEmpty else { return }
         var now = environment.now()
         let end = now + RequestQueue.longestTick
-        while now < end, nodeGroup.acceptsAttempts(at: now), let record = leases.postponed.popFirst() {
+        while now < end, nodeGroup.flushToMakeRoom(at: now), let record = leases.postponed.popFirst() {
             beginAttempt(record, at: now)
             now = environment.now()
         }
@@ -51,7 +51,7 @@ extension CoordinatorState {
         } else if record.loopState.isPostponed, now >= record.latestStart {
             leases.postponed.remove(record)
             // If the nodes are still overloaded, the attempt asks none of them and fails. It would only delay other requests.
-            beginAttempt(record, at: now, availability: nodeGroup.acceptsAttempts(at: now) ? nil : .nobody)
+            beginAttempt(record, at: now, availability: nodeGroup.flushToMakeRoom(at: now) ? nil : .nobody)
         } else if !record.loopState.isPostponed, let wakeAt = record.wakeAt, now >= wakeAt {
             wakeMachine(of: record, at: now)
         } else {

@@ -203,10 +203,11 @@ struct NodeGroup {
         return promptCapacity > 0
     }
 
-    /// Whether new attempts may begin. They are postponed while the client connects, and while the nodes are overloaded.
+    /// Writes the batch to the sockets if it is full, and returns whether there is room for a new attempt. There is none
+    /// while the client connects, and while the nodes are overloaded.
     ///
     /// Silent nodes are an outage and not an overload, so attempts then begin, and report it.
-    mutating func acceptsAttempts(at now: Instant) -> Bool {
+    mutating func flushToMakeRoom(at now: Instant) -> Bool {
         guard connectionGate.isOpen else { return false }
         updateAvailability(at: now)
         return !isOverloaded
