@@ -10,7 +10,7 @@ struct CopyLogin {
     /// The line for redis.conf.
     ///
     /// The user may not run `CLIENT LIST`. Each copy reaches the nodes through its own ports, so our library would conclude from
-    /// that list that the other copies use other nodes, and warn. Redis 6 cannot forbid a single subcommand, so the line forbids
+    /// that list that the other copies use other nodes, and log it. Redis 6 cannot forbid a single subcommand, so the line forbids
     /// `CLIENT` and allows the subcommands that libraries need.
     var configuration: String {
         let allowed = ["setname", "getname", "id", "info", "tracking", "caching"].map { "+client|\($0)" }
