@@ -6,7 +6,7 @@ import Testing
 @Suite(.takesTurns, .timeLimit(.minutes(2))) struct PermitServerTests {
     @Test(arguments: [
         ["~*pool#?", "~redlock.admitted*"], ["~*", "-exists"], ["~*", "-zadd"], ["~*", "resetchannels"],
-        ["~*pool#*", "~redlock.admitted*"],
+        ["~*pool#*", "~redlock.admitted*"], ["~*pool#?", "%R~*"],
     ])
     func `a user that may take permits needs no further rights to wait for them`(rules: [String]) async throws {
         try await withRedisFleet(1) { fleet in
@@ -51,6 +51,20 @@ import Testing
                     let tokens = try await [first.value, second.value, third.value]
                     #expect(tokens == tokens.sorted())
                 }
+            }
+        }
+    }
+
+    @Test func `a lock whose release into a cooldown has reached only part of its quorum is not free`() async throws {
+        try await withRedisFleet(3) { fleet in
+            try await withRedlock(fleet.urls, { $0.holderName = "billing" }) { redlock in
+                _ = try await fleet[2].cli("SET", "ran", "another holder")
+                let lease = try await redlock.acquire("ran", options: .extending(atLeast: .seconds(600)))
+                let held = try await fleet[0].cli("GET", "ran")
+                await lease.release()
+                for node in 0...1 { try await eventually("the cooldown") { try await fleet[node].cli("GET", "ran") != held } }
+                _ = try await fleet[0].cli("SET", "ran", held)
+                #expect(try await redlock.status(of: "ran") == .coolingDown(after: "billing"))
             }
         }
     }

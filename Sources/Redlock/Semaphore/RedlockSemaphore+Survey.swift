@@ -46,7 +46,7 @@ extension RedlockSemaphore {
             guard let counts = await countExisting([keys]) else { return nil }
             if counts.allSatisfy({ $0 == [Int64(permits)] }) { return PermitSurvey(taken: Array(0..<permits)) }
         }
-        guard let answers = await countExisting(keys.map { [$0] }, checkingWith: turnstile.checkCommand) else { return nil }
+        guard let answers = await countExisting(keys.map { [$0] }, checkingWith: turnstile.checkCommands) else { return nil }
         var survey = PermitSurvey()
         for slot in 0..<permits {
             switch answers.count(where: { $0[slot] > 0 }) {
@@ -77,13 +77,13 @@ extension RedlockSemaphore {
     ///
     /// - Parameter check: a check of the turnstile, which is made in the same round trip.
     /// - Returns: the counts, indexed by node and then by group, from the first quorum to answer; nil without a quorum.
-    private func countExisting(_ groups: [[[UInt8]]], checkingWith check: [[UInt8]]? = nil) async -> [[Int64]]? {
+    private func countExisting(_ groups: [[[UInt8]]], checkingWith check: [[[UInt8]]] = []) async -> [[Int64]]? {
         var commands = groups.map { [Array("EXISTS".utf8)] + $0 }
-        if let check { commands.append(check) }
+        commands += check
         let startedAt = runtime.now
         let answers = await poll.askQuorum(commands) { replies -> (counts: [Int64], finding: TurnOrder.Finding?)? in
             let counts: [Int64] = replies.prefix(groups.count).compactMap { if case .integer(let count) = $0 { count } else { nil } }
-            let finding = replies.dropFirst(groups.count).first.flatMap(TurnOrder.Finding.init(reply:))
+            let finding = TurnOrder.Finding(replies: replies.dropFirst(groups.count))
             return counts.count == groups.count ? (counts, finding) : nil
         }
         if let findings = answers?.compactMap(\.finding), !findings.isEmpty {

@@ -81,11 +81,15 @@ final class Turnstile: Sendable {
 
     // MARK: Checks
 
-    /// The command that counts the signs of other waiting clients; nil if there is no turnstile.
-    var checkCommand: [[UInt8]]? {
-        guard let key else { return nil }
+    /// The commands of a check, whose first counts the signs of other waiting clients. Empty if there is no turnstile.
+    var checkCommands: [[[UInt8]]] {
+        guard let key else { return [] }
+        let order = order
         let keys = order.isHeld ? [key.waitQueueName] : [key.name, key.waitQueueName]
-        return (["EXISTS"] + keys).map { Array($0.utf8) }
+        var commands = [["EXISTS"] + keys]
+        // A user that may read the turnstile, but not write it, would wait there in vain.
+        if !order.isUsable { commands.append(KnownLocks.Lock(key, isFenced: false).probe(usesScripts: true)) }
+        return commands.map { words in words.map { Array($0.utf8) } }
     }
 
     func record(_ finding: TurnOrder.Finding?, ofCheckAt startedAt: Instant) {
@@ -104,21 +108,22 @@ final class Turnstile: Sendable {
 
     private func check() async {
         defer { state.withLock { $0.check = nil } }
-        guard let command = checkCommand else { return }
+        guard key != nil else { return }
         let startedAt = runtime.now
-        let findings = await poll.askQuorum([command]) { $0.first.flatMap(TurnOrder.Finding.init(reply:)) }
+        let findings = await poll.askQuorum(checkCommands) { TurnOrder.Finding(replies: $0[...]) }
         record(findings.map(TurnOrder.Finding.init(merging:)), ofCheckAt: startedAt)
     }
 }
 
 extension TurnOrder.Finding {
-    /// Parses a node's reply to `Turnstile.checkCommand`. Fails for an error that may pass.
-    init?(reply: RESPValue) {
-        switch reply {
-        case .integer(let count): self = count == 0 ? .nobodyWaits : .othersWait
-        case .error(let text) where text.hasPrefix("NOPERM") || text.hasPrefix("ERR unknown command"): self = .denied
-        default: return nil
+    /// Parses a node's replies to `Turnstile.checkCommands`. Fails for an error that may pass.
+    init?(replies: ArraySlice<RESPValue>) {
+        for case .error(let text) in replies where text.hasPrefix("NOPERM") || text.hasPrefix("ERR unknown command") {
+            self = .denied
+            return
         }
+        guard case .integer(let count) = replies.first else { return nil }
+        self = count == 0 ? .nobodyWaits : .othersWait
     }
 
     /// Merges the findings of a quorum, which may share only one node with the quorum of the turnstile's holder.

@@ -38,7 +38,7 @@ extension RedlockSemaphore {
     /// What a semaphore's permits were doing when a quorum of the nodes was asked. The counts add up to
     /// ``RedlockSemaphore/permits``.
     public struct Usage: Sendable, Hashable {
-        /// How many permits had a holder.
+        /// How many permits had a holder, or were being handed to a waiting call.
         public let inUse: Int
         /// How many permits were released, but still kept taken by `atLeast`.
         public let coolingDown: Int

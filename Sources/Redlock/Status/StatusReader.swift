@@ -44,7 +44,7 @@ struct StatusReader {
     private func read(_ keys: [LockKey], using poll: NodePoll) async -> (values: [QuorumValue], fault: NodeFault?) {
         let quorum = runtime.configuration.quorum
         func values(in answers: [[[UInt8]?]]) -> [QuorumValue] {
-            keys.indices.map { index in QuorumValue(answers.map { $0[index] }, in: quorum) }
+            keys.indices.map { index in QuorumValue(ofLock: answers.map { $0[index] }, in: quorum) }
         }
         var fault: NodeFault?
         let answers: [[[UInt8]?]] = await poll.ask(
@@ -71,6 +71,20 @@ struct StatusReader {
             }
         }
         return values
+    }
+}
+
+extension QuorumValue {
+    /// The value of a lock. One whose release into a cooldown has reached only some nodes has no value on a quorum, but
+    /// is not free.
+    fileprivate init(ofLock values: [[UInt8]?], in quorum: Quorum) {
+        self.init(values, in: quorum)
+        guard self == .absent, let cooldown = values.compactMap({ $0.flatMap { Cooldown(value: $0) } }).first else { return }
+        let afterRelease = values.map { value -> [UInt8]? in
+            guard let value, value != LockValue.shared, Cooldown(value: value) == nil else { return value }
+            return Cooldown(grantedAtMs: cooldown.grantedAtMs, holder: LockValue(value).name).value
+        }
+        self.init(afterRelease, in: quorum)
     }
 }
 

@@ -57,7 +57,7 @@ package struct KnownLocks {
 
 extension KnownLocks.Lock {
     /// A command that needs the permissions for this lock's keys. It changes nothing, because no holder has its token.
-    func probe(usesScripts: Bool) -> [String] {
+    package func probe(usesScripts: Bool) -> [String] {
         guard usesScripts else { return ["SET", key.name, "probe", "IFEQ", "probe", "PXAT", "1"] }
         let keys = isFenced ? [key.name, key.fenceName] : [key.name]
         return ["EVALSHA", LockScripts.raise.digest, "\(keys.count)"] + keys + [LockScripts.probeToken]
