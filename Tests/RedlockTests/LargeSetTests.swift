@@ -64,6 +64,46 @@ import Testing
         }
     }
 
+    @Test func `the release of a single lock does not wait for that of a large set`() async throws {
+        try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
+            let redlock = try await fleet.connectedClient { $0.connection.requestLimit = 64 }
+            let single = try await redlock.acquire("single")
+            let set = try await redlock.acquire(Self.names(300))
+            await fleet.delay(node: 1, by: Self.roundTrip)
+            let release = Task { await set.release() }
+            await fleet.settle()
+            let startedAt = fleet.elapsed
+            await single.releaseWithoutConfirmation()
+            #expect(fleet.elapsed - startedAt < Self.roundTrip)
+            await release.value
+        }
+    }
+
+    @Test func `releases into a cooldown do not wait, because their leases could end meanwhile`() async throws {
+        try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
+            let redlock = try await fleet.connectedClient { $0.connection.requestLimit = 64 }
+            let names = Self.names(300)
+            let set = try await redlock.acquire(names, options: .extending(atLeast: .seconds(600)))
+            await fleet.delay(node: 1, by: Self.roundTrip)
+            let release = Task { await set.release() }
+            await fleet.advance(by: Self.roundTrip)
+            #expect(set.isReleased)
+            await release.value
+            await fleet.advance(by: .seconds(60))
+            #expect(await fleet.nodes(holding: names[299]) == 1)
+        }
+    }
+
+    @Test func `a set with a cooldown that took long to get is extended before its grant`() async throws {
+        try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
+            let redlock = try await fleet.connectedClient { $0.connection.requestLimit = 64 }
+            await fleet.delay(node: 1, by: .milliseconds(150))
+            let set = try await redlock.acquire(Self.names(300), options: .extending(atLeast: .seconds(20)))
+            #expect(redlock.statistics.extended == 300)
+            await set.release()
+        }
+    }
+
     @Test(arguments: [0, 75, 149])
     func `after a wait, the rest is requested together`(taken: Int) async throws {
         try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
