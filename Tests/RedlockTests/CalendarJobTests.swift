@@ -10,7 +10,8 @@ import Testing
 @Suite(.takesTurns, .timeLimit(.minutes(5))) struct CalendarJobTests {
     private static let hour = Duration.seconds(3_600)
 
-    @Test func `three machines run a job once a night at 3 in Berlin, through failovers and both changes of summer time`() async throws {
+    @Test(.long)
+    func `three machines run a job once a night at 3 in Berlin, through failovers and both changes of summer time`() async throws {
         let nights = try [
             "2027-03-27T03:00:00+01:00", "2027-03-28T03:00:00+02:00", "2027-03-29T03:00:00+02:00",
             "2027-10-30T03:00:00+02:00", "2027-10-31T03:00:00+01:00", "2027-11-01T03:00:00+01:00",
