@@ -114,7 +114,7 @@ struct ConfigurationFileTests {
                 nodes: [rediss://a, "rediss://b?servername=b.internal"]
                 """, path: directory.appendingPathComponent("redlock.yaml").path)
             #expect(file.logins == ["rediss://a:6379 - s3cret", "rediss://b:6379 - s3cret"])
-            let tls = file.nodes?.compactMap(\.tls) ?? []
+            let tls = try file.deployment().endpoints.compactMap(\.tls)
             #expect(tls.map(\.serverName) == ["locks.internal", "b.internal"] && tls.allSatisfy { $0.oldestVersion == .tls13 })
             #expect(tls.allSatisfy { $0.caFile == directory.appendingPathComponent("ca.pem").path })
         }
@@ -150,7 +150,7 @@ struct ConfigurationFileTests {
             ("a: &x [*x]", "/etc/redlock.yaml"),
         ])
     func complains(text: String, hint: String) throws {
-        let error = #expect(throws: ValidationError.self) { try read(text) }
+        let error = #expect(throws: ValidationError.self) { try read(text).deployment() }
         let message = error?.message ?? ""
         #expect(message.contains("/etc/redlock.yaml") && message.contains(hint), "\(message)")
         #expect(!message.contains("s3cret"))
@@ -189,21 +189,23 @@ struct ConfigurationFileTests {
     @Test("environment variables give the same settings as a file, and errors name the variable")
     func environment() throws {
         let settings = try read(environment: [
-            "REDLOCK_NODES": "redis://a, redis://b\nredis://c", "REDLOCK_MAX_TTL": "30s", "REDLOCK_PREFIX": "locks:",
+            "REDLOCK_NODES": "rediss://a, rediss://b\nrediss://c", "REDLOCK_MAX_TTL": "30s", "REDLOCK_PREFIX": "locks:",
             "REDLOCK_DRIFT": "0.02",
             "REDLOCK_QUARANTINE": "false", "REDLOCK_TIMEOUT": "300ms", "REDLOCK_ATTEMPT_TIMEOUT": "200ms", "REDLOCK_TOKEN": "t",
             "REDLOCK_USER": "locks", "REDLOCK_PASSWORD": "s3cret", "REDLOCK_TLS_SERVER_NAME": "locks.internal",
         ])
         let file = try read(
             """
-            {nodes: [redis://a, redis://b, redis://c], max-ttl: 30s, prefix: "locks:", drift: 0.02, quarantine: false, timeout: 300ms,
-            attempt-timeout: 200ms}
-            """)
+            {nodes: [rediss://a, rediss://b, rediss://c], max-ttl: 30s, prefix: "locks:", drift: 0.02, quarantine: false, timeout: 300ms,
+            attempt-timeout: 200ms, user: locks, password-env: SECRET}
+            """, ["SECRET": "s3cret"])
         #expect(settings.logins == file.logins && settings.values == file.values && settings.nodesSource == "REDLOCK_NODES")
-        guard case .credentials(let login)? = settings.common.first?.servers.login else { throw NoLogin() }
-        #expect(login.user == "locks" && login.password == "s3cret" && settings.common.first?.servers.tls?.serverName == "locks.internal")
+        #expect(settings.logins.first == "rediss://a:6379 locks s3cret")
+        #expect(try settings.deployment().endpoints[0].tls?.serverName == "locks.internal")
         let empty = try read(environment: ["REDLOCK_NODES": " ", "REDLOCK_MAX_TTL": "", "REDLOCK_PASSWORD": ""])
-        #expect(empty.nodes == nil && empty.values.isEmpty && empty.common.allSatisfy { $0.servers.login == nil && $0.servers.tls == nil })
+        #expect(
+            empty.nodes == nil && empty.values.isEmpty
+                && empty.common.allSatisfy { $0.access.servers.password == nil && $0.access.servers.tls == nil })
         let error = #expect(throws: ValidationError.self) { try read(environment: ["REDLOCK_MAX_TTL": "60"]) }
         #expect(error?.message.hasPrefix("REDLOCK_MAX_TTL is 60; write a number and a unit") == true)
         let twice = try read(environment: ["REDLOCK_NODES": "redis://a,redis://a:6379"])
@@ -294,11 +296,9 @@ struct ConfigurationFileTests {
     }
 }
 
-private struct NoLogin: Error {}
-
 extension Settings {
     /// Each node with its user and password.
     fileprivate var logins: [String] {
-        (nodes ?? []).map { "\($0) \($0.credentials?.user ?? "-") \($0.credentials?.password ?? "-")" }
+        ((try? deployment())?.endpoints ?? []).map { "\($0) \($0.credentials?.user ?? "-") \($0.credentials?.password ?? "-")" }
     }
 }

@@ -42,13 +42,11 @@ extension ConfigReader {
             throw RedlockError(
                 .invalidConfiguration, "there are no nodes in the configuration; set the key nodes to a list of URLs\(advice)")
         }
-        let servers = (login: try login(in: ""), tls: try tlsOptions(in: ""))
-        let sentinels = (login: try login(in: Setting.sentinelScope), tls: try tlsOptions(in: Setting.sentinelScope))
+        let access = try accessSettings()
         var nodes: [RedlockConfiguration.Node] = []
         for (index, url) in urls.enumerated() {
             do {
-                let endpoint = try NodeEndpoint(url).completed(login: servers.login, tls: servers.tls)
-                nodes.append(RedlockConfiguration.Node(try endpoint.completingSentinels(login: sentinels.login, tls: sentinels.tls)))
+                nodes.append(RedlockConfiguration.Node(try access.applied(to: NodeEndpoint(url))))
             } catch {
                 throw RedlockError(.invalidConfiguration, "node \(index + 1) in the configuration cannot be used: \(error)")
             }
@@ -67,28 +65,22 @@ extension ConfigReader {
         return stringArray(forKey: key, isSecret: isSecret)?.joined(separator: ",")
     }
 
-    /// Reads the TLS options whose keys begin with `scope`; nil if none is configured.
-    fileprivate func tlsOptions(in scope: String) throws(RedlockError) -> NodeEndpoint.TLSOptions? {
+    /// Reads the logins and TLS options for all nodes. Throws if a key implies a password that is missing.
+    private func accessSettings() throws(RedlockError) -> AccessSettings {
+        let access: AccessSettings
         do {
-            return try Setting.tlsOptions(in: scope) { text("\(scope)tls.\($0)") }
+            access = try AccessSettings { scope, key in text(scope + key, isSecret: !key.hasPrefix("tls.")) }
         } catch {
             throw RedlockError(.invalidConfiguration, "the configuration cannot be used: \(error)")
         }
-    }
-
-    /// Reads the login whose keys begin with `scope`, for nodes whose URL has none; nil if none is configured. Throws if
-    /// a key implies a password that is missing.
-    fileprivate func login(in scope: String) throws(RedlockError) -> NodeEndpoint.Login? {
-        if let password = text(scope + "password", isSecret: true) {
-            let user = text(scope + "user", isSecret: true)?.trimmedSetting
-            return .credentials(.init(user: user, password: Setting.password(in: password)))
+        for (scope, side) in access.sides where side.password == nil {
+            for name in ["user", "password-env", "password-file"] where text(scope + name, isSecret: true) != nil {
+                throw RedlockError(
+                    .invalidConfiguration,
+                    "\(scope)\(name) is in the configuration, but \(scope)password is not; add it from a provider of secrets")
+            }
         }
-        for name in ["user", "password-env", "password-file"] where text(scope + name) != nil {
-            throw RedlockError(
-                .invalidConfiguration,
-                "\(scope)\(name) is in the configuration, but \(scope)password is not; add it from a provider of secrets")
-        }
-        return nil
+        return access
     }
 }
 #endif

@@ -1,5 +1,5 @@
 import RedlockCore
-package import RedlockNode
+import RedlockNode
 
 /// One setting that can be given by name, in a configuration file or in the environment, with its parser. Services and
 /// the `redlock` command share this table, so they accept the same names and values.
@@ -108,7 +108,7 @@ package struct Setting: Sendable {
     /// - Parameters:
     ///   - scope: What errors put before `tls`: `sentinelScope`, or nothing for the servers.
     ///   - text: Looks up the value for one of `tlsNames`.
-    package static func tlsOptions(in scope: String, _ text: (String) throws -> String?) throws -> NodeEndpoint.TLSOptions? {
+    static func tlsOptions(in scope: String, _ text: (String) throws -> String?) throws -> NodeEndpoint.TLSOptions? {
         var values: [String: String] = [:]
         for name in tlsNames {
             if let value = try text(name) { values[name] = try sanitized(value, "\(scope)tls.\(name)") }

@@ -154,7 +154,7 @@ extension NodeEndpoint.TLSOptions {
         return options
     }
 
-    func completed(by common: Self) -> Self {
+    package func completed(by common: Self) -> Self {
         var options = self
         options.caFile = caFile ?? common.caFile
         if certificateFile == nil {

@@ -222,7 +222,7 @@ struct RunCommand: ParsableCommand, Sendable {
     }
 
     func run() throws {
-        let deployment = try nodes.deployment(warnsOfCertificates: !quiet)
+        let deployment = try nodes.deployment(isQuiet: quiet)
         let timing = try timing(deployment)
         let session = try RunSession(
             RunRequest(

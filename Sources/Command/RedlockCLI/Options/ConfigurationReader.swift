@@ -11,7 +11,7 @@ struct ConfigurationReader {
     let path: String
     let environment: [String: String]
 
-    /// The keys of a `Settings.Access.Side`.
+    /// The keys of an `AccessSettings.Side`.
     private static let sideKeys = ["user", "password-env", "password-file", "tls"]
     private static let accessKeys = sideKeys + ["sentinel"]
 
@@ -27,10 +27,9 @@ struct ConfigurationReader {
                 "\(shownPath) is empty; write at least:  nodes: [redis://10.0.0.1, redis://10.0.0.2, …]")
         }
         let pairs = try mapping(root, "the file", ["nodes"] + Setting.all.map(\.name) + Self.accessKeys)
-        let common = try access(pairs)
-        settings.common.insert(common, at: 0)
+        settings.common.insert((file: shownPath, access: try access(pairs, of: root)), at: 0)
         if let list = pairs["nodes"] {
-            settings.nodes = try nodes(list, common)
+            settings.nodes = try nodes(list)
             settings.nodesSource = shownPath
         }
         let mappings = [root] + (pairs["nodes"]?.sequence.map(Array.init) ?? [])
@@ -48,7 +47,15 @@ struct ConfigurationReader {
         }
     }
 
-    private func nodes(_ node: Node, _ common: Settings.Access) throws -> [NodeEndpoint] {
+    /// The file's top-level keys; none if it cannot be read. A pipe is left alone, because reading it could block.
+    func keys() -> [String] {
+        var status = stat()
+        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return [] }
+        let root = try? Parser(yaml: Self.contents(of: path)).singleRoot()
+        return root?.mapping?.compactMap { $0.key.scalar?.string } ?? []
+    }
+
+    private func nodes(_ node: Node) throws -> [ListedNode] {
         guard let list = node.sequence, !list.isEmpty else {
             throw usageError(node, "nodes is not a list; write a line for each:  - redis://host:port")
         }
@@ -59,16 +66,7 @@ struct ConfigurationReader {
             guard let url = pairs["url"] else {
                 throw usageError(item, "\(name) has no url; write  url: redis://host:port")
             }
-            let text = try self.text(url, name)
-            var own = try access(pairs)
-            // Precedence: the URL, then the node's own settings, then the settings for all nodes.
-            own.servers = own.servers.completed(by: common.servers)
-            own.sentinels = own.sentinels.completed(by: common.sentinels)
-            do {
-                return try own.complete(NodeEndpoint(text))
-            } catch {
-                throw usageError(url, "\(name) cannot be used: \(error)")
-            }
+            return try ListedNode(text(url, name), access: access(pairs, of: item), at: "\(location(url)): \(name)")
         }
     }
 
@@ -82,32 +80,37 @@ struct ConfigurationReader {
     }
 
     /// Reads the credentials and TLS options of a mapping: the whole file, or one node.
-    private func access(_ pairs: [String: Node]) throws -> Settings.Access {
+    private func access(_ pairs: [String: Node], of parent: Node) throws -> AccessSettings {
         let sentinelPairs = try pairs["sentinel"].map { try mapping($0, "sentinel", Self.sideKeys) } ?? [:]
-        return Settings.Access(
-            source: shownPath, servers: try side(pairs, in: ""), sentinels: try side(sentinelPairs, in: Setting.sentinelScope))
+        // Only a TLS option can have a remedy, which then concerns the side that was read last.
+        var latestTLS = parent
+        do {
+            return try AccessSettings { scope, key in
+                let side = scope.isEmpty ? pairs : sentinelPairs
+                latestTLS = side["tls"] ?? parent
+                return try accessValue(key, in: side, scope: scope)
+            }
+        } catch let remedy as Setting.Remedy { throw usageError(latestTLS, "\(remedy)") }
     }
 
-    private func side(_ pairs: [String: Node], in scope: String) throws -> Settings.Access.Side {
-        let user = try pairs["user"].map { try text($0, "user") }
-        let login = try password(pairs).map { NodeEndpoint.Login.credentials(.init(user: user, password: $0)) }
-        if login == nil, let user = pairs["user"] {
+    /// Looks up a key of `AccessSettings` in the mapping of one side.
+    private func accessValue(_ key: String, in pairs: [String: Node], scope: String) throws -> String? {
+        switch key {
+        case "user":
+            return try pairs[key].map { try text($0, key) }
+        case "password":
+            if let password = try password(pairs) { return password }
+            guard let user = pairs["user"] else { return nil }
             throw usageError(user, "user has no password; write password-env or password-file beside it")
-        }
-        guard let tls = pairs["tls"] else { return Settings.Access.Side(login: login, tls: nil) }
-        let keys = try mapping(tls, scope + "tls", Setting.tlsNames)
-        let options: NodeEndpoint.TLSOptions?
-        do {
-            options = try Setting.tlsOptions(in: scope) { name in
-                guard let node = keys[name] else { return nil }
-                return switch name {
-                case "min-version": node.scalar?.string ?? ""
-                case "server-name": try text(node, "\(scope)tls.\(name)")
-                default: try file(node, "\(scope)tls.\(name)")
-                }
+        default:
+            let name = String(key.trimmingPrefix("tls."))
+            guard let tls = pairs["tls"], let node = try mapping(tls, scope + "tls", Setting.tlsNames)[name] else { return nil }
+            return switch name {
+            case "min-version": node.scalar?.string ?? ""
+            case "server-name": try text(node, scope + key)
+            default: try file(node, scope + key)
             }
-        } catch let remedy as Setting.Remedy { throw usageError(tls, "\(remedy)") }
-        return Settings.Access.Side(login: login, tls: options)
+        }
     }
 
     private func password(_ pairs: [String: Node]) throws -> String? {
@@ -117,12 +120,12 @@ struct ConfigurationReader {
             throw usageError(node, "password-env and password-file are both there; write one of them")
         case (let node?, nil):
             let name = try text(node, "password-env")
-            if let value = environment[name], !value.isEmpty { return Setting.password(in: value) }
+            if let value = environment[name], !value.isEmpty { return value }
             throw usageError(
                 node, "password-env names \(Escaping.name(name)), which is not set; export it, or write password-file")
         case (nil, let node?):
-            let password = Setting.password(in: try Self.contents(of: try file(node, "password-file")))
-            if !password.isEmpty { return password }
+            let password = try Self.contents(of: try file(node, "password-file"))
+            if !Setting.password(in: password).isEmpty { return password }
             throw usageError(node, "password-file is empty; write the password into it")
         }
     }

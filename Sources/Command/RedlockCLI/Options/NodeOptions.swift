@@ -15,7 +15,7 @@ struct NodeOptions: ParsableArguments, Sendable {
 
     @Option(
         help: ArgumentHelp(
-            "A YAML or JSON file with nodes, max-ttl, prefix, passwords, TLS. (default: REDLOCK_CONFIG)",
+            "A YAML or JSON file with nodes, max-ttl, prefix, passwords, TLS. It replaces the whole default file. (default: REDLOCK_CONFIG)",
             valueName: "file"),
         completion: .file())
     var config: String?
@@ -52,15 +52,16 @@ struct NodeOptions: ParsableArguments, Sendable {
     var timeout: String?
 
     /// Resolves the configuration. In order of precedence: options, the file of `--config`, environment variables, the
-    /// file of REDLOCK_CONFIG.
-    func deployment(warnsOfCertificates: Bool = true) throws -> Deployment {
+    /// file of REDLOCK_CONFIG. With `--config`, that last file does not apply at all.
+    ///
+    /// - Parameter isQuiet: whether to leave out the warnings about logins and certificates.
+    func deployment(isQuiet: Bool = false) throws -> Deployment {
         let environment = ProcessInfo.processInfo.environment
         UnknownVariables.warnings(about: environment).forEach(StandardError.log)
         var settings = Settings()
-        if config == nil, let path = environment["REDLOCK_CONFIG"]?.trimmedSetting, !path.isEmpty {
-            do { try ConfigurationReader(path: path, environment: environment).read(into: &settings) } catch let error
-                as ValidationError
-            {
+        let defaultFile = ConfigurationReader(path: environment["REDLOCK_CONFIG"]?.trimmedSetting ?? "", environment: environment)
+        if config == nil, !defaultFile.path.isEmpty {
+            do { try defaultFile.read(into: &settings) } catch let error as ValidationError {
                 throw ValidationError("REDLOCK_CONFIG cannot be used: \(error.message)")
             }
         }
@@ -74,12 +75,25 @@ struct NodeOptions: ParsableArguments, Sendable {
             if let text { try settings.set(name, to: text, at: "--\(name)") }
         }
         if noQuarantine { try settings.set("quarantine", to: "false", at: "--no-quarantine") }
+        if config != nil { Self.warnOfLostSettings(of: defaultFile, in: settings) }
         var deployment = try settings.deployment()
         deployment.commandTemplate = CommandTemplate(
             config: config, nodeCount: node.count, prefix: prefix, maxTTL: maxTtl, failover: failover)
-        for node in deployment.endpoints where warnsOfCertificates {
+        guard !isQuiet else { return deployment }
+        settings.ignoredUserWarnings(in: deployment).forEach(StandardError.log)
+        for node in deployment.endpoints {
             if let warning = NodeWarning(aboutCertificateOf: node), !node.accepts(warning) { StandardError.log("\(node) \(warning)") }
         }
         return deployment
+    }
+
+    /// Warns of the settings that all clients must share, and that fall back to their defaults because `--config` replaces a file.
+    private static func warnOfLostSettings(of replaced: ConfigurationReader, in settings: Settings) {
+        let shared = ["prefix", "max-ttl", "drift", "quarantine", "failover"]
+        let lost = replaced.keys().filter { shared.contains($0) && settings.values[$0] == nil }
+        guard !lost.isEmpty else { return }
+        StandardError.log(
+            "warning: --config replaces the whole file of REDLOCK_CONFIG, so this command may not exclude that file's clients; "
+                + "set \(lost.joined(separator: ", ")) in both files, or unset REDLOCK_CONFIG")
     }
 }

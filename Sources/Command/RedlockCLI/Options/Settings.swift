@@ -11,38 +11,16 @@ import RedlockNode
 /// A setting has one name: `max-ttl` in a file, `--max-ttl` on the command line, and REDLOCK_MAX_TTL in the
 /// environment. Services read the same names, so they can share the file.
 struct Settings: Sendable {
-    /// The configured nodes, including their passwords.
-    var nodes: [NodeEndpoint]?
-    /// The file, variable or option that listed the nodes, for error messages.
+    var nodes: [ListedNode]?
+    /// The file, variable or option that listed the nodes.
     var nodesSource = ""
     var passwordVariables: [String] = []
-    /// The credentials and TLS options that each source sets for all nodes, highest precedence first.
-    var common: [Access] = []
+    /// The credentials and TLS options that each source sets for all nodes, highest precedence first. The environment has no file.
+    var common: [(file: String?, access: AccessSettings)] = []
     /// The variable in which a hosting platform announces its Redis, if one is set. Only an error mentions it.
     private var platformVariable: String?
     private(set) var values: [String: String] = [:]
     private(set) var configuration = RedlockConfiguration(nodes: [])
-
-    /// Credentials and TLS options, and the source that set them.
-    struct Access: Sendable {
-        let source: String
-        var servers: Side
-        var sentinels: Side
-
-        /// The settings for the servers of a node, or those for its Sentinels.
-        struct Side: Sendable {
-            var login: NodeEndpoint.Login?
-            var tls: NodeEndpoint.TLSOptions?
-
-            /// These settings, with a missing login or missing TLS options taken from `other`.
-            func completed(by other: Side) -> Side { Side(login: login ?? other.login, tls: tls ?? other.tls) }
-        }
-
-        /// Fills in the settings that `node` lacks.
-        func complete(_ node: NodeEndpoint) throws(NodeEndpointError) -> NodeEndpoint {
-            try node.completed(login: servers.login, tls: servers.tls).completingSentinels(login: sentinels.login, tls: sentinels.tls)
-        }
-    }
 
     /// Reads the REDLOCK_ variables. An empty variable counts as unset.
     mutating func read(environment: [String: String]) throws {
@@ -52,15 +30,9 @@ struct Settings: Sendable {
         platformVariable = Setting.platformVariable { environment[$0] }
         let urls = URLList.urls(in: value("nodes") ?? "")
         if !urls.isEmpty { try setNodes(urls, from: "REDLOCK_NODES") }
-        func side(_ scope: String) throws -> Access.Side {
-            let user = value(scope + "user")?.trimmedSetting
-            let login = value(scope + "password").map {
-                NodeEndpoint.Login.credentials(.init(user: user, password: Setting.password(in: $0)))
-            }
-            return Access.Side(login: login, tls: try Setting.tlsOptions(in: scope) { value("\(scope)tls.\($0)") })
-        }
         do {
-            common.insert(Access(source: "", servers: try side(""), sentinels: try side(Setting.sentinelScope)), at: 0)
+            let access = try AccessSettings { scope, key in value(scope + key) }
+            common.insert((file: nil, access: access), at: 0)
         } catch {
             throw ValidationError("in the environment, \(error)")
         }
@@ -69,13 +41,11 @@ struct Settings: Sendable {
         }
     }
 
-    /// Replaces the list of nodes. Errors quote no part of a URL, because any part could be the password.
+    /// Replaces the list of nodes.
     mutating func setNodes(_ urls: [String], from source: String) throws {
         nodesSource = source
         nodes = try urls.enumerated().map { index, url in
-            do { return try NodeEndpoint(url) } catch {
-                throw ValidationError("node \(index + 1) in \(source) cannot be used: \(error)")
-            }
+            try ListedNode(url, at: "node \(index + 1) in \(source)")
         }
     }
 
@@ -87,9 +57,35 @@ struct Settings: Sendable {
         values[name] = text
     }
 
+    /// The logins and TLS options for a node: its own, and then those of each source in order of precedence.
+    private func access(for node: ListedNode) -> AccessSettings {
+        var shared = AccessSettings()
+        for source in common {
+            var lower = source.access
+            let listsNode = source.file == nodesSource
+            // Within a file, a node's own `tls` replaces the whole common one, whose server name may not fit it.
+            if listsNode, node.access.servers.tls != nil { lower.servers.tls = nil }
+            if listsNode, node.access.sentinels.tls != nil { lower.sentinels.tls = nil }
+            shared.complete(from: lower, keepingItsUser: listsNode)
+        }
+        var access = node.access
+        access.complete(from: shared)
+        return access
+    }
+
+    /// A warning for each variable that names a user as whom no node logs in, for lack of a password.
+    func ignoredUserWarnings(in deployment: Deployment) -> [String] {
+        guard let variables = common.first(where: { $0.file == nil })?.access else { return [] }
+        return variables.sides.compactMap { scope, side in
+            let hosts = scope.isEmpty ? deployment.endpoints : deployment.endpoints.flatMap(\.witnessEndpoints)
+            guard let user = side.userWithoutPassword, !hosts.contains(where: { $0.credentials?.user == user }) else { return nil }
+            return "\(Setting.variable(scope + "user")) is ignored without \(Setting.variable(scope + "password")); set both, or neither"
+        }
+    }
+
     /// Validates the list of nodes, and completes each with the common credentials, TLS options and `failover`.
     func deployment() throws -> Deployment {
-        guard var endpoints = nodes else {
+        guard let nodes else {
             let isNested = ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"] != nil
             let platformAdvice = platformVariable.map {
                 "; \($0) is set but never read: to lock on that server, set REDLOCK_NODES=\"$\($0)\""
@@ -99,6 +95,7 @@ struct Settings: Sendable {
                     + "or in a file for --config"
                     + (isNested ? "; redlock run passes them on to its command with --pass-nodes" : "") + (platformAdvice ?? ""))
         }
+        var endpoints = try nodes.map { try $0.endpoint(with: access(for: $0)) }
         try require(
             endpoints.count <= NodeSet.capacity,
             "there are \(endpoints.count) nodes; at most \(NodeSet.capacity) are allowed, and 3 or 5 are usual")
@@ -107,14 +104,6 @@ struct Settings: Sendable {
             throw ValidationError(
                 "nodes \(first + 1) and \(index + 1) in \(nodesSource) are the same server (\(node)), which would vote twice; list it once"
             )
-        }
-        // The nodes of a file already have that file's credentials and TLS options.
-        for access in common where access.source != nodesSource {
-            for (index, node) in endpoints.enumerated() {
-                do { endpoints[index] = try access.complete(node) } catch {
-                    throw ValidationError("node \(index + 1) in \(nodesSource) cannot be used: \(error)")
-                }
-            }
         }
         var configuration = configuration
         do { try configuration.applyFailover(to: &endpoints) } catch { throw ValidationError(error.message) }

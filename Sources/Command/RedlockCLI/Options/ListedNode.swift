@@ -1,0 +1,22 @@
+import ArgumentParser
+import Redlock
+import RedlockNode
+
+/// A node as an option, a variable or a file lists it, before the settings for all nodes are applied.
+struct ListedNode: Sendable {
+    /// The logins and TLS options that a file has for this node alone.
+    let access: AccessSettings
+    private let url: NodeEndpoint
+    /// Where the node is listed. Errors quote no part of a URL, because any part could be the password.
+    private let place: String
+
+    init(_ url: String, access: AccessSettings = AccessSettings(), at place: String) throws {
+        self.access = access
+        self.place = place
+        do { self.url = try NodeEndpoint(url) } catch { throw ValidationError("\(place) cannot be used: \(error)") }
+    }
+
+    func endpoint(with access: AccessSettings) throws -> NodeEndpoint {
+        do { return try access.applied(to: url) } catch { throw ValidationError("\(place) cannot be used: \(error)") }
+    }
+}
