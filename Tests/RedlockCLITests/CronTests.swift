@@ -111,7 +111,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("says that the cooldown is not stored, despite --quiet, and keeps the job's status", arguments: [true, false])
+        @Test("says that the cooldown may not be stored, despite --quiet, and keeps the job's status", arguments: [true, false])
         func reportsLoss(isSignalled: Bool) async throws {
             try await withRedisServer { server in
                 let wait = isSignalled ? "1h" : "2s"
@@ -130,7 +130,20 @@ extension EndToEnd {
                 }
                 defer { signals.cancel() }
                 let end = await holder.process.end
-                #expect(end.status == 3 && end.errors.contains("the cooldown of x is not stored"), "\(end)")
+                #expect(end.status == 3 && end.errors.contains("the cooldown of x may not be stored"), "\(end)")
+            }
+        }
+
+        @Test("does not deny that an outcome is stored if it only lacks the confirmation", .long)
+        func unconfirmedOutcome() async throws {
+            try await withRedisServer { server in
+                let program = Program(trusting: [server.url])
+                let holder = try await Holder(program, "-n", "--once-per", "1h", "--wait-for-nodes", "4s", script: Self.gatedJob)
+                defer { holder.remove() }
+                await server.kill()
+                holder.log.append("go")
+                let end = await holder.process.end
+                #expect(end.errors.contains("the outcome of x is not confirmed") && !end.errors.contains("is not stored"), "\(end)")
             }
         }
 

@@ -42,6 +42,27 @@ import Testing
         }
     }
 
+    @Test func `other addresses of the same servers are no cause for a warning`() async throws {
+        try await withRedisFleet(3) { fleet in
+            try await withRedlock(fleet.urls, { $0.connection.clientName = "first" }) { first in
+                try await first.acquire("a", ttl: .seconds(5)).release()
+                for server in fleet.servers {
+                    try await eventually("the first is connected") { try await server.cli("CLIENT", "LIST").contains("name=first;") }
+                }
+                let log = RecordedLog(from: .notice)
+                var configuration = RedlockConfiguration(nodes: fleet.servers.map { "redis+unix://\($0.unixSocketPath)" })
+                configuration.quarantinesRestartedNodes = false
+                configuration.connection.timeout = .seconds(30)
+                let second = try Redlock(configuration: configuration, logger: log.logger)
+                try await second.acquire("a", ttl: .seconds(5)).release()
+                try await eventually("the census") { log.lines.contains { $0.contains("another client") } }
+                await second.shutdown()
+                let lines = log.lines.filter { $0.contains("another client") }
+                #expect(lines.allSatisfy { $0.hasPrefix("notice") && $0.contains("names other hosts") }, "\(lines)")
+            }
+        }
+    }
+
     @Test func `a user who may not list clients is served all the same`() async throws {
         try await withRedisFleet(3) { fleet in
             for server in fleet.servers { _ = try await server.cli("ACL", "SETUSER", "locks", "on", ">pw", "~*", "+@all", "-client|list") }

@@ -21,7 +21,7 @@ import Testing
     @Test func `a name is still readable, and its settings are read back`() throws {
         let settings = try settings(prefix: "locks:")
         let name = settings.name(behind: "billing;2")
-        #expect(name.hasPrefix("billing;2;ttl60000;drift10000;nodes3-") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F })
+        #expect(name.hasPrefix("billing;2;db0-plain;ttl60000;drift10000;nodes3-") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F })
         let clients = ConnectedClient.all(
             in: list((name, "10.0.0.7:5123"), (name, "10.0.0.7:5124"), (name, "[::1]:9"), ("redis-cli", "10.0.0.1:1"), ("", "10.0.0.1:2")))
         #expect(Set(clients.map(\.description)) == ["billing;2@10.0.0.7", "billing;2@[::1]"])
@@ -39,6 +39,42 @@ import Testing
         let same = try settings(["redis://:pw@C.:6379", "redis://b", "rediss://a"])
         #expect(try same == settings())
         #expect(try settings(["redis://a", "redis://b", "redis://c/1"]) != settings(), "another database has other locks")
+    }
+
+    /// What a client of the `own` nodes makes of a connection with this name.
+    private func mismatch(_ own: [String], _ name: String, database: Int = 0) throws -> SettingsMismatch? {
+        let lines = [database, 0].map { "addr=h:1 name=\(name) db=\($0)\n" }
+        let clients = ConnectedClient.all(in: lines.joined())
+        #expect(clients.map(\.name) == ["c"])
+        return try SettingsMismatch(among: clients, from: settings(own), nodes: own.map { try NodeEndpoint($0) })
+    }
+
+    @Test(
+        arguments: [
+            (["redis://a"], ["redis://alias/1"], .database, "it uses database /1, not /0"),
+            (["redis://a/1", "redis://b/1"], ["redis://a/1", "redis://b"], .conflict, "it uses database /0 and /1, not /1"),
+            (["redis://a?failover=20s"], ["redis://alias"], .conflict, "it has a plain URL, not ?failover=20s"),
+            (["redis://a?failover=20s"], ["redis://a?failover=500ms"], .conflict, "it has ?failover=500ms, not ?failover=20s"),
+            (["redis://a"], ["redis+sentinel://s,t,u/m"], .conflict, "it has a Sentinel or Cluster URL"),
+            (["redis://a", "redis://b"], ["redis://a", "redis://c"], .hosts, "by other names"),
+            (["redis+sentinel://s,t,u/m"], ["redis+sentinel://s,v,w/m"], .hosts, "by other names"),
+        ] as [([String], [String], SharedSettings.Difference.Kind, String)])
+    func `the part of a URL that differs is named`(own: [String], other: [String], kind: SharedSettings.Difference.Kind, text: String)
+        throws
+    {
+        let found = try #require(try mismatch(own, settings(other).name(behind: "c")))
+        #expect(found.kind == kind && found.reason.contains(text), "\(found)")
+    }
+
+    @Test func `an alias of the only node is no difference`() throws {
+        #expect(try mismatch(["redis://a/1?failover=5s"], settings(["redis://b/1?failover=5s"]).name(behind: "c"), database: 1) == nil)
+    }
+
+    @Test func `an older client is compared by its five fields and its connections' database`() throws {
+        func name(_ url: String) throws -> String { "c;\(try settings([url]).fingerprint)" }
+        #expect(try mismatch(["redis://a/1?failover=5s"], name("redis://a/1?failover=5s"), database: 1) == nil)
+        #expect(try mismatch(["redis://a"], name("redis://a/1"), database: 1)?.kind == .database)
+        #expect(try mismatch(["redis://a"], name("redis://a?failover=5s"))?.kind == .unexplained)
     }
 
     @Test func `each setting that differs is named`() throws {

@@ -10,7 +10,7 @@ package struct CronRun: Sendable {
     private static let triesWithQuorum = 3
 
     package let name: String
-    /// Why the nodes lack the latest news of this run; nil if a quorum has it.
+    /// Why the nodes may lack the latest news of this run; nil if a quorum has it.
     package private(set) var fault: String?
 
     private let runtime: ClientRuntime

@@ -22,9 +22,11 @@ extension Redlock {
         }
     }
 
-    /// What is certainly wrong with this client's settings: a server that is listed twice, or other clients that disagree.
+    /// What is wrong with this client's settings: a server that is listed twice, or other clients that disagree.
     /// Waits for a `ClientCensus` that is under way.
-    package func settingsFaults() async -> [String] {
+    ///
+    /// - Parameter mildest: the least serious kind of difference to report.
+    package func settingsFaults(from mildest: SharedSettings.Difference.Kind) async -> [String] {
         let coordinator = runtime.coordinators[0]
         let configuration = runtime.configuration
         let faults = coordinator.eventLoop.flatSubmit { () -> EventLoopFuture<[String]> in
@@ -35,7 +37,7 @@ extension Redlock {
             let promise = coordinator.eventLoop.makePromise(of: [String].self)
             census.whenOver { clients in
                 let mismatch = SettingsMismatch(among: clients ?? [], from: configuration.sharedSettings, nodes: configuration.endpoints)
-                guard let mismatch, mismatch.isCertain else { return promise.succeed(duplicates) }
+                guard let mismatch, mismatch.kind >= mildest else { return promise.succeed(duplicates) }
                 promise.succeed(duplicates + [mismatch.description])
             }
             return promise.futureResult

@@ -124,11 +124,13 @@ struct NodeLog {
     }
 
     /// Logs a warning if other clients of a node have different settings, because two such clients can hold the same lock.
+    /// Other hosts are usually aliases, and get only a notice.
     func warnOfDifferentSettings(among clients: Set<ConnectedClient>, at id: NodeID) {
         guard let mismatch = SettingsMismatch(among: clients, from: configuration.sharedSettings, nodes: configuration.endpoints) else {
             return
         }
-        logger.log(.warning, "\(SettingsMismatch.summary)", node: nodes[id.index].endpoint, reason: mismatch.reason)
+        logger.log(
+            mismatch.kind == .hosts ? .notice : .warning, "\(mismatch.summary)", node: nodes[id.index].endpoint, reason: mismatch.reason)
     }
 
     // MARK: Clocks

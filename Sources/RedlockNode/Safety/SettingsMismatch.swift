@@ -1,27 +1,36 @@
-/// Connected clients that mean the same locks as this one, but have other `SharedSettings`. A pure value.
+/// Connected clients that have this one's key prefix, but other `SharedSettings`. A pure value.
 package struct SettingsMismatch: Sendable, CustomStringConvertible {
-    /// What any mismatch means, and its remedy.
-    package static let summary = "another client has other settings, so both can hold the same lock; use the same settings in all clients"
-
     /// Names one of the clients with its differences, and counts the rest.
     package let reason: String
-    /// See `SharedSettings.Difference.isCertain`.
-    package let isCertain: Bool
+    /// The most serious difference of that client.
+    package let kind: SharedSettings.Difference.Kind
 
-    /// Compares `clients` with a client of these settings and nodes; nil if all agree.
+    /// Compares the `clients` of one node with a client of these settings and nodes; nil if all agree.
     package init?(among clients: Set<ConnectedClient>, from own: SharedSettings, nodes: [NodeEndpoint]) {
+        let onSameServers = nodes.count == 1 && nodes.canRecognizeAliases
         // Clients with another prefix use other locks.
-        let differing = clients.filter { $0.settings.prefix == own.prefix && $0.settings != own }
-            .sorted { $0.description < $1.description }
-            .map { (client: $0, differences: $0.settings.differences(from: own, inOneCluster: nodes.isOneCluster)) }
-        // Another number of nodes is the worst difference: it needs no failure to cause a second holder.
-        let worst = differing.first { $0.client.settings.nodeCount != own.nodeCount }
-        let certain = worst ?? differing.first { $0.differences.contains(where: \.isCertain) }
-        guard let named = certain ?? differing.first else { return nil }
+        let peers = clients.filter { $0.settings.prefix == own.prefix }.sorted { $0.description < $1.description }
+        let compared = peers.map {
+            (client: $0, differences: $0.settings.differences(from: own, inOneCluster: nodes.isOneCluster, onSameServers: onSameServers))
+        }
+        guard let kind = compared.flatMap({ $0.differences }).map(\.kind).max() else { return nil }
+        let differing = compared.filter { $0.differences.contains { $0.kind == kind } }
+        // Another number of nodes is the worst conflict: it needs no failure to cause a second holder.
+        let named = differing.first { $0.client.settings.nodeCount != own.nodeCount } ?? differing[0]
         let others = differing.count == 1 ? "" : "; \(differing.count - 1) more clients differ, too"
         reason = "\(named.client): \(named.differences.map(\.description).joined(separator: ", "))\(others)"
-        isCertain = certain != nil
+        self.kind = kind
     }
 
-    package var description: String { "\(Self.summary). \(reason)" }
+    /// What the mismatch means, and its remedy.
+    package var summary: String {
+        switch kind {
+        case .conflict: "another client has other settings, so both can hold the same lock; use the same settings in all clients"
+        case .database: "another client uses another database, so the two do not exclude each other; if they should, correct the URL"
+        case .unexplained: "another client has other URLs, which is safe only if its hosts are aliases; compare the URLs"
+        case .hosts: "another client names other hosts, which is safe if they are the same servers; run `redlock doctor`"
+        }
+    }
+
+    package var description: String { "\(summary). \(reason)" }
 }

@@ -3,9 +3,11 @@ package import RedlockCore
 /// The settings on which all clients of the same locks must agree.
 ///
 /// Each client appends them to its name in `CLIENT LIST`, where other clients and the command can compare them:
-/// `billing;ttl60000;drift10000;nodes5-9f31c2;prefix0b1c2d;quarantine1`.
+/// `billing;db1-failover20000;ttl60000;drift10000;nodes1-9f31c2;prefix0b1c2d;quarantine1`.
+///
+/// Older clients write and read only the last five fields, and take what precedes them for the name. So those must stay as they are.
 package struct SharedSettings: Hashable, Sendable {
-    /// How many fields a client appends to its name.
+    /// How many fields every version appends to its name.
     private static let fieldCount = 5
     /// How many hexadecimal digits the short hashes of the node list and of the key prefix have.
     private static let digestDigits = 6
@@ -15,12 +17,16 @@ package struct SharedSettings: Hashable, Sendable {
     /// The client's drift allowance, in parts per million.
     package let drift: Int64
     package let nodeCount: Int
-    /// A short hash of the nodes' addresses and databases. Their order does not matter, but their spelling does.
+    /// A short hash of the nodes' addresses, databases and failover. Their order does not matter, but their spelling does.
     package let nodes: String
     /// A short hash of the key prefix.
     package let prefix: String
     /// Whether the client ignores the votes of restarted nodes.
     package let quarantines: Bool
+    /// The nodes' databases. For an older client, only the one in which it was seen.
+    let databases: Set<Int>
+    /// The sorted `failover` values of the nodes that fail over, in milliseconds. Nil for an older client.
+    let failovers: [Int]?
 
     package init(maxTTL: Nanoseconds, drift: DriftBound, nodes: [NodeEndpoint], prefix: String, quarantines: Bool) {
         self.maxTTL = maxTTL.wholeMilliseconds
@@ -34,18 +40,55 @@ package struct SharedSettings: Hashable, Sendable {
         self.nodes = Self.digest(names.sorted().joined(separator: ","))
         self.prefix = Self.digest(prefix)
         self.quarantines = quarantines
+        databases = Set(nodes.map(\.database))
+        failovers = nodes.compactMap(\.failover).map { Int(($0.delay ?? .zero).wholeMilliseconds) }.sorted()
     }
+
+    /// The fields that every version announces. Two clients in which they are equal have the same settings.
+    package var fingerprint: String {
+        "ttl\(maxTTL);drift\(drift);nodes\(nodeCount)-\(nodes);prefix\(prefix);quarantine\(quarantines ? 1 : 0)"
+    }
+
+    /// Whether the client is of a version that announces only the `fingerprint`.
+    package var isOfOlderClient: Bool { failovers == nil }
 
     /// The name for `CLIENT SETNAME`: the client's own name, followed by these settings.
     package func name(behind own: String) -> String {
-        "\(own);ttl\(maxTTL);drift\(drift);nodes\(nodeCount)-\(nodes);prefix\(prefix);quarantine\(quarantines ? 1 : 0)"
+        func list(_ numbers: [Int]) -> String { numbers.map { "\($0)" }.joined(separator: "+") }
+        guard let failovers else { return "\(own);\(fingerprint)" }
+        let kind = failovers.isEmpty ? "plain" : "failover\(list(failovers))"
+        return "\(own);db\(list(databases.sorted()))-\(kind);\(fingerprint)"
     }
 
     /// Splits a connection's name into the client's own name and its settings; nil if the name has no settings.
-    static func parse(_ name: Substring) -> (own: String, settings: SharedSettings)? {
+    ///
+    /// - Parameter database: the database that the connection has selected.
+    static func parse(_ name: Substring, database: Int) -> (own: String, settings: SharedSettings)? {
         let parts = name.split(separator: ";", omittingEmptySubsequences: false)
         guard parts.count > fieldCount else { return nil }
-        let fields = Array(parts.suffix(fieldCount))
+        var own = parts.dropLast(fieldCount)
+        let urlParts = own.count > 1 ? own.last.flatMap(parseURLParts) : nil
+        if urlParts != nil { own.removeLast() }
+        let settings = SharedSettings(
+            fields: Array(parts.suffix(fieldCount)), databases: urlParts?.databases ?? [database], failovers: urlParts?.failovers)
+        return settings.map { (own: own.joined(separator: ";"), settings: $0) }
+    }
+
+    /// Parses a field such as `db0-plain` or `db0+1-failover5000+20000`.
+    private static func parseURLParts(_ field: Substring) -> (databases: [Int], failovers: [Int])? {
+        func numbers(after key: String, in text: Substring) -> [Int]? {
+            guard text.hasPrefix(key) else { return nil }
+            let words = text.dropFirst(key.count).split(separator: "+", omittingEmptySubsequences: false)
+            let values = words.compactMap { Int($0) }
+            return values.count == words.count && values.count <= NodeSet.capacity ? values : nil
+        }
+        let halves = field.split(separator: "-")
+        guard halves.count == 2, let databases = numbers(after: "db", in: halves[0]) else { return nil }
+        guard let failovers = halves[1] == "plain" ? [] : numbers(after: "failover", in: halves[1]) else { return nil }
+        return (databases, failovers)
+    }
+
+    private init?(fields: [Substring], databases: [Int], failovers: [Int]?) {
         func field(_ index: Int, _ key: String) -> Substring {
             fields[index].hasPrefix(key) ? fields[index].dropFirst(key.count) : ""
         }
@@ -56,61 +99,19 @@ package struct SharedSettings: Hashable, Sendable {
             let nodeCount = Int(nodes[0]),
             let quarantines = ["0": false, "1": true][field(4, "quarantine")]
         else { return nil }
-        let settings = SharedSettings(
-            maxTTL: maxTTL, drift: drift, nodeCount: nodeCount, nodes: String(nodes[1]), prefix: String(field(3, "prefix")),
-            quarantines: quarantines)
-        return (own: parts.dropLast(fieldCount).joined(separator: ";"), settings: settings)
-    }
-
-    private init(maxTTL: Int64, drift: Int64, nodeCount: Int, nodes: String, prefix: String, quarantines: Bool) {
         self.maxTTL = maxTTL
         self.drift = drift
         self.nodeCount = nodeCount
-        self.nodes = nodes
-        self.prefix = prefix
+        self.nodes = String(nodes[1])
+        prefix = String(field(3, "prefix"))
         self.quarantines = quarantines
+        self.databases = Set(databases)
+        self.failovers = failovers
     }
 
     /// The last `digestDigits` hexadecimal digits of the hash of `text`.
     private static func digest(_ text: String) -> String {
         let digits = String(LockKey(text).hash & 0xFF_FFFF, radix: 16)
         return String(repeating: "0", count: digestDigits - digits.count) + digits
-    }
-
-    /// One setting in which two clients differ, in words.
-    package struct Difference: Hashable, Sendable, CustomStringConvertible {
-        package let description: String
-        /// Whether the two clients' settings certainly differ. False if they may agree after all, as when the clients
-        /// reach the same nodes by different names.
-        package let isCertain: Bool
-
-        fileprivate init(_ description: String, isCertain: Bool = true) {
-            self.description = description
-            self.isCertain = isCertain
-        }
-    }
-
-    /// How these settings differ from `others`. The prefix is not compared: clients with different prefixes share no
-    /// locks.
-    ///
-    /// - Parameter inOneCluster: whether the nodes come from a single Cluster URL.
-    package func differences(from others: SharedSettings, inOneCluster: Bool = false) -> [Difference] {
-        var found: [Difference] = []
-        if maxTTL != others.maxTTL {
-            found.append(Difference("maxTTL is \(Nanoseconds.milliseconds(maxTTL)), not \(Nanoseconds.milliseconds(others.maxTTL))"))
-        }
-        if drift != others.drift {
-            found.append(Difference("driftFactor is \(Double(drift) / 1_000_000), not \(Double(others.drift) / 1_000_000)"))
-        }
-        if nodeCount != others.nodeCount {
-            let hint = inOneCluster ? " (compare ?voters= in the URLs)" : ""
-            found.append(Difference("it knows \(nodeCount) \(nodeCount == 1 ? "node" : "nodes"), not \(others.nodeCount)\(hint)"))
-        } else if nodes != others.nodes {
-            found.append(Difference("it knows other nodes, or the same ones by other names", isCertain: false))
-        }
-        if quarantines != others.quarantines {
-            found.append(Difference("it \(quarantines ? "ignores" : "counts") the votes of restarted nodes"))
-        }
-        return found
     }
 }

@@ -41,6 +41,19 @@ extension EndToEnd {
             #expect(file.lines == ["32"])
         }
 
+        @Test("read each other's settings", arguments: Version.allCases)
+        func settings(holder: Version) async throws {
+            let doctor = try #require(holder.other.path)
+            try await withRedisServer { server in
+                let program = Program(nodes: [server.url + "/1"])
+                for (maxTTL, expected) in [("60s", "have the same settings"), ("30s", "maxTTL is 30 s, not 60 s")] {
+                    let command = [doctor, "doctor", "--json", "--no-quarantine", "--max-ttl", maxTTL]
+                    let result = try await start(holder, program, ["x", "--pass-nodes", "--"] + command).end
+                    #expect(result.output.contains(expected), "\(result)")
+                }
+            }
+        }
+
         @Test("together use all permits of a semaphore, and never more", arguments: [2, 5])
         func permits(limit: Int) async throws {
             let log = EventLog()

@@ -94,7 +94,7 @@ struct StatusReport: Report {
     let quorum: Int
     let counts: Counts
     private(set) var nodes: [NodeRow]
-    let oddClients: [ClientSettingsComparison.Outliers]?
+    private(set) var oddClients: [ClientSettingsComparison.Outliers]?
 
     struct Counts: Encodable {
         let nodes, answering, voting: Int
@@ -130,10 +130,6 @@ struct StatusReport: Report {
             nodes: nodes.count, answering: answering.count - secondNames,
             voting: nodes.count { $0.state == .votes })
         verdict = counts.voting >= quorum ? .available : .unavailable
-        let outliers = ClientSettingsComparison(
-            responses.reduce(into: []) { $0.formUnion((try? $1.answer.get())?.clients ?? []) }, inOneCluster: inOneCluster
-        ).outliers
-        oddClients = outliers.isEmpty ? nil : outliers
     }
 
     /// The time budget for measuring round trips to one node. No further measurement starts after it, so a distant
@@ -161,6 +157,8 @@ struct StatusReport: Report {
             return health
         }
         self.init(deployment.nodes, responses, inOneCluster: deployment.endpoints.isOneCluster)
+        let outliers = ClientSettingsComparison(responses.map { (try? $0.answer.get())?.clients ?? [] }, in: deployment).outliers
+        oddClients = outliers.isEmpty ? nil : outliers
         // Voters share their witnesses, so the first speaks for all.
         for (index, survey) in await surveys.enumerated() where index == 0 || !deployment.hasVoters {
             guard let noun = deployment.endpoints[index].failover?.witnessNoun, let shortage = survey.shortage(of: noun) else { continue }
@@ -179,8 +177,12 @@ struct StatusReport: Report {
                 node.uptimeMs.map { Duration.milliseconds($0).text } ?? "unknown",
             ]
         }
-        let outliers = (oddClients ?? []).map {
-            "other settings than most clients, so two can hold the same lock: \($0)"
+        let outliers = (oddClients ?? []).map { clients -> String in
+            switch clients.kind {
+            case .conflict: "other settings than most clients, so two can hold the same lock: \(clients)"
+            case .database: "another database, and so other locks: \(clients)"
+            case .hosts, .unexplained: "other URLs than most clients, which is safe only for aliases: \(clients)"
+            }
         }
         let primaries = nodes.flatMap { $0.failoverLines(width: width) }
         let warnings = nodes.flatMap { node -> [String] in

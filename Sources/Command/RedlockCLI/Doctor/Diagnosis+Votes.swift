@@ -131,13 +131,8 @@ extension Diagnosis {
     var clients: [Finding] {
         let lists = facts.compactMap(\.clients)
         guard !lists.isEmpty else { return ok(.clients, "not known: no node answered CLIENT LIST (+client|list)", isKnown: false) }
-        let comparison = ClientSettingsComparison(
-            lists.reduce(into: []) { $0.formUnion($1) }, inOneCluster: deployment.endpoints.isOneCluster)
-        var problems = comparison.outliers.map { outliers in
-            Finding(
-                .clients, outliers.isCertain ? .error : .warning, "\(outliers)",
-                "use the same settings in all clients; stop those that differ until then")
-        }
+        let comparison = ClientSettingsComparison(facts.map { $0.clients ?? [] }, in: deployment)
+        var problems = comparison.outliers.map(Self.finding(about:))
         problems += comparison.namesWithSeveralPrefixes.map { name in
             Finding(
                 .clients, .warning, "clients named \(name) use several prefixes, so they do not exclude each other",
@@ -157,10 +152,29 @@ extension Diagnosis {
                     .clients, .warning,
                     "this command has other settings than the clients: \(own.joined(separator: ", "))", remedy))
         }
+        let majority = comparison.majority[deployment.sharedSettings.prefix]
+        if let majority, let doubt = comparison.differences(of: deployment.sharedSettings, from: majority).first {
+            return ok(
+                .clients, "not known: whether this command has the clients' nodes, because \(doubt)", isKnown: false, unless: problems)
+        }
         let count = comparison.hosts == 1 ? "1 machine" : "\(comparison.hosts) machines"
         return ok(
             .clients, comparison.hosts == 0 ? "none is connected" : "those on \(count) have the same settings",
             unless: problems)
+    }
+
+    private static func finding(about outliers: ClientSettingsComparison.Outliers) -> Finding {
+        switch outliers.kind {
+        case .conflict:
+            Finding(.clients, .error, "\(outliers)", "use the same settings in all clients; stop those that differ until then")
+        case .database:
+            Finding(
+                .clients, .warning, "\(outliers)", "if the same locks are meant, correct the database in the URL that is wrong",
+                why: "Clients in different databases do not exclude each other.")
+        case .hosts, .unexplained:
+            Finding(
+                .clients, .warning, "\(outliers)", "compare their URLs with the other clients'; if more than an alias differs, stop them")
+        }
     }
 
     /// How the doctor's settings differ from those of the connected clients. If they do, it may be examining other
@@ -171,17 +185,19 @@ extension Diagnosis {
         guard let majority = comparison.majority[own.prefix] else {
             // Running without a prefix is taken as deliberate if there are several services with different prefixes.
             let isDeliberate = deployment.prefix.isEmpty && comparison.majority.count > 1
-            return comparison.hosts == 0 || isDeliberate
+            let isUsedElsewhere = facts.contains { $0.clients?.contains { $0.settings.prefix == own.prefix } == true }
+            return comparison.hosts == 0 || isDeliberate || isUsedElsewhere
                 ? [] : ["none of them uses its prefix \"\(Escaping.name(prefix))\""]
         }
-        let found = own.differences(from: majority, inOneCluster: deployment.endpoints.isOneCluster)
+        let found = comparison.differences(of: own, from: majority)
+        let conflicts = found.filter { $0.kind == .conflict }
         // A different node list may only use other host names. It is reported if some node has no client with our
         // prefix.
         let unused = facts.filter { node in node.clients.map { !$0.contains { $0.settings.prefix == own.prefix } } ?? false
         }
         let others =
-            found.allSatisfy(\.isCertain) || unused.isEmpty
+            found == conflicts || unused.isEmpty
             ? [] : ["none of them uses \(unused.map(\.name).joined(separator: ", "))"]
-        return found.filter(\.isCertain).map(\.description) + others
+        return conflicts.map(\.description) + others
     }
 }

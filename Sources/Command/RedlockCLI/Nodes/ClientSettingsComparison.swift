@@ -2,14 +2,13 @@ import RedlockNode
 
 /// Compares the `SharedSettings` of connected clients, and finds those that deviate from the majority. Pure.
 struct ClientSettingsComparison: Sendable {
-    /// A group of clients whose settings deviate from the majority in the same way.
+    /// A group of clients whose settings deviate from the majority, or from the command's database, in the same way.
     struct Outliers: Encodable, Sendable, Hashable, CustomStringConvertible {
         /// The clients as `name@host`, sorted.
         let clients: [String]
         let differences: [String]
-        /// Whether the difference certainly lets two clients hold the same lock. Other host names for the nodes, for
-        /// example, may be harmless.
-        let isCertain: Bool
+        /// The most serious of the differences.
+        let kind: SharedSettings.Difference.Kind
 
         enum CodingKeys: CodingKey { case clients, differences }
 
@@ -22,37 +21,60 @@ struct ClientSettingsComparison: Sendable {
 
     /// The number of machines with connected clients.
     let hosts: Int
-    let outliers: [Outliers]
+    private(set) var outliers: [Outliers] = []
     /// The client names that occur with several key prefixes. Such clients do not exclude each other.
     let namesWithSeveralPrefixes: [String]
     /// For each key prefix, identified by its hash, the settings that most of its connected clients use.
     let majority: [String: SharedSettings]
+    /// The hashes of the node lists that are known to mean the command's own servers.
+    private let aliases: Set<String>
+    private let inOneCluster: Bool
 
     /// Groups the clients by key prefix, and finds those whose settings differ from the majority of their group.
     ///
-    /// - Parameters:
-    ///   - clients: the connected clients of all nodes together.
-    ///   - inOneCluster: whether the nodes come from a single Cluster URL.
-    init(_ clients: Set<ConnectedClient>, inOneCluster: Bool) {
+    /// - Parameter lists: the connected clients of each node; empty for a node that has not listed them.
+    init(_ lists: [Set<ConnectedClient>], in deployment: Deployment) {
+        let own = deployment.sharedSettings
+        let clients = Set(lists.joined())
         hosts = Set(clients.map(\.host)).count
-        let groups = Dictionary(grouping: clients, by: \.settings.prefix)
-        majority = groups.mapValues { group in
-            let counts = Dictionary(grouping: group, by: \.settings).mapValues(\.count)
-            // Ties are broken by name, to keep the result deterministic.
-            let most = counts.max { ($0.value, $0.key.name(behind: "")) < ($1.value, $1.key.name(behind: "")) }
-            return most?.key ?? group[0].settings
-        }
-        let byDifferences = Dictionary(grouping: clients) { [majority] in
-            $0.settings.differences(from: majority[$0.settings.prefix] ?? $0.settings, inOneCluster: inOneCluster)
-        }
-        outliers = byDifferences.filter { !$0.key.isEmpty }.map { differences, clients in
-            Outliers(
-                clients: clients.map(\.description).sorted(), differences: differences.map(\.description),
-                isCertain: differences.contains(where: \.isCertain))
-        }.sorted { $0.clients[0] < $1.clients[0] }
+        inOneCluster = deployment.endpoints.isOneCluster
+        aliases = deployment.endpoints.canRecognizeAliases ? Self.nodeLists(onEachOf: lists).union([own.nodes]) : []
         // Unrelated invocations of this command share a client name, so they may use different prefixes.
         let services = clients.filter { !["redlock-run", "redlock-bench"].contains($0.name) }
         let byName = Dictionary(grouping: services, by: \.name)
         namesWithSeveralPrefixes = byName.filter { Set($0.value.map(\.settings.prefix)).count > 1 }.keys.sorted()
+
+        // The clients of another database must not outvote those whose locks the command sees.
+        let elsewhere = clients.filter { $0.settings.prefix == own.prefix && $0.settings.isInOtherDatabase(than: own) }
+        let groups = Dictionary(grouping: clients.subtracting(elsewhere).map(\.settings), by: \.prefix)
+        majority = groups.compactMapValues(Self.mostCommon)
+        let byDifferences = Dictionary(grouping: clients) { client in
+            differences(of: client.settings, from: elsewhere.contains(client) ? own : majority[client.settings.prefix] ?? own)
+        }
+        for (differences, clients) in byDifferences {
+            guard let kind = differences.map(\.kind).max() else { continue }
+            let names = Set(clients.map(\.description)).sorted()
+            outliers.append(Outliers(clients: names, differences: differences.map(\.description), kind: kind))
+        }
+        outliers.sort { $0.description < $1.description }
+    }
+
+    /// How two clients differ, apart from hosts that are known to be aliases.
+    func differences(of settings: SharedSettings, from others: SharedSettings) -> [SharedSettings.Difference] {
+        let onSameServers = aliases.isSuperset(of: [settings.nodes, others.nodes])
+        return settings.differences(from: others, inOneCluster: inOneCluster, onSameServers: onSameServers)
+    }
+
+    /// The hashes of the node lists whose clients are connected to each of the nodes, and know no further one.
+    private static func nodeLists(onEachOf lists: [Set<ConnectedClient>]) -> Set<String> {
+        let hashes = lists.map { clients in Set(clients.filter { $0.settings.nodeCount == lists.count }.map(\.settings.nodes)) }
+        return hashes.reduce(hashes.first ?? []) { $0.intersection($1) }
+    }
+
+    private static func mostCommon(of settings: [SharedSettings]) -> SharedSettings? {
+        let groups = Dictionary(grouping: settings, by: \.fingerprint)
+        // Ties are broken by the fingerprint, to keep the result deterministic.
+        let largest = groups.max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }?.value ?? []
+        return largest.first { !$0.isOfOlderClient } ?? largest.first
     }
 }

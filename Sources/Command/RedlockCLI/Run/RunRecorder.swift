@@ -42,7 +42,8 @@ struct RunRecorder: Sendable {
         // If the user may not even read the record, cron would mail the same line after every run.
         for run in runs where run.hasBegun || !isQuiet {
             guard let fault = run.fault else { continue }
-            RunMessages.log("the outcome of \(Escaping.name(run.name)) is not stored for `redlock jobs`: \(fault)")
+            // A paused node stores the outcome without counting as a confirmation, and so may one whose reply is lost.
+            RunMessages.log("the outcome of \(Escaping.name(run.name)) is not confirmed, so `redlock jobs` may not show it: \(fault)")
         }
     }
 }

@@ -1,6 +1,7 @@
 import CommandOutput
 import Foundation
 import Redlock
+import RedlockNode
 
 /// Drives one `redlock run`: feeds events to the ``RunMachine`` and performs the effects that it returns.
 ///
@@ -101,7 +102,7 @@ final class RunSession: @unchecked Sendable {
             try await lease.storeCooldown(within: limit)
         } catch {
             let reason = error.code == .cancelled ? "a signal has ended the wait for the nodes" : error.message
-            RunMessages.log("the cooldown of \(request.name) is not stored, so another machine may run the command again: \(reason)")
+            RunMessages.log("the cooldown of \(request.name) may not be stored, so another machine may run the command again: \(reason)")
         }
     }
 
@@ -257,8 +258,9 @@ final class RunSession: @unchecked Sendable {
             do throws(CommandFailure) {
                 let lease = try await session.request.takeLock(of: session.redlock, pauseWaiter: session.pauseWaiter)
                 session.lease = lease
-                // These are shown despite `--quiet`, because the lock does not protect as its user believes.
-                for fault in await session.redlock.settingsFaults() { RunMessages.log("warning: \(fault)") }
+                // A conflict is shown despite `--quiet`, because the lock does not protect as its user believes.
+                let faults = await session.redlock.settingsFaults(from: session.request.command.quiet ? .conflict : .unexplained)
+                for fault in faults { RunMessages.log("warning: \(fault)") }
                 session.recorder = try await RunRecorder(beginning: session.request, in: session.redlock)
                 session.handle(.locked(isUsable: lease.isValid && lease.mustStopBy > .now))
             } catch {
