@@ -76,6 +76,12 @@ struct CronRecordTests {
         #expect(row.problem == "has failed with exit status 3" && row.attempt == 2 && row.lastSuccessAt != nil)
     }
 
+    @Test func `the exit status of a lost lock is explained`() throws {
+        var line = try Line()
+        line.run(at: 0, status: 70)
+        #expect(line.row(at: 5).problem?.contains("exit status 70: its lock was lost, unless") == true)
+    }
+
     @Test func `an hourly line without --at is expected at the minute of its last start`() throws {
         var line = try Line(minutes: 60, at: nil)
         line.run(at: 17)

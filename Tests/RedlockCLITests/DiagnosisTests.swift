@@ -244,9 +244,9 @@ struct DiagnosisTests {
             try diagnosis(of: url, change).findings.filter { $0.level > .ok }
         }
         let findings = try diagnosis(of: url).findings
-        #expect(
-            findings.map(\.check) == Finding.Check.allCases.filter { $0 != .jobs } && findings.allSatisfy { $0.level == .ok }, "\(findings)"
-        )
+        // A second finding about failover says that the replicas were not examined.
+        let checks = Finding.Check.allCases.filter { $0 != .jobs }.flatMap { $0 == .failover ? [$0, $0] : [$0] }
+        #expect(findings.map(\.check) == checks && findings.allSatisfy { $0.level == .ok }, "\(findings)")
         #expect(findings.contains { $0.detail.contains("cannot be checked") } == url.hasSuffix("20s"))
 
         for seconds: Int64? in [0, 10, nil] { #expect(try problems { $0.failover?.backlogTTL = seconds }.isEmpty) }
@@ -371,6 +371,12 @@ struct DiagnosisTests {
         #expect(odd?.detail == "d@10.0.0.3, d@10.0.0.4: maxTTL is 30 s, not 60 s")
         _ = only(found(usual + [("d", try settings(3))]), .clients, .error, [])
         _ = only(found(usual + [("d", try settings(5, "m"))]), .clients, .warning, [])
+        // Other hosts are aliases if their clients are on every node, and otherwise nobody knows.
+        let aliased = try list(usual + [("d", settings(5, "m"))])
+        let everywhere = diagnosis({ all in for index in all.indices { all[index].clients = aliased } }, settings: { $0.deployment = same })
+        #expect(everywhere.clients.map(\.detail) == ["those on 4 machines have the same settings"])
+        let renamed = try deployment(5, "other")
+        #expect(diagnosis({ $0[0].clients = list(usual) }, settings: { $0.deployment = renamed }).clients.map(\.isUnknown) == [true])
         // Another service may have a prefix of its own, and with it settings of its own.
         #expect(try found(usual + [("d", settings(maxTTL: 30, prefix: "d:"))]).isEmpty)
         #expect(
@@ -394,7 +400,7 @@ struct DiagnosisTests {
         #expect(
             probe.read(noKeys, of: .plain).missing.map(\.grant) == [
                 "~a\\*b:*", "~redlock.fence:a\\*b:*", "~redlock.line:a\\*b:*", "~redlock.turn:a\\*b:*", "~redlock.readers:a\\*b:*",
-                "~redlock.broken:a\\*b:*", "~redlock.admitted*", "&redlock.inbox:*",
+                "~redlock.broken:a\\*b:*", "&redlock.inbox:*", "~redlock.admitted*",
             ])
         let nothing = probe.attempts.map { _ in RESPValue.error("NOPERM this user has no permissions to run the 'x' command") }
         #expect(
@@ -410,8 +416,13 @@ struct DiagnosisTests {
     func probeWithoutScripts() {
         let probe = ACLProbe(prefix: "locks:", database: 0, usesScripts: false)
         let nothing = probe.attempts.map { _ in RESPValue.error("NOPERM this user has no permissions to run the 'x' command") }
+        let missing = probe.read(nothing, of: .plain).missing
+        #expect(missing.filter { $0.purposes != [.tools] }.map(\.grant) == ["+set", "+time", "+info"])
         #expect(
-            probe.read(nothing, of: .plain).missing.map(\.grant) == ["+set", "+time", "+info", "+client|setname", "+scan", "+client|list"])
+            missing.filter { $0.purposes == [.tools] }.map(\.grant) == [
+                "+client|setname", "+get", "+pttl", "+type", "+zrange", "+hgetall", "+getrange", "+zcard", "+exists", "+scan",
+                "+client|list",
+            ])
         let old = probe.attempts.map { _ in RESPValue.error("ERR syntax error") }
         #expect(probe.read(old, of: .plain).writeFault == nil, "the error of the client's handshake is more informative")
     }
@@ -435,7 +446,7 @@ struct DiagnosisTests {
             "this user has no permissions to run the 'zcard' command or its subcommand",
             "User locks has no permissions to run the 'zcard' command",
         ] { #expect(missing("+zcard", text) == ["+zcard"]) }
-        #expect(missing("+zcard", "No permissions to access a key") == ["~redlock.line:*"])
+        #expect(missing("+zcard", "No permissions to access a key") == ["~redlock.line:*", "~redlock.readers:*"])
         #expect(missing("+client|list", "User locks has no permissions to run the 'client|list' command") == ["+client|list"])
     }
 

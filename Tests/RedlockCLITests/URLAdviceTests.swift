@@ -134,7 +134,7 @@ extension EndToEnd {
                 }
                 let one = hosts.prefix { $0 != "," }
                 try await expect("redis+sentinel://\(one)/locks", says: "a name for each Sentinel", "load-balanced name")
-                try await expect(url, ["REDLOCK_QUARANTINE": "false"], says: "turn it on", "`redlock admit --yes`")
+                try await expect(url, ["REDLOCK_QUARANTINE": "false"], says: "turn it on", "`redlock admit --yes --node URL`")
                 try await expectLock(url)
             }
         }

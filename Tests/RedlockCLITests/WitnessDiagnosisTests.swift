@@ -114,6 +114,24 @@ struct WitnessDiagnosisTests {
         #expect(found.contains { $0.detail.contains("shutdown-on-sigterm") } == failsOver)
     }
 
+    @Test(
+        "a round trip that makes planned failovers pause is named",
+        arguments: [(2, nil), (30, .ok), (70, .warning)] as [(Int64, Finding.Level?)])
+    func distance(milliseconds: Int64, level: Finding.Level?) throws {
+        let found = try diagnosis("redis://a?failover=5s") { $0.roundTrips = [.milliseconds(milliseconds), .milliseconds(200)] }.failover
+        #expect(found.first { $0.detail.contains("round trip") }?.level == level)
+    }
+
+    @Test("replicas count as not examined, also if the primary hides them", arguments: ["connected_slaves:1\n", ""])
+    func unexaminedReplicas(field: String) throws {
+        let server = try ServerIdentity(ServerInfo("run_id:1\nuptime_in_seconds:9\nrole:master\n\(field)"), readAt: Instant(nanoseconds: 0))
+        let found = try diagnosis("redis://a?failover=5s") { facts in
+            facts.server = server
+            facts.server?.failsOver = true
+        }.failover
+        #expect(found.contains { $0.isUnknown && $0.detail.contains("replicas are not examined") })
+    }
+
     @Test("the output matches the golden files, and has every answer although no primary is reachable")
     func printed() throws {
         let answers = [names("172.18.0.2", id: "a1"), names("172.18.0.2", id: "b2"), Self.down]

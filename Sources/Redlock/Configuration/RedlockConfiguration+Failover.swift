@@ -35,7 +35,7 @@ extension RedlockConfiguration {
             throw RedlockError(
                 .invalidConfiguration,
                 "a node that fails over can lose locks however it saves them, so it needs the quarantine; turn it on. "
-                    + "To lock on new servers at once, as in CI, run `redlock admit --yes` after starting them"
+                    + "To lock on new servers at once, as in CI, run `redlock admit --yes --node URL` with the clients' --prefix"
             )
         }
         try divideIntoVoters(&endpoints)

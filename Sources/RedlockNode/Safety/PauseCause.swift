@@ -45,7 +45,7 @@ enum PauseCause {
         case .unknownUptime: "its uptime is unknown, so it may have just started and forgotten locks that are still held"
         case .newReplicationID: "its replication id has changed, so it may have been a replica and lost locks that are still held"
         case .clockStep: "its clock was set forward, so it may have ended locks that are still held"
-        case .firstTerm: "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
+        case .firstTerm: "no client has used it before, or it has lost its data; if it is new, `redlock doctor` says how to skip the wait"
         case .laterTerm: "it has failed over or restarted, and may lack locks that are still held"
         }
     }

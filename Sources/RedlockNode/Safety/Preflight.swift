@@ -125,7 +125,8 @@ package enum Preflight {
             .uptime,
             risk: "reports an impossible uptime, so its quarantine after a restart begins only when a client first sees it",
             remedy: "if its clock was set after it started, start it only once the clock is right; "
-                + "if each new client waits again, run `redlock admit` once it has been up for maxTTL", acceptance: .unknownUptime)
+                + "if each new client waits again, admit it once it has been up for maxTTL (see `redlock help admit`)",
+            acceptance: .unknownUptime)
     }
 
     /// The warning for a client without the restart quarantine, unless the server keeps an append-only file.

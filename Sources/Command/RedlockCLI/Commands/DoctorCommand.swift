@@ -164,7 +164,9 @@ struct DoctorReport: Report {
 
     private var summary: String {
         let problems = [("error", counts["error"] ?? 0), ("warning", counts["warning"] ?? 0)]
-        if problems.allSatisfy({ $0.1 == 0 }) { return "healthy: nothing to fix" }
+        if problems.allSatisfy({ $0.1 == 0 }) {
+            return "healthy: nothing to fix" + (checks.contains(where: \.isUnknown) ? " in what was examined; see \"unknown\" above" : "")
+        }
         return problems.map { "\($1) \($0)\($1 == 1 ? "" : "s")" }.joined(separator: ", ")
     }
 

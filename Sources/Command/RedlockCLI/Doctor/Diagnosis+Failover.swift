@@ -11,7 +11,7 @@ extension Diagnosis {
     var failover: [Finding] {
         let judges = [
             lookupFinding, dissentFinding, sharedHostFinding, announcementFinding, replicaFinding, coverageFinding, deadPrimaryFinding,
-            shutdownFinding, backlogFinding,
+            shutdownFinding, distanceFinding, backlogFinding,
         ]
         return judges.flatMap(failoverFindings)
     }
@@ -60,7 +60,13 @@ extension Diagnosis {
     }
 
     private func replicaFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {
-        guard node.refusal == nil, node.server?.replicas == 0 else { return nil }
+        guard node.refusal == nil, let server = node.server else { return nil }
+        guard server.replicas == 0 else {
+            return Finding.unknown(
+                .failover,
+                "not known: replicas are not examined; check that each has maxmemory-policy noeviction, and the primary's users and time",
+                why: "Settings and users are not replicated, so after a failover those of the replica apply.")
+        }
         return Finding(
             .failover, .warning, "its primary shows no replica",
             "start or add a replica; a managed service may have one that it does not show",
@@ -110,6 +116,23 @@ extension Diagnosis {
             .failover, .warning, "shutdown-on-sigterm has failover, and such a failover pauses locks",
             "run CLUSTER FAILOVER on the replica before you stop a primary, and take failover out of that setting on every server",
             why: "The former primary exits before clients can ask it whether the failover has lost anything.")
+    }
+
+    /// Says if this machine is too far away to prove an heir, because a round trip counts as a lead of the heir's clock (F6).
+    private func distanceFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {
+        let limit = FailoverTiming.greatestLead
+        // A client repeats its proof, so its best round trip decides.
+        guard let best = node.roundTrips.first, best * 2 > limit else { return nil }
+        let distance = "with a round trip of \(best.duration.latency) from this machine"
+        let why =
+            "A failover is proved lossless only if a round trip and the lead of the new primary's clock stay within \(limit.duration.text)."
+        // The last fifth of the limit is left for the clocks.
+        guard best * 5 > limit * 4 else {
+            return Finding(.failover, .ok, "\(distance), a second planned failover within twice max-ttl can pause locks", why: why)
+        }
+        return Finding(
+            .failover, .warning, "\(distance), even a planned failover can pause locks",
+            "keep one client with this prefix connected near the servers during a planned failover", why: why)
     }
 
     private func backlogFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {

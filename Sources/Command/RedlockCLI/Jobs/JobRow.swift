@@ -123,6 +123,13 @@ struct JobRow: Encodable, Sendable {
         let log = "read the log of \(holderName.map(Escaping.name) ?? "its processes")"
         if record.cron != nil, outcome == .failed {
             let firstStep = snapshot.lock.cooldown == nil ? "" : "\(command("release", "--force")) and then "
+            // The record does not tell the status of `redlock run` from the same one of its command.
+            if exitStatus == Int(ExitStatus.lost) {
+                return (
+                    "has failed with exit status \(ExitStatus.lost): its lock was lost, unless the command itself exits with that",
+                    "read cron's mail, and check for half-done work; to repeat it, run \(firstStep)its cron line"
+                )
+            }
             return ("has failed\(exitStatus.map { " with exit status \($0)" } ?? "")", "to repeat it, run \(firstStep)its cron line")
         }
         if record.isGivenUp {

@@ -43,8 +43,12 @@ struct NodeRow: Encodable, Sendable {
     /// What each listed Sentinel or Cluster node says. Only `redlock doctor` asks them all.
     var witnesses: [WitnessRow]?
 
-    private static let unprovedReason =
-        "no client has proved that yet; one that was connected does so within seconds, if the former primary keeps running"
+    /// Why a failover has paused the node if no client has stored an obstacle.
+    private var unprovedReason: String {
+        pauseMs == nil
+            ? "no client showed that it had lost no locks; that takes a planned failover with a client connected"
+            : "no client has yet shown that it lost no locks; after a planned failover, a connected client does so within seconds"
+    }
 
     init(_ node: String) { self.node = node }
 
@@ -96,7 +100,7 @@ struct NodeRow: Encodable, Sendable {
             let obstacle = failover.marker.obstacle
             lastFailover = .paused
             noHeirCause = obstacle?.name ?? "untried"
-            noHeirReason = obstacle?.explanation ?? Self.unprovedReason
+            noHeirReason = obstacle?.explanation ?? unprovedReason
         case .first, .reset:
             break
         }
@@ -174,7 +178,8 @@ extension NodeRow {
 
         var explanation: String {
             switch self {
-            case .firstUse: "no client has used it before, or it has lost its data; only if it is new, run `redlock admit`"
+            case .firstUse:
+                "no client has used it before, or it has lost its data; if it is new, `redlock doctor` says how to skip the wait"
             case .failover: "it has failed over or restarted, and may lack locks that are still held"
             }
         }

@@ -57,8 +57,8 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
         case .shardSilent: "a primary of the Cluster did not say whether it imports the locks' slot; repair it, or CLUSTER FORGET it"
         case .migration: "the locks' slot was migrating; complete a migration before a failover"
         case .clockUnproved:
-            "the new primary's clock may be over \(FailoverTiming.greatestLead) ahead of an earlier one's; let chrony set all clocks, "
-                + "and keep a client close to the servers"
+            "a client's round trip and the lead of the new primary's clock came to over \(FailoverTiming.greatestLead), summed over "
+                + "failovers less than twice maxTTL apart; `redlock doctor` on a client's machine measures the round trip"
         case .clockAhead:
             "the new primary's clock was over \(FailoverTiming.greatestLead) ahead of the former one's; let chrony set all clocks"
         case .otherVersion: "a client of another version found the new primary first; upgrade all clients"
