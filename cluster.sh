@@ -19,7 +19,7 @@ usage: ./cluster.sh [--dir DIR] VERB [...]
 A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1, a Sentinel group or a Redis Cluster.
 
   setup             install hiredis, redis-server, Z3, sqlite, openssl, strace and linters, if missing (apt-get or brew)
-      --long                also PostgreSQL, for the long checks
+      --long                also PostgreSQL, Prometheus and jq, for the long checks
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
                     If a node restarts later, its votes are ignored for about a minute
       --nodes N             how many (5)
@@ -508,6 +508,8 @@ cmd_setup() {
         # Homebrew refuses redis beside valkey, which has the same commands.
         { have redis-server && have redis-cli; } || packages+=(redis)
         [ -z "$long" ] || have initdb || packages+=(postgresql)
+        [ -z "$long" ] || have promtool || packages+=(prometheus)
+        [ -z "$long" ] || have jq || packages+=(jq)
         brew list "${packages[@]}" >/dev/null 2>&1 || brew install "${packages[@]}"
         return
     fi
@@ -522,6 +524,8 @@ cmd_setup() {
     have shellcheck || packages+=(shellcheck)
     { have ps && have pgrep; } || packages+=(procps)
     [ -z "$long" ] || have initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || packages+=(postgresql)
+    [ -z "$long" ] || have promtool || packages+=(prometheus)
+    [ -z "$long" ] || have jq || packages+=(jq)
     [ ${#packages[@]} -gt 0 ] || return 0
     have apt-get || fail "no apt-get here: install ${packages[*]} by hand (RPM systems say hiredis-devel and sqlite-devel)"
     [ "$(id -u)" = 0 ] || root=(sudo)
@@ -533,7 +537,7 @@ cmd_setup() {
         [ -e $policy ] || { trap "rm -f $policy" EXIT && printf "#!/bin/sh\nexit 101\n" >$policy && chmod 755 $policy; }
         apt-get -qq -o DPkg::Lock::Timeout=300 update || echo "trying with the package lists that are here" >&2
         apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$@" >/dev/null
-        for server in redis-server postgresql; do
+        for server in redis-server postgresql prometheus; do
             [[ " $* " != *" $server "* ]] || ! command -v systemctl >/dev/null || systemctl -q disable $server || true
         done
     ' setup "${packages[@]}" </dev/null

@@ -1,4 +1,5 @@
-# What the alerts about nodes and periodic jobs see: promtool test rules alerts-test.yml
+# The alerts and their texts for series without the label `client`, as earlier versions of the library report them.
+# AlertRulesTests runs this file with `promtool test rules`, and has the incidents of clients with that label.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -90,3 +91,17 @@ tests:
             exp_annotations:
               summary: the periodic job nightly of shop has not succeeded for more than a period
               description: Run `redlock jobs`. The log has the errors of its failed runs.
+
+  - name: the periods that a new process has found missed are reported for an hour
+    interval: 1m
+    input_series:
+      - {series: 'redlock_job_missed_periods_total{job="shop", instance="a"}', values: '3+0x70'}
+    alert_rule_test:
+      - eval_time: 55m
+        alertname: RedlockJobMissed
+        exp_alerts:
+          - exp_labels: {job: shop, severity: ticket}
+            exp_annotations:
+              summary: a periodic job of shop had a period without a completed run
+              description: The log names the job, and has the errors of its failed runs.
+      - {eval_time: 65m, alertname: RedlockJobMissed}

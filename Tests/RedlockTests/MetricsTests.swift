@@ -56,6 +56,7 @@ struct MetricsTests {
             let metrics = try await measureEverything(in: fleet)
             try expectOneOfEach(metrics)
             try expectAllNames(metrics)
+            try expectAllLabels(metrics)
         }
     }
 
@@ -92,7 +93,7 @@ struct MetricsTests {
             .jobLevels(name: "report", JobLevels(lastSuccessMs: 1)),
             .failoverEnded(NodeID(0), .heir), .failoverEnded(NodeID(0), .pause(.lostWrites)),
         ]
-        withMetricsFactory(metrics) { MetricsRecorder.make(nodes: [node]) }?.record(
+        withMetricsFactory(metrics) { MetricsRecorder.make(client: "redlock", nodes: [node]) }?.record(
             MetricsReport(events: events, levels: nothing, before: nothing))
         let arrived = Set(
             metrics.timers.filter { !$0.values.isEmpty }.map(\.label) + metrics.counters.filter { $0.totalValue > 0 }.map(\.label)
@@ -106,9 +107,56 @@ struct MetricsTests {
             if file.hasSuffix(".md") { #expect(arrived.subtracting(names) == [], "missing in \(file)") }
             // Grafana's interval can be shorter than the time between two scrapes. Then there is no rate.
             #expect(!text.contains("$__interval"))
-            // A client that was shut down raises no alert.
-            if file.hasSuffix(".yml") { #expect(text.contains("on (job, instance) sum by (job, instance) (redlock_node_connections) > 0")) }
         }
+    }
+
+    private func series(in metrics: TestMetrics) -> [(name: String, labels: [(String, String)])] {
+        var series: [(name: String, labels: [(String, String)])] = metrics.timers.map { ($0.label, $0.dimensions) }
+        series += metrics.counters.map { (name: $0.label, labels: $0.dimensions) }
+        series += metrics.meters.map { (name: $0.label, labels: $0.dimensions) }
+        series += metrics.recorders.map { (name: $0.label, labels: $0.dimensions) }
+        return series
+    }
+
+    /// Expects that each series names its client, and that the alerts select only values of labels that exist.
+    private func expectAllLabels(_ metrics: TestMetrics) throws {
+        let series = series(in: metrics)
+        #expect(series.filter { !$0.labels.contains { $0 == ("client", "redlock") } }.map(\.name) == [])
+        let known = Set(series.flatMap { name, labels in labels.map { "\(name) \($0.0) \($0.1)" } })
+        let selectors = try Repository.text("Fixtures/monitoring/alerts.yml").matches(of: /(redlock_\w+?)(?:_count)?\{(\w+)[=!~]+"(.*?)"/)
+        let selected = selectors.flatMap { selector in selector.3.split(separator: "|").map { "\(selector.1) \(selector.2) \($0)" } }
+        #expect(!selected.isEmpty && Set(selected).subtracting(known) == [])
+    }
+
+    @Test func `two clients have series of their own, and each is counted until it is shut down`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let metrics = TestMetrics()
+            func levels(_ name: String) -> [Double] {
+                ["redlock", "requests"].map { metrics.meters(label: name, dimensions: [("client", $0)]).first?.lastValue ?? 0 }
+            }
+            var configuration = fleet.configuration
+            let jobs = try withMetricsFactory(metrics) { try Redlock(configuration: configuration) }
+            configuration.connection.clientName = "requests"
+            configuration.lanes = 2
+            let requests = try withMetricsFactory(metrics) { try Redlock(configuration: configuration) }
+            try await report("all connections", in: fleet) { levels("redlock_node_connections") == [1, 2] }
+            #expect(levels("redlock_clients") == [1, 1])
+
+            await requests.shutdown()
+            try await report("the last report", in: fleet) { levels("redlock_node_connections") == [1, 0] }
+            #expect(levels("redlock_clients") == [1, 0])
+            await jobs.shutdown()
+        }
+    }
+
+    @Test(arguments: [
+        ("report \"eu\"", "report %22eu%22"), ("a\\b\r\nc", "a%5Cb\r%0Ac"), ("\"\u{301}", "%22\u{301}"), ("{é}/5 %", "{é}/5 %"),
+    ])
+    func `a name cannot end its label, and is otherwise unchanged`(name: String, label: String) {
+        let metrics = TestMetrics()
+        let report = MetricsReport(events: [.jobLevels(name: name, JobLevels())], levels: .init(), before: .init())
+        withMetricsFactory(metrics) { MetricsRecorder.make(client: name, nodes: []) }?.record(report)
+        #expect(metrics.meters(label: "redlock_job_period_seconds", dimensions: [("client", label), ("name", label)]).count == 1)
     }
 }
 #endif

@@ -220,7 +220,7 @@ import MetricsTestKit
 
             func gauge(_ label: String, _ name: String, cause: String? = nil) -> Int? {
                 let dimensions = [("name", name)] + (cause.map { [("cause", $0)] } ?? [])
-                return (try? metrics.expectMeter(label, dimensions))?.lastValue.map { Int($0) }
+                return metrics.meters(label: label, dimensions: dimensions).first?.lastValue.map { Int($0) }
             }
             let lastSuccess = "redlock_job_last_success_timestamp_seconds"
             try await fleet.withClockStopped {

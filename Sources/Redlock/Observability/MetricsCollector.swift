@@ -27,11 +27,14 @@ final class MetricsCollector: @unchecked Sendable {
     private var buffer: MetricsReport
 
     /// Creates a collector that passes each report to `record`, outside the event loop.
-    init(nodes: Int, on eventLoop: any EventLoop, record: @escaping @Sendable (MetricsReport) -> Void) {
+    ///
+    /// - Parameter isFirst: Whether the coordinator is its client's first one, which counts the client.
+    init(nodes: Int, isFirst: Bool, on eventLoop: any EventLoop, record: @escaping @Sendable (MetricsReport) -> Void) {
         self.eventLoop = eventLoop
         self.record = UserObject(record)
         let levels = MetricsReport.Levels(nodes: Array(repeating: MetricsReport.Node(), count: nodes))
         buffer = MetricsReport(levels: levels, before: levels)
+        buffer.levels.clients = isFirst ? 1 : 0
     }
 
     // MARK: Recording

@@ -12,27 +12,25 @@ struct MetricsRecorder: Sendable {
     /// The outcomes of a call that the metrics distinguish; nil stands for a grant.
     private static let acquireOutcomes: [RedlockError.Code?] = [nil, .contended, .unreachable, .expired, .cancelled, .shutDown]
 
-    private let acquireDurations = metricsByKey(MetricsRecorder.acquireOutcomes) { failure in
-        Timer(label: "redlock_acquire_duration_seconds", dimensions: [("outcome", failure?.description ?? "granted")])
-    }
-    private let attempts = Counter(label: "redlock_acquire_attempts_total")
-    private let foundTaken = Counter(label: "redlock_acquire_taken_total")
-    private let waiting = Meter(label: "redlock_waiting")
-    private let waitQueueLength = Recorder(label: "redlock_line_length")
-    private let grantsAfterWaiting = Counter(label: "redlock_line_grants_total")
-    private let held = Meter(label: "redlock_held")
-    private let holdDuration = Timer(label: "redlock_hold_duration_seconds")
-    private let losses = metricsByKey(LeaseLoss.all) { Counter(label: "redlock_losses_total", dimensions: [("reason", $0.name)]) }
-    private let extensions = metricsByKey([nil, .refused, .contended, .unreachable]) { (failure: ExtensionFailure?) in
-        Counter(label: "redlock_extensions_total", dimensions: [("outcome", failure.map { "\($0)" } ?? "extended")])
-    }
-    private let validityLeft = Timer(label: "redlock_extension_validity_left_seconds")
-    private let fencingRaises = Counter(label: "redlock_fencing_raises_total")
-    private let completedJobs = Counter(label: "redlock_job_runs_total", dimensions: [("outcome", "completed")])
-    private let failedJobs = Counter(label: "redlock_job_runs_total", dimensions: [("outcome", "failed")])
-    private let abandonedJobs = Counter(label: "redlock_job_runs_total", dimensions: [("outcome", "abandoned")])
-    private let jobDuration = Timer(label: "redlock_job_duration_seconds")
-    private let missedPeriods = Counter(label: "redlock_job_missed_periods_total")
+    private let labels: MetricLabels
+    private let clients: Meter
+    private let acquireDurations: [RedlockError.Code?: Timer]
+    private let attempts: Counter
+    private let foundTaken: Counter
+    private let waiting: Meter
+    private let waitQueueLength: Recorder
+    private let grantsAfterWaiting: Counter
+    private let held: Meter
+    private let holdDuration: Timer
+    private let losses: [LeaseLoss: Counter]
+    private let extensions: [ExtensionFailure?: Counter]
+    private let validityLeft: Timer
+    private let fencingRaises: Counter
+    private let completedJobs: Counter
+    private let failedJobs: Counter
+    private let abandonedJobs: Counter
+    private let jobDuration: Timer
+    private let missedPeriods: Counter
     private let nodes: [NodeMetrics]
     /// The backend, for the gauges of jobs, whose names are not known in advance.
     private let factory = MetricsSystem.factory
@@ -46,8 +44,8 @@ struct MetricsRecorder: Sendable {
         /// Empty for a plain node.
         let failoverOutcomes: [FailoverOutcome: Counter]
 
-        init(_ endpoint: NodeEndpoint) {
-            let dimensions = [("node", endpoint.description)]
+        init(_ endpoint: NodeEndpoint, _ labels: MetricLabels) {
+            let dimensions = labels.with("node", endpoint.description)
             connections = Meter(label: "redlock_node_connections", dimensions: dimensions)
             requests = Meter(label: "redlock_node_requests", dimensions: dimensions)
             quarantine = Meter(label: "redlock_node_quarantine_seconds", dimensions: dimensions)
@@ -64,17 +62,43 @@ struct MetricsRecorder: Sendable {
     /// Creates all metrics in the backend of the process. Returns nil if none was bootstrapped.
     ///
     /// A failable initializer would create the metrics before it could fail, which slows the start of every client.
-    static func make(nodes endpoints: [NodeEndpoint]) -> MetricsRecorder? {
-        MetricsSystem.factory is NOOPMetricsHandler ? nil : MetricsRecorder(nodes: endpoints)
+    static func make(client: String, nodes endpoints: [NodeEndpoint]) -> MetricsRecorder? {
+        MetricsSystem.factory is NOOPMetricsHandler ? nil : MetricsRecorder(MetricLabels(client: client), nodes: endpoints)
     }
 
-    private init(nodes endpoints: [NodeEndpoint]) { nodes = endpoints.map(NodeMetrics.init) }
+    private init(_ labels: MetricLabels, nodes endpoints: [NodeEndpoint]) {
+        self.labels = labels
+        clients = Meter(label: "redlock_clients", dimensions: labels.common)
+        acquireDurations = metricsByKey(Self.acquireOutcomes) { failure in
+            Timer(label: "redlock_acquire_duration_seconds", dimensions: labels.with("outcome", failure?.description ?? "granted"))
+        }
+        attempts = Counter(label: "redlock_acquire_attempts_total", dimensions: labels.common)
+        foundTaken = Counter(label: "redlock_acquire_taken_total", dimensions: labels.common)
+        waiting = Meter(label: "redlock_waiting", dimensions: labels.common)
+        waitQueueLength = Recorder(label: "redlock_line_length", dimensions: labels.common)
+        grantsAfterWaiting = Counter(label: "redlock_line_grants_total", dimensions: labels.common)
+        held = Meter(label: "redlock_held", dimensions: labels.common)
+        holdDuration = Timer(label: "redlock_hold_duration_seconds", dimensions: labels.common)
+        losses = metricsByKey(LeaseLoss.all) { Counter(label: "redlock_losses_total", dimensions: labels.with("reason", $0.name)) }
+        extensions = metricsByKey([nil, .refused, .contended, .unreachable]) { (failure: ExtensionFailure?) in
+            Counter(label: "redlock_extensions_total", dimensions: labels.with("outcome", failure.map { "\($0)" } ?? "extended"))
+        }
+        validityLeft = Timer(label: "redlock_extension_validity_left_seconds", dimensions: labels.common)
+        fencingRaises = Counter(label: "redlock_fencing_raises_total", dimensions: labels.common)
+        completedJobs = Counter(label: "redlock_job_runs_total", dimensions: labels.with("outcome", "completed"))
+        failedJobs = Counter(label: "redlock_job_runs_total", dimensions: labels.with("outcome", "failed"))
+        abandonedJobs = Counter(label: "redlock_job_runs_total", dimensions: labels.with("outcome", "abandoned"))
+        jobDuration = Timer(label: "redlock_job_duration_seconds", dimensions: labels.common)
+        missedPeriods = Counter(label: "redlock_job_missed_periods_total", dimensions: labels.common)
+        nodes = endpoints.map { NodeMetrics($0, labels) }
+    }
 
     /// Applies a report to the metrics. This calls the backend, which may block, so it must not run on an event loop.
     func record(_ report: MetricsReport) {
         for event in report.events { record(event) }
         let before = report.before
         let now = report.levels
+        clients.add(now.clients - before.clients)
         waiting.add(now.waiting - before.waiting)
         held.add(now.held - before.held)
         for (node, (before, now)) in zip(nodes, zip(before.nodes, now.nodes)) {
@@ -113,7 +137,7 @@ struct MetricsRecorder: Sendable {
 
     private func record(_ levels: JobLevels, ofJob name: String) {
         func gauge(_ label: String, _ dimensions: (String, String)...) -> Meter {
-            Meter(label: label, dimensions: [("name", name)] + dimensions, factory: factory)
+            Meter(label: label, dimensions: labels.with("name", name) + dimensions, factory: factory)
         }
         for obstacle in JobObstacle.allCases {
             gauge("redlock_job_overdue", ("cause", obstacle.rawValue)).set(obstacle == levels.obstacle ? 1 : 0)

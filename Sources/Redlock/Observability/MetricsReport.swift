@@ -38,6 +38,8 @@ struct MetricsReport: Sendable {
 
     /// The values of one coordinator's gauges.
     struct Levels: Sendable {
+        /// 1 in a client's first coordinator until that is closed, and otherwise 0.
+        var clients = 0
         /// The number of lock requests and calls for permits that are neither granted nor failed yet.
         var waiting = 0
         /// The number of leases that are held.
@@ -57,7 +59,7 @@ struct MetricsReport: Sendable {
 
     var events: [Event] = []
     var levels: Levels
-    /// The values of the coordinator's gauges in its previous report. All coordinators and clients share the same
-    /// metrics, so each adds only the change since its own previous report.
+    /// The values of the coordinator's gauges in its previous report. All coordinators of clients with the same name
+    /// share their metrics, so each adds only the change since its own previous report.
     var before: Levels
 }

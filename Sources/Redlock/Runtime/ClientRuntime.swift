@@ -27,7 +27,8 @@ final class ClientRuntime: Sendable {
         let validated = try ValidatedConfiguration(configuration)
         let logQueue = LogQueue(logger, logsInPlace: environment.logsInPlace)
         #if Services || Metrics
-        let recordMetrics = isObserved ? MetricsRecorder.make(nodes: validated.endpoints)?.record : nil
+        let name = configuration.connection.clientName
+        let recordMetrics = isObserved ? MetricsRecorder.make(client: name, nodes: validated.endpoints)?.record : nil
         #else
         let recordMetrics: (@Sendable (MetricsReport) -> Void)? = nil
         #endif
@@ -44,7 +45,9 @@ final class ClientRuntime: Sendable {
         self.coordinators = coordinators
 
         for (index, coordinator) in coordinators.enumerated() {
-            let collector = recordMetrics.map { MetricsCollector(nodes: validated.endpoints.count, on: coordinator.eventLoop, record: $0) }
+            let collector = recordMetrics.map {
+                MetricsCollector(nodes: validated.endpoints.count, isFirst: index == 0, on: coordinator.eventLoop, record: $0)
+            }
             coordinator.connect(observer: collector, isFirst: index == 0)
         }
     }
