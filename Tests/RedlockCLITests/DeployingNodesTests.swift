@@ -18,6 +18,15 @@ extension EndToEnd {
             }
         }
 
+        @Test func `the command against eviction changes the policy`() async throws {
+            let command = try #require(article).code(containing: "CONFIG SET").components(separatedBy: " ")
+            try await withRedisServer(.init(extra: ["maxmemory-policy volatile-lru"])) { server in
+                _ = try await server.command(command)
+                let memory = try await server.cli("INFO", "memory")
+                #expect(memory.contains("maxmemory_policy:noeviction"))
+            }
+        }
+
         @Test func `the server in Compose reads the file that is mounted`() throws {
             struct Compose: Decodable {
                 struct Service: Decodable {

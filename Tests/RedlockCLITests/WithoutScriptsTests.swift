@@ -52,6 +52,25 @@ extension EndToEnd {
             #expect(result.status == 0 && !result.output.contains("IFEQ"), "\(result)")
         }
 
+        @Test(
+            "the manual's user can lock, and use the other commands with the rights that doctor asks for",
+            .enabled("needs Valkey 8.1 or Redis 8.4; Fixtures/servers/run runs it") { try await RedisServer.supportsConditionalSet() })
+        func rights() async throws {
+            let line = try MarkdownArticle("ChoosingSettings.md").block("", containing: "user locks").replacing("\n", with: "")
+            try await withVotingFleet(1, .init(extra: [line])) { fleet, nodes in
+                let program = Program(
+                    nodes: [nodes[0].replacing("://", with: "://locks:PASSWORD@")],
+                    variables: [
+                        "REDLOCK_SCRIPTS": "false", "REDLOCK_FENCING": "false", "REDLOCK_PREFIX": "locks:", "REDLOCK_TIMEOUT": "10s",
+                    ])
+                let lock = try await program("run", "x", "--pass-nodes", "--", Program.path, "run", "y", "--permits", "3", "--", "true")
+                #expect(lock.status == 0, "\(lock)")
+                let user = ACLUser(line: line, program: program)
+                try await user.followDoctor(on: fleet.servers)
+                try await user.expectAllCommandsToWork()
+            }
+        }
+
         /// Runs `doctor` on a server that syncs every write. Without that, turning off the quarantine is an error itself.
         private func examineServer() async throws -> Program.Result {
             try await withRedisServer(.init(appendonly: true)) { server in try await program([server.url])("doctor") }

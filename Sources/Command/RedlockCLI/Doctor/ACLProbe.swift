@@ -122,7 +122,6 @@ struct ACLProbe: Sendable {
             attempt(.waiting, ["GET", queue], ["GET", requests])
             attempt(.sharing, ["GET", queue], ["GET", readers])
             attempt(.tools, ["GET", broken])
-            if discovery == nil { attempt(.tools, ["GET", admitted]) }
             // Whatever these commands add to the wait queue is removed again at once.
             attempt(
                 .waiting, ["EXISTS", queue], ["HSET", requests, value, "1"], ["HGET", requests, value],
@@ -135,10 +134,14 @@ struct ACLProbe: Sendable {
                 ["ZREMRANGEBYSCORE", readers, "-inf", "0"], ["ZREVRANGE", readers, "0", "0"],
                 ["ZSCORE", readers, value],
                 ["PEXPIREAT", readers, "1"])
-            attempt(
-                .tools, ["EVAL", "return 1", "0"], ["TYPE", name], ["GETRANGE", name, "0", "0"], ["ZCARD", queue],
-                ["ZRANGE", queue, "0", "0"], ["HGETALL", requests])
+            attempt(.tools, ["EVAL", "return 1", "0"])
         }
+        // `inspect`, `list` and `watch` read the same keys with and without scripts.
+        for command in [LockSnapshot.Detail.clients, .counts].flatMap({ LockSnapshot.commands(about: Array(name.utf8), $0) }) {
+            attempt(.tools, command.map { String(decoding: $0, as: UTF8.self) })
+        }
+        attempt(.tools, ["EXISTS", name], ["GET", queue], ["GET", requests], ["GET", readers])
+        if discovery == nil { attempt(.tools, ["GET", admitted]) }
         attempt(.tools, ["SCAN", "0", "COUNT", "1"], ["CLIENT", "LIST", "ID", "0"])
         if usesScripts { attempt(.locks, ["DEL", name], ["DEL", fence]) }
     }

@@ -1,0 +1,96 @@
+import Foundation
+import RedisServers
+import RedlockNode
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    /// Uses the manual's URLs, configuration files, crontab and unit file, with only their hosts and paths replaced.
+    @Suite(.takesTurns) struct ClientExamplesTests {
+        private static let programs = URL(filePath: Program.path).deletingLastPathComponent().path
+
+        /// Runs a script in `home`, where each of `jobs` is a program that prints its name. Returns the lines of the output.
+        private func run(_ script: String, in home: URL, jobs: [String] = []) async throws -> [Substring] {
+            let setUp = jobs.map { "printf '#!/bin/sh\\necho \($0)\\n' >\($0); chmod +x \($0)\n" }.joined()
+            let program = Program(variables: ["HOME": home.path, "REDLOCK_TIMEOUT": "10s"])
+            let result = try await program.shell("set -e; cd; PATH='\(Self.programs)':$PATH\n\(setUp)\(script)")
+            #expect(result.status == 0, "\(script)\n\(result)")
+            return result.output.split(separator: "\n")
+        }
+
+        /// Replaces a placeholder. If the page no longer has it, the test ends before it can contact the page's hosts.
+        private func replacing(_ placeholder: String, with value: String, in text: String) throws -> String {
+            try #require(text.contains(placeholder))
+            return text.replacing(placeholder, with: value)
+        }
+
+        @Test(arguments: ["YourRedis.md", "HostedRedis.md"]) func `the URLs for each kind of Redis are valid`(page: String) throws {
+            let lists = try MarkdownArticle(page).text.matches(of: /redis[a-z+]*:\/\/[^`\s]+/).map { String($0.0) }
+            #expect(!lists.isEmpty)
+            for list in lists {
+                let filled = list.replacing("=T", with: "=20s").replacing(":PORT", with: ":6379").replacing(",…", with: ",b,c")
+                for url in filled.split(separator: #/,(?=redis)/#) {
+                    #expect(throws: Never.self, "\(url)") { try NodeEndpoint(String(url)) }
+                }
+            }
+        }
+
+        @Test(.long) func `the YAML file logs in to each node over TLS`() async throws {
+            let certificate = try await CertificateAuthority().certificate()
+            let options = RedisServer.Options(password: "filed", username: "locks", tls: certificate)
+            try await withRedisFleet(3, options) { fleet in
+                _ = try await fleet[2].cli("ACL", "SETUSER", "locks3", "on", ">exported", "~*", "&*", "+@all")
+                _ = try await fleet[2].cli("ACL", "SETUSER", "locks", "off")
+                var yaml = try MarkdownArticle("ChoosingSettings.md").block("yaml", containing: "nodes:")
+                yaml = try replacing("/run/secrets/redlock", with: "secret", in: yaml)
+                for index in 0..<3 {
+                    yaml = try replacing("lock\(index + 1).internal:6379", with: "127.0.0.1:\(fleet[index].port)", in: yaml)
+                }
+                let script = """
+                    cat >redlock.yaml <<'END'\n\(yaml)END
+                    echo filed >secret
+                    cp '\(certificate.authorityPath)' ca.pem
+                    export REDLOCK_CONFIG=redlock.yaml LOCK3_PASSWORD=exported SENTINEL_AUTH=unused
+                    redlock admit --yes
+                    redlock status
+                    redlock run x -- true
+                    """
+                let output = try await withTemporaryFolder { try await run(script, in: $0) }
+                #expect(output.contains { $0.hasPrefix("3 of 3 nodes answer, 3 vote") }, "\(output)")
+            }
+        }
+
+        @Test(.long) func `the steps for cron run each job`() async throws {
+            let article = try MarkdownArticle("ScheduledJobs.md")
+            let certificate = try await CertificateAuthority().certificate()
+            try await withRedisServer(.init(password: "PASSWORD", tls: certificate)) { server in
+                let address = "127.0.0.1:\(server.port)?ca=\(certificate.authorityPath)&"
+                let store = try replacing("redis.example.com:6379?", with: address, in: article.block("sh", containing: "umask"))
+                let check = try article.block("sh", containing: "first-use")
+                let crontab = try replacing("/usr/local/bin", with: "'\(Self.programs)'", in: article.block("", containing: "* * *"))
+                #expect(!crontab.contains("%"), "cron ends a command there")
+                let commands = crontab.replacing(/(?m)^(?:[0-9*\/,-]+ +){5}/, with: "")
+                try await withTemporaryFolder { home in
+                    let checked = try await run(store + "redlock admit --yes --config .redlock.yaml\n" + check, in: home)
+                    #expect(checked.contains("it works"))
+                    #expect(try await run(commands, in: home, jobs: ["report.sh", "sync.sh"]) == ["report.sh", "sync.sh"])
+                }
+            }
+        }
+
+        @Test(.long) func `the examples of redlock run and the unit file run their jobs`() async throws {
+            let article = try MarkdownArticle("CommandLine.md")
+            let unit = try article.block("ini", containing: "[Service]")
+            let start = unit.matches(of: /(?m)^(?:Environment|ExecStart)=(.*)$/).map { String($0.1) }.joined(separator: " ")
+            let service = try replacing("/etc/", with: "./", in: start).replacing("/usr/bin/", with: "").replacing(
+                "/usr/local/bin", with: ".")
+            let examples = try article.block("sh", containing: "--permits")
+            let jobs = (service + "\n" + examples).matches(of: #/-- \./(\S+)/#).map { String($0.1) }
+            try await withVotingFleet(1) { _, nodes in
+                let script = "echo 'nodes: [\"\(nodes[0])\"]' >redlock.yaml\n\(service)\nexport REDLOCK_NODES=\(nodes[0])\n\(examples)"
+                let output = try await withTemporaryFolder { try await run(script, in: $0, jobs: jobs) }
+                #expect(jobs.count > 1 && output.map(String.init) == jobs)
+            }
+        }
+    }
+}
