@@ -10,18 +10,20 @@ import Testing
 @Suite(.takesTurns) struct SQLFencingTests {
     /// The article's blocks of SQL, in order.
     private struct Statements {
-        let table, add, claim, column, write, claimRow: String
+        let table, add, claim, column, write, claimRow, counter, countedClaim: String
 
         init() throws {
             let blocks = try Repository.text("Sources/Redlock/Redlock.docc/Fencing.md").components(separatedBy: "```sql\n").dropFirst()
                 .compactMap { $0.components(separatedBy: "```").first }
-            try #require(blocks.count == 6)
+            try #require(blocks.count == 8)
             table = blocks[0]
             add = blocks[1]
             claim = blocks[2]
             column = blocks[3]
             write = blocks[4]
             claimRow = blocks[5]
+            counter = blocks[6]
+            countedClaim = blocks[7]
         }
     }
 
@@ -59,6 +61,20 @@ import Testing
             #expect(try !transaction(early, sql, token: 6, "INSERT INTO stock (id, amount) VALUES (3, 1)"))
             #expect(try transaction(late, sql, token: 7, "UPDATE stock SET amount = amount - 1"))
             #expect(try late.amount() == 19)
+        }
+    }
+
+    @Test func `where only changed rows count, the counter lets a holder pass twice, and keeps the fence`() async throws {
+        try await withShop { path, sql in
+            let shop = try Database(path)
+            #expect(try transaction(shop, sql, token: 7))
+            try shop.run(sql.counter)
+            // The trigger makes SQLite count rows as MySQL does.
+            let isUnchanged = "NEW.token = OLD.token AND NEW.uses = OLD.uses"
+            try shop.run("CREATE TRIGGER unchanged BEFORE UPDATE ON fences WHEN \(isUnchanged) BEGIN SELECT RAISE(IGNORE); END")
+            #expect(try !transaction(shop, sql, token: 7), "the statement without the counter")
+            let tokens: [Int64] = [6, 7, 7, 8, 8, 7]
+            #expect(try tokens.map { try shop.run(sql.countedClaim, ["resource": 42, "token": $0]) } == [0, 1, 1, 1, 1, 0])
         }
     }
 
