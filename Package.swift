@@ -75,7 +75,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.31.0"),  // NIOSSLHandler.peerCertificate
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.1.0"),  // HeapModule
         .package(url: "https://github.com/apple/swift-log.git", from: "1.6.0"),  // Logger.handler
-        .package(url: "https://github.com/apple/swift-metrics.git", from: "2.4.1"),  // Meter.decrement
+        .package(url: "https://github.com/apple/swift-metrics.git", from: "2.7.0"),  // Meter(label:dimensions:factory:)
         .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.0.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.6.2"),  // isolation of its handlers
         // The traits of swift-configuration add file formats. A service that reads such files enables them itself.

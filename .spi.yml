@@ -1,4 +1,0 @@
-version: 1
-builder:
-  configs:
-    - documentation_targets: [Redlock, RedlockCalendar, RedlockTesting]
