@@ -25,7 +25,8 @@ struct LoginPrecedenceTests {
     @Test func `variables override the default file, and lose to that of the option`() throws {
         let both = ["REDLOCK_USER": "other", "REDLOCK_PASSWORD": "new"]
         #expect(try logins(nodes(below: Self.file, ["REDLOCK_PASSWORD": "new"])) == ["locks:new"])
-        #expect(try logins(nodes(below: Self.file, ["REDLOCK_USER": "other"])) == ["other:filed"])
+        #expect(try logins(nodes(below: Self.file, ["REDLOCK_USER": "other"])) == ["locks:filed"])
+        #expect(try logins(nodes(below: "nodes: [redis://a]\npassword-env: FILED", ["REDLOCK_USER": "other"])) == [":filed"])
         #expect(try logins(nodes(below: Self.file, both)) == ["other:new"])
         #expect(try logins(nodes(both, above: Self.file)) == ["locks:filed"])
         #expect(try logins(nodes(both, above: "nodes: [redis://a]")) == ["other:new"])
@@ -71,6 +72,8 @@ struct LoginPrecedenceTests {
             let lost = try await program("inspect", "x", "--json", "--config", chosen.path)
             let key: String? = lost["locks.0.key"]
             #expect(key == "x" && lost.errors.contains("set prefix in both files"), "\(lost)")
+            let quiet = try await program("run", "x", "-nq", "--wait-for-nodes", "0s", "--config", chosen.path, "--", "true")
+            #expect(quiet.status == 75 && !quiet.errors.contains("REDLOCK_CONFIG"), "\(quiet)")
             #expect(try await !program("inspect", "x", "--config", chosen.path, "--prefix", "own:").errors.contains("REDLOCK_CONFIG"))
         }
     }

@@ -54,7 +54,7 @@ struct NodeOptions: ParsableArguments, Sendable {
     /// Resolves the configuration. In order of precedence: options, the file of `--config`, environment variables, the
     /// file of REDLOCK_CONFIG. With `--config`, that last file does not apply at all.
     ///
-    /// - Parameter isQuiet: whether to leave out the warnings about logins and certificates.
+    /// - Parameter isQuiet: whether to leave out the warnings about a replaced file, logins and certificates.
     func deployment(isQuiet: Bool = false) throws -> Deployment {
         let environment = ProcessInfo.processInfo.environment
         UnknownVariables.warnings(about: environment).forEach(StandardError.log)
@@ -75,11 +75,11 @@ struct NodeOptions: ParsableArguments, Sendable {
             if let text { try settings.set(name, to: text, at: "--\(name)") }
         }
         if noQuarantine { try settings.set("quarantine", to: "false", at: "--no-quarantine") }
-        if config != nil { Self.warnOfLostSettings(of: defaultFile, in: settings) }
         var deployment = try settings.deployment()
         deployment.commandTemplate = CommandTemplate(
             config: config, nodeCount: node.count, prefix: prefix, maxTTL: maxTtl, failover: failover)
         guard !isQuiet else { return deployment }
+        if config != nil { Self.warnOfLostSettings(of: defaultFile, in: settings) }
         settings.ignoredUserWarnings(in: deployment).forEach(StandardError.log)
         for node in deployment.endpoints {
             if let warning = NodeWarning(aboutCertificateOf: node), !node.accepts(warning) { StandardError.log("\(node) \(warning)") }

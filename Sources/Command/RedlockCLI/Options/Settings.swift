@@ -62,6 +62,9 @@ struct Settings: Sendable {
         var shared = AccessSettings()
         for source in common {
             var lower = source.access
+            // A user alone must not take a lower source's password, which belongs to another user.
+            if lower.servers.password == nil { lower.servers.user = nil }
+            if lower.sentinels.password == nil { lower.sentinels.user = nil }
             let listsNode = source.file == nodesSource
             // Within a file, a node's own `tls` replaces the whole common one, whose server name may not fit it.
             if listsNode, node.access.servers.tls != nil { lower.servers.tls = nil }
