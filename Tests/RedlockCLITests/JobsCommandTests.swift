@@ -223,19 +223,5 @@ extension EndToEnd {
                 #expect(shown.status == 2 && shown.output.contains("out of memory") && !shown.output.contains("a process"), "\(shown)")
             }
         }
-
-        @Test("finds the records that the manual's commands have moved to another server")
-        func movedRecords() async throws {
-            try await withRedisFleet(2) { fleet in
-                #expect(try await cron([fleet[0].url]).start(Self.nightly).end.status == 0)
-                var program = cron([fleet[1].url])
-                program.variables["OLD"] = fleet[0].url
-                program.variables["NEW"] = fleet[1].url
-                let steps = try MarkdownArticle("ScheduledJobs.md").blocks("sh", below: "Move jobs to another server")
-                #expect(try await program.shell(steps.joined(separator: "\n")).status == 0)
-                #expect(try await fleet[1].cli("GET", "redlock.job:x") == fleet[0].cli("GET", "redlock.job:x"))
-                #expect(try await program("jobs", "x", "--json")["jobs.outcome"] == ["completed"])
-            }
-        }
     }
 }

@@ -17,9 +17,7 @@ extension EndToEnd {
         private func terminal(_ nodes: [String], quarantine: Bool = false) throws -> Program {
             try "quarantine: \(quarantine)\nnodes: [\(nodes.joined(separator: ", "))]\n"
                 .write(toFile: settings, atomically: true, encoding: .utf8)
-            let path =
-                URL(filePath: Program.path).deletingLastPathComponent().path + ":" + (ProcessInfo.processInfo.environment["PATH"] ?? "")
-            return Program(variables: ["PATH": path, "REDLOCK_CONFIG": settings])
+            return Program(variables: ["PATH": Program.searchPath, "REDLOCK_CONFIG": settings])
         }
 
         private func commands(_ entry: String) throws -> [String] { try #require(runbook).blocks("sh", below: entry) }
@@ -105,6 +103,36 @@ extension EndToEnd {
                 try await withRedisServer { new in
                     let result = try await terminal(fleet.urls.dropLast() + [new.url]).shell(commands("Replace a node")[0])
                     try expect(result.output, of: "Replace a node")
+                }
+            }
+        }
+
+        @Test func `loading jobs takes the latest of several nodes' values, and overwrites nothing`() async throws {
+            let values = [
+                ("redlock.job:a", "redlock.job 900 1 completed 0", "redlock.job 1000 1 failed 0"),
+                ("redlock.job:b", "redlock.job 900 2 started 0", "redlock.job 900 2 completed 0"),
+                ("redlock.job:c", "redlock.job 900 1 completed 0", "redlock.job 900 1 completed 0 revision=1797497165482 retired=1"),
+                ("d", "redlock.cooldown 800 8000000000000", "redlock.cooldown 900 9000000000000 web 1"),
+            ]
+            let text = values.map { key, older, latest in "\(older)\t\(key)\n\(latest)\t\(key)\n\(older)\t\(key)\n" }.joined()
+            try await withRedisServer { server in
+                _ = try await server.cli("SET", "held", "token")
+                try await SavedJobs(text: text + "redlock.cooldown 900 9000000000000\theld\n").load(into: [.init(server: server)])
+                for (key, _, latest) in values { #expect(try await server.cli("GET", key) == latest) }
+                #expect(try await server.cli("TTL", "d") != "-1")
+                #expect(try await server.cli("GET", "held") == "token")
+            }
+        }
+
+        @Test func `saving and loading jobs fail loudly`() async throws {
+            try await withRedisServer(.init(password: "secret")) { server in
+                _ = try await server.cli("SET", "redlock.job:a", "redlock.job 900 1 completed 0")
+                var terminal = Program(trusting: [server.url])
+                terminal.variables["PATH"] = Program.searchPath
+                let withoutLogin = [#"save_jobs ''"#, #"printf 'redlock.job 900 1 completed 0\ta\n' | load_jobs ''"#]
+                for call in withoutLogin + ["export REDISCLI_AUTH=secret; save_jobs wrong:", "export REDLOCK_PREFIX=wrong:; save_jobs ''"] {
+                    let result = try await SavedJobs.run("\(call) -h 127.0.0.1 -p \(server.port)", in: terminal)
+                    #expect(result.status != 0 && result.output.isEmpty && !result.errors.isEmpty, "\(call): \(result)")
                 }
             }
         }

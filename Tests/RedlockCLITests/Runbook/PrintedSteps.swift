@@ -1,0 +1,39 @@
+import Foundation
+import Testing
+
+/// Reads a section of the runbook from top to bottom, so that a test fails if a step that it takes is gone or has moved.
+final class PrintedSteps {
+    private let heading: String
+    private var unread: String
+
+    init(_ heading: String) throws {
+        let sections = try MarkdownArticle("Runbook.md").text.components(separatedBy: "\n## ")
+        let section = sections.first { $0.hasPrefix(heading + "\n") }
+        self.heading = heading
+        unread = try #require(section).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+
+    /// Reads on to the end of `words`.
+    func read(_ words: String) throws {
+        let found = unread.range(of: words)
+        let end = try #require(found, "Runbook.md, \(heading), does not go on with: \(words)").upperBound
+        unread = String(unread[end...])
+    }
+
+    /// The words of the next command that begins with `start`, with `values` for its placeholders.
+    func command(_ start: String, _ values: [String: String] = [:]) throws -> [String] {
+        try read("`" + start)
+        let text = start + String(unread.prefix { $0 != "`" })
+        return text.components(separatedBy: " ").map { values[$0] ?? $0 }
+    }
+
+    /// Like ``command(_:_:)``, as a line for a shell.
+    func line(_ start: String, _ values: [String: String] = [:]) throws -> String {
+        try command(start, values).joined(separator: " ")
+    }
+}
+
+extension Program {
+    /// A value of `PATH` with which the manual's commands find `redlock`.
+    static let searchPath = URL(filePath: path).deletingLastPathComponent().path + ":" + (ProcessInfo.processInfo.environment["PATH"] ?? "")
+}

@@ -1,0 +1,70 @@
+import RedisServers
+import Redlock
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    /// Follows the runbook after a forced release. That makes a second holder on purpose, so the storage is judged instead.
+    @Suite(.takesTurns, .long, .timeLimit(.minutes(3)))
+    struct RunbookFenceTests {
+        @Test(arguments: [SceneSite.Kind.oneServer, .cluster])
+        func `the step for a guard rejects the old holder, and never lowers the fence`(storage kind: SceneSite.Kind) async throws {
+            let steps = try PrintedSteps("One lock is stuck")
+            try steps.read("In a Cluster, write")
+            let clusterFence = try steps.line("redlock.guard")
+            try steps.read("unless the key has a hash tag")
+            let fences = ["report": kind == .cluster ? clusterFence : "redlock.guard:report", "{eu}report": "redlock.guard:{eu}report"]
+
+            let (oldToken, printed) = try await releaseByForce()
+            try await SceneSite.with(kind) { site, settings in
+                for (key, fence) in fences {
+                    #expect(try await isAccepted(oldToken, for: key, by: settings.nodes[0]))
+                    try await raise(fence, to: printed, on: site.servers[0])
+                    #expect(try await !isAccepted(oldToken, for: key, by: settings.nodes[0]))
+
+                    #expect(try await isAccepted(printed + 2, for: key, by: settings.nodes[0]))
+                    try await raise(fence, to: printed, on: site.servers[0])
+                    #expect(try await !isAccepted(printed + 1, for: key, by: settings.nodes[0]))
+                }
+            }
+        }
+
+        /// Takes a lock from its holder, and returns the holder's fencing token and the one that the command prints.
+        private func releaseByForce() async throws -> (old: UInt64, printed: UInt64) {
+            try await withRedisServer { server in
+                try await server.admit()
+                let settings = SceneSettings(nodes: [server.url], maxTTLSeconds: 60)
+                let holder = try settings.client()
+                return try await ending(with: { await holder.shutdown() }) {
+                    let lease = try await holder.acquire("x", waiting: .seconds(60), options: .manual)
+                    let output = try await settings.terminal("release", "x", "--force", "--yes", "--timeout=20s").output
+                    let printed = output.firstMatch(of: /raised to (\d+)/).flatMap { UInt64($0.1) }
+                    return (old: lease.fencingToken, printed: try #require(printed))
+                }
+            }
+        }
+
+        private func raise(_ fence: String, to token: UInt64, on server: RedisServer) async throws {
+            let exampleHost = "-h 10.0.0.9"
+            let command = try MarkdownArticle("Runbook.md").block("sh", containing: exampleHost)
+                .replacing(exampleHost, with: "-h 127.0.0.1 -p \(server.port)")
+                .replacing("redlock.guard:report", with: fence)
+                .replacing(/\d{16}/, with: "\(token)")
+            #expect(try await Program().shell(command).status == 0)
+        }
+
+        private func isAccepted(_ token: UInt64, for key: String, by url: String) async throws -> Bool {
+            var isStale = false
+            try await patiently("the storage answers") {
+                do {
+                    try await RedisFencingGuard(url).set(key, to: "text", fencingToken: token)
+                    return true
+                } catch {
+                    isStale = error is StaleFencingToken
+                    return isStale
+                }
+            }
+            return !isStale
+        }
+    }
+}

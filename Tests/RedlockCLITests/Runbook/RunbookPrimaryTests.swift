@@ -1,0 +1,131 @@
+import FaultyLinks
+import Foundation
+import RedisServers
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    /// Follows the runbook's procedures for a primary with replicas. Whether a failover avoids the pause depends on the
+    /// machine's speed, so `HeirTests` judges that.
+    @Suite(.takesTurns, .long, .timeLimit(.minutes(10)))
+    struct RunbookPrimaryTests {
+        @Test(arguments: [SceneSite.Kind.managedAddress, .sentinel, .cluster])
+        func `a node has failed over`(kind: SceneSite.Kind) async throws {
+            try await SceneSite.with(kind) { site, settings in
+                try await Scene.play(settings) { scene in
+                    try await site.lose { try await scene.rollOut(nodes: settings.nodes) }
+                    let steps = try PrintedSteps("A node has failed over")
+                    try await scene.waitForVotes(steps.line("redlock status"))
+                    try await scene.run(steps.line("redlock doctor"))
+                }
+            }
+        }
+
+        /// `RunbookClusterTests` changes the primaries of a Cluster.
+        @Test(arguments: [SceneSite.Kind.managedAddress, .sentinel])
+        func `change the primary`(kind: SceneSite.Kind) async throws {
+            try await SceneSite.with(kind) { site, settings in
+                let (former, successor) = (site.servers[0], site.servers[1])
+                try await Scene.play(settings) { scene in
+                    let steps = try PrintedSteps("Change the primary")
+                    try steps.read("Restart the former primary only when")
+                    let status = try steps.line("redlock status")
+                    if case .address(_, let link) = site {
+                        try await former.obey(steps.command("FAILOVER"))
+                        try await former.waitUntilSynced(with: successor)
+                        try steps.read("switch the address, and leave open connections alone")
+                        await link.forwardNewConnections(to: successor.port)
+                    } else if case .sentinel(let group) = site {
+                        try await patiently("the replica is promoted") { try await tryToChangePrimary(of: group) }
+                        try await group.waitUntilSettled()
+                    }
+                    try await scene.waitForVotes(status)
+                    try await former.restart()
+                    try await former.replicate(successor)
+                }
+            }
+        }
+
+        /// A Sentinel refuses a failover while it has no recent news of the replica.
+        private func tryToChangePrimary(of group: SentinelGroup) async throws -> Bool {
+            let (former, successor) = (group.servers[0], group.servers[1])
+            if try await successor.hasPrimaryRole() { return true }
+            let values = placeholders(group, primary: successor)
+            let steps = try PrintedSteps("Change the primary")
+            try steps.read("Sentinel with Valkey 9")
+            let reply = try await send(steps.line("SENTINEL FAILOVER", values), to: group.sentinels[0])
+            guard reply.hasPrefix("ERR") else { return try await successor.takesOver() }
+
+            try await former.obey(steps.command("CONFIG SET"))
+            try await former.obey(steps.command("CLIENT PAUSE"))
+            try steps.read("Wait until the replicas have")
+            try await successor.waitUntilSynced(with: former)
+            _ = try await send(steps.line("SENTINEL FAILOVER", values), to: group.sentinels[0])
+            let isPromoted = try await successor.takesOver()
+            if isPromoted { try await former.obey(steps.command("REPLICAOF", values)) }
+            try await former.obey(steps.command("CLIENT UNPAUSE"))
+            return isPromoted
+        }
+
+        @Test func `replace every Sentinel`() async throws {
+            try await SceneSite.withSentinels { group, settings in
+                // The failover gives the Sentinels an epoch to forget.
+                try await group.failOver()
+                try await group.waitUntilSettled()
+                try await Scene.play(settings) { scene in
+                    for sentinel in group.sentinels {
+                        let steps = try PrintedSteps("Replace or re-point Sentinels")
+                        try await scene.run(steps.line("redlock doctor"))
+                        try steps.read("2. Start the new Sentinel under the old one's name, monitoring the *current* primary")
+                        try await replace(sentinel)
+                        try steps.read("learn the epoch")
+                        try await patiently("the Sentinel has the epoch") {
+                            let state = try? await sentinel.state(of: group.options.name)
+                            return (state?["config-epoch"] ?? "0") != "0"
+                        }
+                    }
+                }
+            }
+        }
+
+        /// Restarts a Sentinel without its identity, and without all that it has learned except the primary's address.
+        private func replace(_ sentinel: RedisSentinel) async throws {
+            let match = try await sentinel.cli("INFO", "server").firstMatch(of: /config_file:(\S+)/)
+            let path = String(try #require(match).1)
+            await sentinel.kill()
+            let learned = /(?m)^sentinel (?:myid|known-\w+|\w+-epoch) .*$/
+            try String(contentsOfFile: path, encoding: .utf8).replacing(learned, with: "").write(
+                toFile: path, atomically: true, encoding: .utf8)
+            try await sentinel.restart()
+        }
+
+        @Test func `point the Sentinels to another server`() async throws {
+            try await SceneSite.withSentinels { group, settings in
+                let (former, successor) = (group.servers[0], group.servers[1])
+                let values = placeholders(group, primary: successor)
+                try await Scene.play(settings) { scene in
+                    try await successor.waitUntilSynced(with: former)
+                    let steps = try PrintedSteps("Replace or re-point Sentinels")
+                    try steps.read("To point the Sentinels")
+                    let remove = try steps.line("SENTINEL REMOVE", values)
+                    for sentinel in group.sentinels { #expect(try await send(remove, to: sentinel) == "OK\n") }
+                    try await successor.obey(steps.command("REPLICAOF"))
+                    let monitor = try steps.line("SENTINEL MONITOR", values)
+                    for sentinel in group.sentinels { #expect(try await send(monitor, to: sentinel) == "OK\n") }
+                    try await scene.waitForVotes("redlock status")
+                    try steps.read("4. Restart A as a replica of B")
+                    try await former.restart()
+                    try await former.replicate(successor)
+                }
+            }
+        }
+
+        private func placeholders(_ group: SentinelGroup, primary: RedisServer) -> [String: String] {
+            ["NAME": group.options.name, "HOST": "127.0.0.1", "PORT": "\(primary.port)", "QUORUM": "2"]
+        }
+
+        private func send(_ line: String, to sentinel: RedisSentinel) async throws -> String {
+            try await Program().shell("redis-cli -h 127.0.0.1 -p \(sentinel.port) \(line)").output
+        }
+    }
+}

@@ -1,0 +1,154 @@
+import RedisServers
+import Redlock
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    /// Follows the runbook's procedures for clients, and shows that the judgement of a ``Scene`` condemns their shortcuts.
+    @Suite(.takesTurns, .long, .timeLimit(.minutes(10)))
+    struct RunbookSettingsTests {
+        /// Follows "Change a shared setting". A node loses writes when only one of the services has stopped.
+        ///
+        /// - Parameter target: the servers to which the jobs are copied; nil if their keys stay the same.
+        private func change(_ old: SceneSettings, to new: SceneSettings, on site: SceneSite, copyingTo target: SceneSite?) async throws {
+            try await Scene.play(old) { scene in
+                let steps = try PrintedSteps("Change a shared setting")
+                try steps.read("1. Stop all clients")
+                try await site.lose {
+                    await scene.stopOldestService()
+                    try await scene.waitForLocks()
+                }
+                await scene.killServices()
+
+                try steps.read("2. Wait for the length of [a pause](Pauses.md) with the *old* settings, and at least 5 s")
+                // Every pause is longer than `maxTTL`.
+                try await Task.sleep(for: .seconds(max(old.maxTTLSeconds, 5)))
+
+                try steps.read("3. If the prefix, the database, `voters` or the servers change, [copy the jobs]")
+                if let target {
+                    let jobs = try await SavedJobs.save(from: site.places(old), in: scene)
+                    try await jobs.load(into: target.places(new))
+                }
+
+                try steps.read("4. Change the setting everywhere")
+                scene.settings = new
+                let check = try steps.line("redlock jobs")
+                try await patiently("every job is shown") {
+                    let names: [String]? = try await new.terminal.shell(check + " --json")["jobs.job"]
+                    return Set(names ?? []) == Set(Scene.jobs)
+                }
+
+                try steps.read("5. Start the clients")
+                try scene.startServices()
+            }
+        }
+
+        @Test(arguments: [(SceneSite.Kind.sentinel, 4, 6), (SceneSite.Kind.managedAddress, 10, 4)])
+        func `change maxTTL`(kind: SceneSite.Kind, from oldSeconds: Int, to newSeconds: Int) async throws {
+            try await SceneSite.with(kind) { site, settings in
+                let old = SceneSettings(nodes: settings.nodes, maxTTLSeconds: oldSeconds)
+                let new = SceneSettings(nodes: settings.nodes, maxTTLSeconds: newSeconds)
+                try await change(old, to: new, on: site, copyingTo: nil)
+            }
+        }
+
+        @Test(arguments: [SceneSite.Kind.threeServers, .clusterWithVoters])
+        func `change the prefix`(kind: SceneSite.Kind) async throws {
+            try await SceneSite.with(kind) { site, old in
+                try await change(old, to: SceneSettings(nodes: old.nodes, prefix: "{shop}:"), on: site, copyingTo: site)
+            }
+        }
+
+        @Test func `move from a plain URL to one that fails over`() async throws {
+            try await SceneSite.with(.sentinel) { site, new in
+                try await change(SceneSettings(nodes: [site.servers[0].url]), to: new, on: site, copyingTo: nil)
+            }
+        }
+
+        @Test func `add voters`() async throws {
+            try await SceneSite.with(.cluster) { site, old in
+                try await change(old, to: SceneSettings(nodes: [old.nodes[0] + "?voters=3"]), on: site, copyingTo: site)
+            }
+        }
+
+        @Test func `move into a Cluster`() async throws {
+            try await SceneSite.with(.managedAddress) { site, old in
+                try await SceneSite.with(.cluster) { cluster, new in try await change(old, to: new, on: site, copyingTo: cluster) }
+            }
+        }
+
+        @Test func `rotate the password across a failover`() async throws {
+            let commands = try MarkdownArticle("Runbook.md").blocks("sh", below: "Rotate the password")
+            try #require(commands.count == 2)
+            try await SceneSite.with(.sentinel) { site, settings in
+                func nodes(_ password: String) -> [String] { settings.nodes.map { $0.replacing("://", with: "://locks:\(password)@") } }
+                func onEachServer(_ command: String) -> [String] {
+                    site.servers.map { command.replacing("-h 10.0.0.1 --user admin --askpass", with: "-e -h 127.0.0.1 -p \($0.port)") }
+                }
+                for line in commands.flatMap(onEachServer) { try #require(line.contains("-h 127.0.0.1")) }
+                for server in site.servers { try await server.obey(["ACL", "SETUSER", "locks", "on", ">PASSWORD", "~*", "&*", "+@all"]) }
+                try await Scene.play(SceneSettings(nodes: nodes("PASSWORD"))) { scene in
+                    for line in onEachServer(commands[0]) { try await scene.run(line) }
+                    try await site.lose { try await scene.rollOut(nodes: nodes("NEWPASSWORD")) }
+                    for line in onEachServer(commands[1]) { try await scene.run(line) }
+                }
+            }
+        }
+
+        // MARK: Shortcuts
+
+        @Test func `raising maxTTL in one client after another gives a second holder`() async throws {
+            try await SceneSite.with(.managedAddress) { site, settings in
+                let ledger = SceneLedger()
+                let old = try settings.client()
+                let raised = try SceneSettings(nodes: settings.nodes, maxTTLSeconds: 600).client()
+                func acquire(with client: Redlock, ttl: Duration? = nil) async throws {
+                    try await patiently("the lock is granted") {
+                        guard let lease = try? await client.acquire("x", ttl: ttl, options: .manual) else { return false }
+                        ledger.record(lease)
+                        return lease.isValid
+                    }
+                }
+                try await ending(with: { for client in [old, raised] { await client.shutdown() } }) {
+                    try await patiently("the node is admitted") { try await settings.terminal("admit", "--yes").status == 0 }
+                    try await site.lose {
+                        // The default TTL grows to 30 s, which is enough unless the machine stalls.
+                        try await acquire(with: raised, ttl: .seconds(600))
+                        // A holder that reaches the new primary in time restores its key there, so this one must not.
+                        ledger.orphan("x")
+                        await raised.shutdown()
+                    }
+                    try await acquire(with: old)
+                }
+                #expect(ledger.violations == [.secondHolder("x")])
+            }
+        }
+
+        @Test func `adding voters without a copy repeats every job`() async throws {
+            let repetitions = Set(Scene.jobs.map { SceneLedger.Violation.repeatedJob($0) })
+            try await SceneSite.with(.cluster) { _, settings in
+                try await Scene.play(settings, expecting: repetitions) { scene in
+                    await scene.stopServices()
+                    scene.settings.nodes[0] += "?voters=3"
+                    try scene.startServices()
+                }
+            }
+        }
+
+        @Test func `a new prefix before leases and fencing tokens have passed gives a second holder and a falling fence`() async throws {
+            let violations: Set<SceneLedger.Violation> = [.secondHolder(SceneService.keptLock), .fallingFence(SceneService.busyLock)]
+            try await SceneSite.with(.oneServer) { site, settings in
+                try await Scene.play(SceneSettings(nodes: settings.nodes, maxTTLSeconds: 60), expecting: violations) { scene in
+                    // A real token leads the clock by a second or so, which a stall would hide.
+                    _ = try await site.servers[0].cli("INCRBY", "redlock.fence:\(SceneService.busyLock)", "600000000")
+                    let jobs = try await SavedJobs.save(from: site.places(settings), in: scene)
+                    scene.settings.prefix = "shop:"
+                    try await jobs.load(into: site.places(scene.settings))
+                    try await scene.waitForLocks()
+                    await scene.killServices()
+                    try scene.startServices()
+                }
+            }
+        }
+    }
+}

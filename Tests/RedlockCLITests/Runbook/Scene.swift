@@ -1,0 +1,141 @@
+import Foundation
+import RedisServers
+import Redlock
+import TestSupport
+import Testing
+
+/// What is going on while a test follows a procedure: a holder, a waiter, a finished job of `every`, and a finished and a
+/// retired job of cron.
+///
+/// Afterwards, locks must be granted again, and there must have been no second holder, falling fence or repeated job.
+final class Scene {
+    /// The name has characters that a careless script would lose.
+    static let finishedJob = "nightly \"eu\" *"
+    static let retiredJob = "retired"
+    static let jobs = [SceneService.job, finishedJob, retiredJob]
+    /// The hour in UTC at which the jobs are due each day. It has just passed, so that no test sees their next period.
+    static let jobHour = (Int(Date().timeIntervalSince1970) / 3600 - 1) % 24
+
+    /// The settings of all commands, and of the services that start from now on.
+    var settings: SceneSettings
+    let ledger = SceneLedger()
+    private var services: [SceneService] = []
+
+    private init(_ settings: SceneSettings) { self.settings = settings }
+
+    /// Sets the scene, runs `procedure`, and judges it.
+    static func play(
+        _ settings: SceneSettings, expecting violations: Set<SceneLedger.Violation> = [],
+        sourceLocation: SourceLocation = #_sourceLocation, _ procedure: (Scene) async throws -> Void
+    ) async throws {
+        let scene = Scene(settings)
+        try await ending(with: { await scene.stopServices() }) {
+            try await scene.begin()
+            try await procedure(scene)
+            try await scene.end()
+        }
+        #expect(scene.ledger.violations == violations, sourceLocation: sourceLocation)
+    }
+
+    // MARK: What an operator does
+
+    func startServices() throws {
+        while services.count < 2 { services.append(try SceneService(settings, ledger: ledger)) }
+    }
+
+    func stopOldestService() async { await services.removeFirst().stop() }
+
+    func stopServices() async {
+        while !services.isEmpty { await stopOldestService() }
+    }
+
+    /// Stops the services like a crash, after which the holder's work may go on until its lease ends.
+    func killServices() async {
+        ledger.orphan(SceneService.keptLock)
+        await stopServices()
+    }
+
+    /// Restarts one service after the other with these nodes, and lets old and new ones work side by side.
+    func rollOut(nodes: [String]) async throws {
+        settings.nodes = nodes
+        for _ in services.indices {
+            await stopOldestService()
+            try startServices()
+            try await waitForLocks()
+        }
+    }
+
+    /// Repeats a line in the shell until it succeeds.
+    func run(_ line: String) async throws {
+        try await patiently("`\(line)` succeeds") { try await settings.terminal.shell(line).status == 0 }
+    }
+
+    /// Repeats the manual's `redlock status` until it shows that every node votes.
+    func waitForVotes(_ status: String) async throws {
+        try await patiently("every node votes") {
+            let states: [String]? = try await settings.terminal.shell(status + " --json")["nodes.state"]
+            return Set(states ?? []) == ["votes"]
+        }
+    }
+
+    /// Waits until the busy lock has been granted twice more, and the kept one has a holder.
+    func waitForLocks() async throws {
+        let grants = ledger.leases(of: SceneService.busyLock).count
+        try await patiently("locks are granted") {
+            let isKept = ledger.leases(of: SceneService.keptLock).last?.isValid == true
+            return isKept && ledger.leases(of: SceneService.busyLock).count >= grants + 2
+        }
+    }
+
+    // MARK: Before and after
+
+    private func begin() async throws {
+        try startServices()
+        try await waitForLocks()
+        try await waitForCompletedJob()
+        try await patiently("a job of cron has finished") {
+            try await runCronLine(of: Self.finishedJob)
+            return try await shown("state", of: Self.finishedJob) == "cooldown"
+        }
+        try await patiently("a job of cron is retired, and has no cooldown") {
+            try await runCronLine(of: Self.retiredJob)
+            try await run("redlock release \(Self.retiredJob) --force --yes")
+            return try await settings.terminal("jobs", Self.retiredJob, "--retire").status == 0
+        }
+        ledger.closeJobs()
+    }
+
+    /// Gives every lock and every job the chance to go wrong.
+    private func end() async throws {
+        try await waitForLocks()
+        // A new service remembers no run, so only the nodes keep it from repeating the job.
+        await stopServices()
+        try startServices()
+        try await waitForLocks()
+        try await waitForCompletedJob()
+        try await runCronLine(of: Self.finishedJob)
+        try await runCronLine(of: Self.retiredJob)
+    }
+
+    private func waitForCompletedJob() async throws {
+        try await patiently("the service's job has completed") { try await shown("outcome", of: SceneService.job) == "completed" }
+    }
+
+    private func shown(_ key: String, of job: String) async throws -> String? {
+        try await settings.terminal("jobs", job, "--json")["jobs.0.\(key)"]
+    }
+
+    private func runCronLine(of job: String) async throws {
+        let line = ["run", job, "--try", "--once-per=24h", "--at=\(Self.jobHour):00", "--on-held=0", "--", "echo", "ran"]
+        try await patiently("\(job) runs or is skipped") {
+            let result = try await settings.terminal.start(line).end
+            if !result.output.isEmpty { ledger.recordRun(of: job) }
+            return result.status == 0
+        }
+    }
+}
+
+/// The form of `eventually` for a condition that starts a process, or that may have to outlast several pauses.
+func patiently(_ what: String, file: StaticString = #fileID, line: UInt = #line, _ condition: () async throws -> Bool) async throws {
+    try await eventually(what, within: .seconds(180), every: .milliseconds(300), file: file, line: line, condition)
+}
