@@ -207,7 +207,7 @@ public struct RedlockConfiguration: Sendable {
         /// The client appends the settings that all clients must share, so that `redlock doctor` can find a client that
         /// differs.
         ///
-        /// It is also the label `client` of the metrics, so use the same name in all processes of a service.
+        /// The name is also the label `client` of the metrics, so use the same one in all processes of a service.
         public var clientName: String = "redlock"
 
         /// Creates the default connection settings.
