@@ -10,10 +10,12 @@ final class PostgresServer: Sendable {
     /// The write end of the shell's standard input. Closing it stops the server.
     private let lifeline: FileHandle
 
-    /// The shell stops the server when its input ends. PostgreSQL refuses to run as root, so root starts it as `nobody`.
+    /// The shell stops the server when its input ends. PostgreSQL refuses to run as root, so root starts it as `nobody`,
+    /// who may not enter root's own `TMPDIR`.
     private static let script = """
         trap '' HUP INT TERM PIPE
         PATH="$PATH:$(printf '%s:' /usr/lib/postgresql/*/bin)"
+        [ "$(id -u)" != 0 ] || export TMPDIR=/tmp
         directory=$(mktemp -d) && cd "$directory" || exit
         as() { "$@"; }
         if [ "$(id -u)" = 0 ]; then
