@@ -1,8 +1,15 @@
 # Alerts for Prometheus, about the metrics of clients. Sources/Redlock/Redlock.docc/Runbook.md explains them.
-# Each rule judges each `client` by itself, and needs an incident in AlertRulesTests.
+# Each alert judges each `client` by itself, and needs an incident in AlertRulesTests.
 groups:
   - name: redlock
     rules:
+      # Each client's view of each node. Earlier versions of the library report only that of the whole process.
+      - record: redlock:connections
+        expr: redlock_client_node_connections or on (job, instance) redlock_node_connections
+
+      - record: redlock:quarantine_seconds
+        expr: redlock_client_node_quarantine_seconds or on (job, instance) redlock_node_quarantine_seconds
+
       - alert: RedlockCannotLock
         expr: >-
           sum by (job, client) (increase(redlock_acquire_duration_seconds_count{outcome="unreachable"}[2m])) > 0
@@ -18,8 +25,8 @@ groups:
         # Also while nobody asks for a lock. Each process of the job sees too few nodes that can vote: half of them, or fewer.
         expr: >-
           max by (job, client) (
-            2 * sum by (job, client, instance) ((redlock_node_connections > bool 0) * (redlock_node_quarantine_seconds == bool 0))
-            - count by (job, client, instance) (redlock_node_connections)
+            2 * sum by (job, client, instance) ((redlock:connections > bool 0) * (redlock:quarantine_seconds == bool 0))
+            - count by (job, client, instance) (redlock:connections)
           ) <= 0
           unless max by (job, client) (redlock_clients) == 0
         for: 3m
@@ -33,9 +40,9 @@ groups:
         # As many nodes can vote as a lock needs: the majority of three or more.
         expr: >-
           count by (job, client) (
-            2 * sum by (job, client, instance) ((redlock_node_connections > bool 0) * (redlock_node_quarantine_seconds == bool 0))
-            - count by (job, client, instance) (redlock_node_connections) > 0 < 3
-            and count by (job, client, instance) (redlock_node_connections) > 2
+            2 * sum by (job, client, instance) ((redlock:connections > bool 0) * (redlock:quarantine_seconds == bool 0))
+            - count by (job, client, instance) (redlock:connections) > 0 < 3
+            and count by (job, client, instance) (redlock:connections) > 2
           ) > 0
         for: 3m
         labels:
@@ -48,7 +55,7 @@ groups:
         # A client that was shut down has no connections either. Earlier versions of the library lack `redlock_clients`.
         expr: >-
           min by (client, node) (
-            redlock_node_connections and on (job, client, instance) (redlock_clients > 0 or redlock_node_connections > 0)
+            redlock:connections and on (job, client, instance) (redlock_clients > 0 or redlock:connections > 0)
           ) == 0
         for: 2m
         labels:

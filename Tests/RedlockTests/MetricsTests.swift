@@ -118,10 +118,11 @@ struct MetricsTests {
         return series
     }
 
-    /// Expects that each series names its client, and that the alerts select only values of labels that exist.
+    /// Expects that each client's series names it, and that the alerts select only values of labels that exist.
     private func expectAllLabels(_ metrics: TestMetrics) throws {
         let series = series(in: metrics)
-        #expect(series.filter { !$0.labels.contains { $0 == ("client", "redlock") } }.map(\.name) == [])
+        let ofProcess = series.filter { !$0.labels.contains { $0 == ("client", "redlock") } }
+        #expect(Set(ofProcess.map(\.name)) == ["redlock_node_connections", "redlock_node_quarantine_seconds"])
         let known = Set(series.flatMap { name, labels in labels.map { "\(name) \($0.0) \($0.1)" } })
         let selectors = try Repository.text("Fixtures/monitoring/alerts.yml").matches(of: /(redlock_\w+?)(?:_count)?\{(\w+)[=!~]+"(.*?)"/)
         let selected = selectors.flatMap { selector in selector.3.split(separator: "|").map { "\(selector.1) \(selector.2) \($0)" } }
@@ -139,12 +140,16 @@ struct MetricsTests {
             configuration.connection.clientName = "requests"
             configuration.lanes = 2
             let requests = try withMetricsFactory(metrics) { try Redlock(configuration: configuration) }
-            try await report("all connections", in: fleet) { levels("redlock_node_connections") == [1, 2] }
+            try await report("all connections", in: fleet) { levels("redlock_client_node_connections") == [1, 2] }
             #expect(levels("redlock_clients") == [1, 1])
 
             await requests.shutdown()
-            try await report("the last report", in: fleet) { levels("redlock_node_connections") == [1, 0] }
+            try await report("the last report", in: fleet) { levels("redlock_client_node_connections") == [1, 0] }
             #expect(levels("redlock_clients") == [1, 0])
+            // Earlier alert rules take each of these series for a node.
+            try await report("one series for each node", in: fleet) {
+                metrics.meters.filter { $0.label == "redlock_node_connections" }.map(\.lastValue) == [1, 1, 1]
+            }
             await jobs.shutdown()
         }
     }

@@ -1,4 +1,4 @@
-/// The labels of one client's metrics. Every metric names its client, so that a healthy client cannot hide the outage of
+/// The labels of one client's metrics. A metric names its client, so that a healthy client cannot hide the outage of
 /// another one in the same process.
 struct MetricLabels: Sendable {
     /// The labels that all metrics of the client have.
@@ -13,7 +13,7 @@ struct MetricLabels: Sendable {
     ///
     /// swift-prometheus writes values as they are, so one quote would make the whole page unparsable. Backslashes are no
     /// remedy, because other backends would escape them again.
-    private static func encoded(_ value: String) -> String {
+    static func encoded(_ value: String) -> String {
         let codes: [Unicode.Scalar: String] = ["\"": "%22", "\\": "%5C", "\n": "%0A"]
         return value.unicodeScalars.map { codes[$0] ?? String($0) }.joined()
     }

@@ -39,6 +39,10 @@ struct MetricsRecorder: Sendable {
         let connections: Meter
         let requests: Meter
         let quarantine: Meter
+        /// The gauges that all clients of the process share. They have no label `client`, because deployed alert rules count
+        /// their series to learn the number of nodes.
+        let processConnections: Meter
+        let processQuarantine: Meter
         let roundTrip: Timer
         let failovers: Counter
         /// Empty for a plain node.
@@ -46,9 +50,12 @@ struct MetricsRecorder: Sendable {
 
         init(_ endpoint: NodeEndpoint, _ labels: MetricLabels) {
             let dimensions = labels.with("node", endpoint.description)
-            connections = Meter(label: "redlock_node_connections", dimensions: dimensions)
+            connections = Meter(label: "redlock_client_node_connections", dimensions: dimensions)
             requests = Meter(label: "redlock_node_requests", dimensions: dimensions)
-            quarantine = Meter(label: "redlock_node_quarantine_seconds", dimensions: dimensions)
+            quarantine = Meter(label: "redlock_client_node_quarantine_seconds", dimensions: dimensions)
+            let nodeOnly = [("node", MetricLabels.encoded(endpoint.description))]
+            processConnections = Meter(label: "redlock_node_connections", dimensions: nodeOnly)
+            processQuarantine = Meter(label: "redlock_node_quarantine_seconds", dimensions: nodeOnly)
             roundTrip = Timer(label: "redlock_node_round_trip_seconds", dimensions: dimensions)
             failovers = Counter(label: "redlock_node_failovers_total", dimensions: dimensions)
             let outcomes = [FailoverOutcome.heir, .pause(nil)] + HeirObstacle.allCases.map { .pause($0) }
@@ -102,9 +109,9 @@ struct MetricsRecorder: Sendable {
         waiting.add(now.waiting - before.waiting)
         held.add(now.held - before.held)
         for (node, (before, now)) in zip(nodes, zip(before.nodes, now.nodes)) {
-            node.connections.add(now.connections - before.connections)
+            for gauge in [node.connections, node.processConnections] { gauge.add(now.connections - before.connections) }
             node.requests.add(now.requests - before.requests)
-            node.quarantine.set(Double(now.quarantine.count) / 1e9)
+            for gauge in [node.quarantine, node.processQuarantine] { gauge.set(Double(now.quarantine.count) / 1e9) }
         }
     }
 

@@ -34,7 +34,7 @@ import Testing
     private static let overdue = "job_overdue name='report' cause='held'"
 
     private static func nodes(_ metric: String, _ values: String, count: Int = 3) -> [String: String] {
-        Dictionary(uniqueKeysWithValues: (1...count).map { ("node_\(metric) node='\($0)'", values) })
+        Dictionary(uniqueKeysWithValues: (1...count).map { ("client_node_\(metric) node='\($0)'", values) })
     }
 
     /// A busy client's series, with one value a minute. In promtool's notation, `5+2x30` starts at 5 and adds 2 thirty times.
@@ -86,6 +86,14 @@ import Testing
                 let words = name.components(separatedBy: " ")
                 let labels = ["job='shop'", "instance='\(instance)'", "client='\(client)'"] + words.dropFirst()
                 series.append(["series": "redlock_\(words[0]){\(labels.joined(separator: ","))}", "values": values])
+            }
+        }
+        // The gauges of the whole process show no fault, because of the healthy client.
+        for instance in ["a", "b"] {
+            for node in 1...3 {
+                let labels = "{job='shop',instance='\(instance)',node='\(node)'}"
+                series.append(["series": "redlock_node_connections" + labels, "values": "1x30"])
+                series.append(["series": "redlock_node_quarantine_seconds" + labels, "values": "0x30"])
             }
         }
         return series
