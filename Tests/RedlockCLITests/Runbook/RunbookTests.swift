@@ -130,7 +130,10 @@ extension EndToEnd {
                 var terminal = Program(trusting: [server.url])
                 terminal.variables["PATH"] = Program.searchPath
                 let withoutLogin = [#"save_jobs ''"#, #"printf 'redlock.job 900 1 completed 0\ta\n' | load_jobs ''"#]
-                for call in withoutLogin + ["export REDISCLI_AUTH=secret; save_jobs wrong:", "export REDLOCK_PREFIX=wrong:; save_jobs ''"] {
+                let wrongPrefix = ["export REDISCLI_AUTH=secret; save_jobs wrong:", "export REDLOCK_PREFIX=wrong:; save_jobs ''"]
+                // This user can read the job's record, but not its cooldown.
+                _ = try await server.cli("ACL", "SETUSER", "records", "on", ">secret", "~redlock.job:*", "+@all")
+                for call in withoutLogin + wrongPrefix + ["export REDISCLI_AUTH=secret; save_jobs '' --user records"] {
                     let result = try await SavedJobs.run("\(call) -h 127.0.0.1 -p \(server.port)", in: terminal)
                     #expect(result.status != 0 && result.output.isEmpty && !result.errors.isEmpty, "\(call): \(result)")
                 }
