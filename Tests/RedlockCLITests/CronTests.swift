@@ -50,6 +50,34 @@ extension EndToEnd {
             }
         }
 
+        @Test("warns of a release that the server keeps refusing, unless it is quiet", arguments: ["-n", "-nq"])
+        func refusedRelease(options: String) async throws {
+            try await withRedisServer { server in
+                var program = Program(trusting: [server.url])
+                program.variables["PATH"] = Program.searchPath
+                let refuse = ["redis-cli", "-h", "127.0.0.1", "-p", "\(server.port)", "CONFIG", "SET", "min-replicas-to-write", "1"]
+                let end = try await program.start(["run", "x", options, "--ttl", "60s", "--"] + refuse).end
+                #expect(end.status == 0 && end.output == "OK\n", "\(end)")
+                #expect(end.errors.contains("too few nodes have confirmed the release") == (options == "-n"), "\(end)")
+            }
+        }
+
+        @Test("repeats a refused release beyond the attempt timeout, and frees the lock when the server accepts it")
+        func repeatedRelease() async throws {
+            try await withRedisServer { server in
+                var program = Program(trusting: [server.url])
+                program.variables["PATH"] = Program.searchPath
+                let setting = "redis-cli -h 127.0.0.1 -p \(server.port) CONFIG SET min-replicas-to-write 1"
+                let run = try program.start(["run", "x", "-n", "--ttl", "60s", "--", "sh", "-c", setting])
+                try await eventually("a refused release") { try await server.cli("INFO", "errorstats").contains("NOREPLICAS") }
+                try await Task.sleep(for: .milliseconds(1500))
+                _ = try await server.cli("CONFIG", "SET", "min-replicas-to-write", "0")
+                let end = await run.end
+                #expect(end.status == 0 && !end.errors.contains("release"), "\(end)")
+                #expect(try await server.cli("EXISTS", "x") == "0")
+            }
+        }
+
         @Test("runs a job once although --at-least exceeds --max-ttl, and tells later runs when it ran")
         func once() async throws {
             try await withRedisServer { server in

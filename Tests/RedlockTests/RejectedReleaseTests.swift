@@ -53,6 +53,19 @@ import Testing
         }
     }
 
+    @Test(arguments: [["a"], ["a", "b"]])
+    func `waiting for a release ends with the errors, or at its limit`(names: [String]) async throws {
+        try await withVirtualClient({ $0.attemptTimeout = .milliseconds(100) }) { fleet, redlock in
+            let lease = try await redlock.acquire(names, ttl: .seconds(60))
+            await fleet.complain(Self.clusterDown)
+            await lease.release()
+            #expect(await !lease.waitForConfirmedRelease(within: .seconds(1)))
+            await fleet.complain(nil)
+            #expect(await lease.waitForConfirmedRelease(within: .seconds(1)))
+            for name in names { #expect(await fleet.nodes(holding: name) == 0) }
+        }
+    }
+
     @Test func `a cooldown is stored when the errors end, and its own token does not count as another holder`() async throws {
         try await withVirtualClient({ $0.attemptTimeout = .milliseconds(100) }) { fleet, redlock in
             let lease = try await redlock.acquire("a", ttl: .seconds(60), options: .extending(atLeast: .seconds(3600)))

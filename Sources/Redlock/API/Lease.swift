@@ -195,6 +195,10 @@ extension Lease {
 // MARK: - Releasing
 
 extension Lease {
+    var runtime: ClientRuntime { acquirer.runtime }
+    /// The record of each lock of the lease.
+    var records: [LeaseRecord] { parts.isEmpty ? [record] : parts.map(\.record) }
+
     /// Releases the lock.
     ///
     /// The call returns when a quorum of the nodes has confirmed, and after ``RedlockConfiguration/attemptTimeout`` at
@@ -217,7 +221,6 @@ extension Lease {
     /// Releases the lock, and returns once the release is written to the connections, without waiting for confirmation.
     /// The process can then exit without leaving the lock behind.
     package func releaseWithoutConfirmation() async {
-        let records = parts.isEmpty ? [record] : parts.map(\.record)
         var coordinators: [QuorumCoordinator] = []
         for record in records {
             record.coordinator.submit(.release(record, isUnused: false, nil))

@@ -40,9 +40,6 @@ extension Lease {
         if let firstError { throw firstError }
     }
 
-    private var runtime: ClientRuntime { acquirer.runtime }
-    private var records: [LeaseRecord] { parts.isEmpty ? [record] : parts.map(\.record) }
-
     private func storeCooldown(of record: LeaseRecord, by giveUpAt: Instant) async throws(RedlockError) {
         let options = LeaseOptions(extendsItself: false, fencing: false, waitingForNodes: .zero)
         var request = try acquirer.request(record.resource, ttl: record.ttl.duration, options)

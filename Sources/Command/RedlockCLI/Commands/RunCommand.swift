@@ -105,7 +105,10 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Flag(
         name: .shortAndLong,
-        help: "Say nothing if the lock is taken, and do not warn of the nodes' settings, except throwaway=true. Errors are still printed.")
+        help: """
+            Say nothing if the lock is taken, and do not warn of an unconfirmed release or of the nodes' settings, except \
+            throwaway=true. Errors are still printed.
+            """)
     var quiet = false
 
     @Flag(help: "Do not warn of nodes that may evict locks. With --quiet, only nodes that have evicted keys are named.")

@@ -55,7 +55,7 @@ final class RunSession: @unchecked Sendable {
         childGuard?.dismiss()
         let ending = start { await $0.releaseAndShutDown() }
         // The client's thread may hang, so limit the wait for the release. By then the lock has expired anyway.
-        let limit = max(lease?.remainingValidity ?? .zero, .zero) + waitToStoreCooldown + RunMachine.cancellationTimeout
+        let limit = max(lease?.remainingValidity ?? .zero, .zero) + waitToStoreCooldown + waitToRelease + RunMachine.cancellationTimeout
         executor.after(limit) { self.isOver = true }
         while !isOver {
             executor.runOnce { if RunMachine.endingSignals.contains($0) { ending.cancel() } }
@@ -82,9 +82,23 @@ final class RunSession: @unchecked Sendable {
                 await lease.releaseWithoutConfirmation()
                 return
             }
+            if !isLost, child == nil || !lease.hasUnconfirmedCooldown { await confirmRelease(of: lease) }
         }
         await recorder?.finish(within: isLost || child == nil ? .zero : waitToStoreCooldown)
         await redlock.shutdown()
+    }
+
+    /// How long the process stays to repeat a release. It outlasts a short fault, and does not hold up a script for a long one.
+    private var waitToRelease: Duration {
+        let isInterrupted = machine.isAskedToEnd || RunMachine.endingSignals.contains { outcome == .signal($0) }
+        return isInterrupted ? .zero : min(.seconds(5), request.timing.ttl)
+    }
+
+    /// Lets the client repeat a release that the nodes have not confirmed, and says so if that fails.
+    private func confirmRelease(of lease: Lease) async {
+        let isConfirmed = await lease.waitForConfirmedRelease(within: waitToRelease)
+        guard !isConfirmed, !request.command.quiet else { return }
+        RunMessages.log("warning: too few nodes have confirmed the release of \(request.name); the lock is left to expire")
     }
 
     /// How long to keep trying to store a cooldown. Whoever has asked this process to end does not want to wait.
