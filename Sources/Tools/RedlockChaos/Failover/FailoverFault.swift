@@ -43,6 +43,9 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
     /// Whether the fault changes the primary or the epoch of other voters than the first.
     var reachesAllVoters: Bool { [.upgrade, .reshard, .migration].contains(self) }
 
+    /// Whether a Cluster declares the primary failed, so that all shards answer `CLUSTERDOWN` until a replica is elected.
+    var takesClusterDown: Bool { [.kill, .freeze, .partition].contains(self) }
+
     /// Whether the primary dies without an heir, so that its node must pause.
     var killsPrimary: Bool { [.kill, .restart, .move, .resync].contains(self) }
 

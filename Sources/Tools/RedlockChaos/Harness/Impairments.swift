@@ -56,7 +56,11 @@ enum Impairments {
     /// What one fault did to a node that fails over, or to its voters. Its record ends when the servers show that no pause is left.
     private static func of(_ fault: FaultRecord, on failover: FailoverPlan, in plan: RunPlan) -> [Operation] {
         guard let kind = FailoverFault(rawValue: fault.kind) else { return [] }
-        let doubts = impair(kind.reachesAllVoters ? 0..<plan.nodes : 0..<1, .failingOver, during: fault.interval)
+        var doubts = impair(kind.reachesAllVoters ? 0..<plan.nodes : 0..<1, .failingOver, during: fault.interval)
+        if kind.takesClusterDown {
+            let electedBy = fault.inForce?.lowerBound ?? fault.interval.upperBound
+            doubts += impair((0..<plan.nodes).dropFirst(), .degraded, during: fault.from...electedBy)
+        }
         let earliestEndOfPause = fault.from + failover.timing(maxTTL: plan.maxTTL).pause * 9 / 10
         guard kind.killsPrimary, let deadSince = fault.inForce?.lowerBound, deadSince < earliestEndOfPause else { return doubts }
         return doubts + impair([0], .down, during: deadSince...earliestEndOfPause)
