@@ -45,6 +45,7 @@ extension CoordinatorState {
         let now = environment.now()
         if !record.loopState.status.isHeld { record.journal?.note("answer", id, vote, at: now) }
         if vote == .failed, ticket.kind.takesLock { nodeGroup.recordFailure(of: ticket.kind, for: record.key, on: id, at: now) }
+        if vote == .refused { nodeGroup.probeForRecovery(afterRefusalBy: id, at: now) }
         if case .granted = vote, ticket.kind.takesLock {
             nodeGroup.recordGrant(of: ticket.kind, for: record.key, by: id)
             deliver(grant: .voted(id, vote, round), of: id, to: record, at: now)

@@ -32,6 +32,15 @@ extension NodeGroup {
         }
     }
 
+    /// Probes the nodes that have rejected writes, if one of them has answered that a lock is taken.
+    ///
+    /// That answer takes no write, so it does not prove a recovery. But until the next heartbeat, a call for a lock that has
+    /// a holder would end as `unreachable`.
+    mutating func probeForRecovery(afterRefusalBy id: NodeID, at now: Instant) {
+        guard health.outageSince != nil, nodes[id.index].refusesWrites, recoveryProbes.admit(at: now) else { return }
+        for node in nodes where node.refusesWrites { node.probe(knownLocks) }
+    }
+
     /// Requests the counts of evicted keys, from which `NodeErrors` explains a loss. Call this before an extension is
     /// added to the batch.
     mutating func readEvictionCounts(at now: Instant) {

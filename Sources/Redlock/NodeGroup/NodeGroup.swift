@@ -49,6 +49,8 @@ struct NodeGroup {
     var knownLocks: KnownLocks
     /// How often denied requests lead to a check of the user's permissions.
     var rightsChecks = Throttle(interval: .milliseconds(250))
+    /// How often refused requests lead to a probe of the nodes that have rejected writes.
+    var recoveryProbes = Throttle(interval: .milliseconds(250))
     /// Empty in all coordinators but the first.
     let witnessMonitors: [WitnessMonitor]
 
