@@ -45,16 +45,17 @@ private func impaired(_ node: Int, _ impairment: Impairment, from: Int64, until:
         #expect(Impairments.of([fault(.flushall, nodes: [2], from: 10, until: 20)], in: plan) == expected)
     }
 
-    @Test("A failover puts other voters in doubt only until the election, and a dead primary's is certainly down for most of a pause")
+    @Test("A failover impairs other voters only during the election, and a dead primary's is certainly down for most of a pause")
     func failover() {
         var plan = RunPlan(FailoverPlan(.voters), folder: "/nowhere")
         plan.nodes = 3
         let pause = FailoverPlan(.voters).timing(maxTTL: plan.maxTTL).pause
-        #expect(
-            Impairments.of([fault(.kill, nodes: [0], from: 10, until: 20)], in: plan) == [
-                impaired(0, .failingOver, from: 10, until: second(20)), impaired(1, .degraded, from: 10, until: second(11)),
-                impaired(2, .degraded, from: 10, until: second(11)), impaired(0, .down, from: 11, until: second(10) + pause * 9 / 10),
-            ])
+        var kill = fault(.kill, nodes: [0], from: 10, until: 20)
+        kill.inForce = second(13)...second(13)
+        let election = [1, 2].map { Operation(at: second(10) + .milliseconds(1500), .impaired(node: $0, until: second(13), .failingOver)) }
+        let doubt = impaired(0, .failingOver, from: 10, until: second(20))
+        let death = impaired(0, .down, from: 13, until: second(10) + pause * 9 / 10)
+        #expect(Impairments.of([kill], in: plan) == [doubt] + election + [death])
     }
 
     @Test("A long stall of one client puts all nodes in doubt, and a short one does not")

@@ -1,3 +1,4 @@
+import RedisServers
 import RedlockCore
 import RedlockHistory
 import RedlockNode
@@ -59,7 +60,8 @@ enum Impairments {
         var doubts = impair(kind.reachesAllVoters ? 0..<plan.nodes : 0..<1, .failingOver, during: fault.interval)
         if kind.takesClusterDown {
             let electedBy = fault.inForce?.lowerBound ?? fault.interval.upperBound
-            doubts += impair((0..<plan.nodes).dropFirst(), .degraded, during: fault.from...electedBy)
+            let declaredFailedFrom = fault.from + .milliseconds(Int64(RedisCluster.Options().nodeTimeoutMilliseconds))
+            doubts += impair((0..<plan.nodes).dropFirst(), .failingOver, during: min(declaredFailedFrom, electedBy)...electedBy)
         }
         let earliestEndOfPause = fault.from + failover.timing(maxTTL: plan.maxTTL).pause * 9 / 10
         guard kind.killsPrimary, let deadSince = fault.inForce?.lowerBound, deadSince < earliestEndOfPause else { return doubts }
