@@ -151,7 +151,7 @@ extension RemovalVerdict {
                 "unknown: \(NodeShare(unavailable, of: count)) didn't answer and may still hold the lock; try again, or wait for its ttl"
         } else if outcomes.endedCooldown {
             name = .released
-            sentence = "released: ended the cooldown on \(NodeShare(released, of: count)), so the job can run again"
+            sentence = "released: ended the cooldown on \(NodeShare(released, of: count)), so the job can run again unless it is retired"
         } else if released > 0 {
             // A value on fewer nodes than a quorum is not a lock, and cannot be extended.
             name = .released

@@ -96,6 +96,7 @@ final class RunSession: @unchecked Sendable {
 
     /// Lets the client repeat a release that the nodes have not confirmed, and says so if that fails.
     private func confirmRelease(of lease: Lease) async {
+        guard request.configuration.waitsForRelease else { return }
         let isConfirmed = await lease.waitForConfirmedRelease(within: waitToRelease)
         guard !isConfirmed, !request.command.quiet else { return }
         RunMessages.log("warning: too few nodes have confirmed the release of \(request.name); the lock is left to expire")
