@@ -21,4 +21,16 @@ import Testing
             #expect(redlock.outage == nil)
         }
     }
+
+    @Test func `an answer that took no write does not end the outage`() async throws {
+        try await withVirtualClient { fleet, redlock in
+            try await redlock.withLock("warm") {}
+            await fleet.take("taken")
+            await fleet.refuseWrites(with: "NOREPLICAS")
+            await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("free") }
+            _ = try? await redlock.tryAcquire("taken", .shared)
+            await fleet.advance(by: .milliseconds(10))
+            #expect(redlock.outage != nil)
+        }
+    }
 }

@@ -38,7 +38,7 @@ extension NodeGroup {
     /// a holder would end as `unreachable`.
     mutating func probeForRecovery(afterRefusalBy id: NodeID, at now: Instant) {
         guard health.outageSince != nil, nodes[id.index].refusesWrites, recoveryProbes.admit(at: now) else { return }
-        for node in nodes where node.refusesWrites { node.probe(knownLocks) }
+        for node in nodes { node.probeForRecovery(knownLocks) }
     }
 
     /// Requests the counts of evicted keys, from which `NodeErrors` explains a loss. Call this before an extension is

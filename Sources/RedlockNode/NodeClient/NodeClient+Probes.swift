@@ -39,6 +39,15 @@ extension NodeClient {
         }
     }
 
+    /// Ends the write fault if the server accepts a write again. A user that may not write the probe key learns nothing.
+    package func probeForRecovery(_ locks: KnownLocks) {
+        guard refusal == nil, writeFault != nil, session?.mayProbeWrites == true else { return }
+        link.send(locks.writeProbe) { reply in
+            if case .error = reply { return }
+            self.recordWriteFault(nil)
+        }
+    }
+
     /// Finds out whether the user may take any lock, unless such a check is under way.
     package func checkRights(to locks: KnownLocks) {
         guard let session, !session.isCheckingRights else { return }

@@ -41,7 +41,7 @@ package final class NodeClient: @unchecked Sendable {
     #if !DEBUG
     @exclusivity(unchecked)
     #endif
-    private var writeFault: NodeFault?
+    private(set) var writeFault: NodeFault?
     #if !DEBUG
     @exclusivity(unchecked)
     #endif
