@@ -112,17 +112,17 @@ struct NodeFactCollector: Sendable {
         async let handshakes = NodeConnections(deployment).queryUnchecked { _, client throws(NodeFault) in
             try await NodeVotingStatus.read(from: client)
         }
-        async let witnesses = surveyWitnesses(rounds: Self.witnessRounds)
+        let witnesses = Task { await surveyWitnesses(rounds: Self.witnessRounds) }
         async let subscriptions = Connections(inspecting: deployment).queryUnchecked {
             node, _ throws(NodeFault) in
             try await Self.probeSubscription(on: node)
         }
         let examinations = await Connections(inspecting: deployment).queryUnchecked {
-            node, _ throws(NodeFault) in await examine(node)
+            node, _ throws(NodeFault) in await examine(node, beside: witnesses)
         }
         let handshakeResults = await handshakes
         let subscriptionResults = await subscriptions
-        let surveys = await witnesses
+        let surveys = await witnesses.value
         return deployment.endpoints.enumerated().map { index, endpoint in
             var facts = merge(
                 examinations[index], handshake: handshakeResults[index],
@@ -200,7 +200,7 @@ struct NodeFactCollector: Sendable {
         return facts
     }
 
-    private func examine(_ node: ConnectedNode) async -> NodeFacts {
+    private func examine(_ node: ConnectedNode, beside witnesses: Task<[WitnessSurvey], Never>) async -> NodeFacts {
         let endpoint = node.link.endpoint
         let end = BootClock.now() + node.timeout
         var facts = NodeFacts(of: endpoint)
@@ -217,6 +217,11 @@ struct NodeFactCollector: Sendable {
             try await readLeftovers(node, &facts, until: end)
             // CLIENT LIST comes last: it can be slow with thousands of clients, and the other facts matter more.
             facts.clients = await node.connectedClients(of: deployment)
+            if facts.failover != nil, let best = facts.roundTrips.first, best * 2 > FailoverTiming.greatestLead {
+                // On a busy machine, the survey of witnesses delays every reply, so that a near server seems far away.
+                _ = await witnesses.value
+                try await readRoundTrips(node, &facts, until: end)
+            }
         } catch { facts.fault = error }
         return facts
     }
@@ -259,7 +264,7 @@ struct NodeFactCollector: Sendable {
     {
         var stepDetector = ClockStepDetector(drift: DriftBound())
         let began = BootClock.now()
-        while facts.roundTrips.count < Self.roundTrips {
+        for _ in 0..<Self.roundTrips {
             // Leave half of the remaining time for the later steps.
             if !facts.roundTrips.isEmpty, BootClock.now() + (end - began) / 2 > end { break }
             let sent = BootClock.now()
