@@ -13,6 +13,9 @@ import Testing
         var events: [String] { lines.withLock { $0 } }
     }
 
+    /// The runs of a test that computes for seconds. Each is a test case, and so has its own time limit.
+    private static let slowRuns = 1...(LongChecks.areEnabled ? 10 : 2)
+
     /// Runs `body` in virtual time `times` times, and requires the same `expected` log from each run.
     private func always(
         _ expected: [String], times: Int = 10, _ body: @escaping @Sendable (TestFleet, EventLog) async throws -> Void
@@ -110,8 +113,8 @@ import Testing
         }
     }
 
-    @Test func `others see who leads`() async throws {
-        try await always(["nobody", "web-1", "nobody"]) { fleet, log in
+    @Test(arguments: slowRuns) func `others see who leads`(run _: Int) async throws {
+        try await always(["nobody", "web-1", "nobody"], times: 1) { fleet, log in
             var configuration = fleet.configuration
             configuration.holderName = "web-1"
             let redlock = try Redlock(configuration: configuration)
@@ -128,8 +131,9 @@ import Testing
         }
     }
 
-    @Test func `a semaphore can wait for other holders and not for nodes, or for nodes and not for holders`() async throws {
-        try await always(Array(repeating: "unreachable", count: 5) + ["a permit"]) { fleet, log in
+    @Test(arguments: slowRuns)
+    func `a semaphore can wait for other holders and not for nodes, or for nodes and not for holders`(run _: Int) async throws {
+        try await always(Array(repeating: "unreachable", count: 5) + ["a permit"], times: 1) { fleet, log in
             var configuration = fleet.configuration
             configuration.quarantinesRestartedNodes = false
             configuration.waitingForNodes = .zero
