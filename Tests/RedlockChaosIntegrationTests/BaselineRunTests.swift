@@ -3,8 +3,8 @@ import Testing
 
 @testable import RedlockChaos
 
-/// Runs the whole baseline matrix on real servers.
-@Suite(.takesTurns, .timeLimit(.minutes(3))) struct BaselineRunTests {
+/// Runs the whole baseline matrix on real servers. Its hundreds of clients keep the threads that all clients share busy.
+@Suite(.takesTurns(alone: true), .timeLimit(.minutes(3))) struct BaselineRunTests {
     @Test func `every recipe shows its known failures, and redlock none`() async {
         let matrix = await BaselineMatrix.run(Recipe.all)
         #expect(matrix.cells.count == Recipe.all.count * BaselineFault.allCases.count)
