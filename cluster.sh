@@ -16,9 +16,10 @@ usage() {
     cat <<'EOF'
 usage: ./cluster.sh [--dir DIR] VERB [...]
 
-A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1, a Sentinel group or a Redis Cluster.
+A Redlock cluster on this machine: N independent Redis or Valkey servers on 127.0.0.1, a Sentinel group or a Redis Cluster.
 
-  setup             install hiredis, redis-server, Z3, sqlite, openssl, strace and linters, if missing (apt-get or brew)
+  setup             install what the checks lack: hiredis, Redis, Z3, SQLite, openssl, strace and linters. demo, test, docs
+                    and package install only what they use. Without apt-get or brew, they say what to install
       --long                also PostgreSQL, Prometheus and jq, for the long checks
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
                     If a node restarts later, its votes are ignored for about a minute
@@ -47,7 +48,7 @@ A Redlock cluster on this machine: N independent redis-servers on 127.0.0.1, a S
   package [DIR]     build the `redlock` command for machines without Swift and hiredis: an archive and, on Debian, a
                     package in DIR (.build/package)
   docs [DIR]        build the documentation as a web site in DIR (.build/docs); fails at a warning or a broken link
-  test [ARGS]       setup, build, run the tests and checks. With ARGS, only the tests that `swift test` chooses by them. The last
+  test [ARGS]       build, and run the tests and checks. With ARGS, only the tests that `swift test` chooses by them. The last
                     line is the result, and the whole log is in .build/test.log
       --long                also the long checks, as CI does: seeds, mutants, explorer, proof, and slow procedures
   help              this text
@@ -69,10 +70,111 @@ EOF
 }
 
 have() { command -v "$1" >/dev/null; }
-need() { have "$1" || fail "$1 is missing; run: $ROOT/cluster.sh setup"; }
 need_swift() { have swift || fail "swift is missing: https://www.swift.org/install"; }
 fail() { echo "cluster.sh: $*" >&2; exit 1; }
 usage_error() { printf 'cluster.sh: %s\nsee: ./cluster.sh help\n' "$*" >&2; exit 2; }
+
+# --- tools -----------------------------------------------------------------------------------------------------------
+
+# redis server|cli ARGS: runs that program of Redis, or else Valkey's.
+redis() { if have "redis-$1"; then "redis-$1" "${@:2}"; else "valkey-$1" "${@:2}"; fi; }
+
+has_header() {
+    local folder
+    for folder in /usr /usr/local /opt/homebrew; do [ ! -f "$folder/include/$1" ] || return 0; done
+    clang -E - <<<"#include <$1>" >/dev/null 2>&1
+}
+
+has_tool() {
+    case $1 in
+        hiredis) has_header hiredis/read.h ;;
+        sqlite) has_header sqlite3.h ;;
+        redis-server | redis-cli) have "$1" || have "${1/redis/valkey}" ;;
+        ps) have ps && have pgrep ;;
+        strace) have strace || [ "$(uname -s)" != Linux ] ;;
+        z3) "$ROOT/Fixtures/proof/run" -c '' 2>/dev/null ;;
+        postgresql) have initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
+        *) have "$1" ;;
+    esac
+}
+
+# package_of MANAGER TOOL: prints the name by which a package manager knows a tool.
+package_of() {
+    case $1:$2 in
+        apt-get:hiredis) echo libhiredis-dev ;;
+        apt-get:sqlite) echo libsqlite3-dev ;;
+        apt-get:redis-cli) echo redis-tools ;;
+        apt-get:ps) echo procps ;;
+        apt-get:z3 | dnf:z3 | dnf:flake8 | dnf:mypy) echo "python3-$2" ;;
+        dnf:hiredis | dnf:sqlite) echo "$2-devel" ;;
+        dnf:redis-*) echo valkey ;;
+        dnf:ps) echo procps-ng ;;
+        dnf:shellcheck) echo ShellCheck ;;
+        dnf:postgresql) echo postgresql-server ;;
+        dnf:promtool) echo /usr/bin/promtool ;;
+        brew:redis-*) echo redis ;;
+        *:promtool) echo prometheus ;;
+        *) echo "$2" ;;
+    esac
+}
+
+# Sets MISSING to those of the tools that this machine lacks, and PACKAGES to what its MANAGER, if any, must install.
+find_missing() {
+    local tool package
+    MISSING='' PACKAGES=''
+    for MANAGER in apt-get dnf brew ''; do ! have "$MANAGER" || break; done
+    for tool; do
+        ! has_tool "$tool" || continue
+        MISSING+=" $tool"
+        package=$(package_of "$MANAGER" "$tool")
+        [[ "$PACKAGES " = *" $package "* ]] || PACKAGES+=" $package"
+    done
+}
+
+# Fails with the command that installs the missing tools, if there are any.
+need() {
+    find_missing "$@"
+    [ -n "$MISSING" ] || return 0
+    case $MANAGER in
+        '') fail "missing:$MISSING; install that with your package manager, on a Mac with Homebrew (https://brew.sh)" ;;
+        brew) fail "missing:$MISSING; run: brew install$PACKAGES" ;;
+        *) fail "missing:$MISSING; run as root: $MANAGER install$PACKAGES" ;;
+    esac
+}
+
+install_with_apt() {
+    local root=()
+    [ "$(id -u)" = 0 ] || root=(sudo)
+    [ ${#root[@]} = 0 ] || have sudo || return 1
+    echo "installing with apt-get: $*"
+    # shellcheck disable=SC2016
+    ${root[@]+"${root[@]}"} env DEBIAN_FRONTEND=noninteractive bash -ec '
+        # Debian starts every server that it installs, unless this file forbids it.
+        policy=/usr/sbin/policy-rc.d
+        [ -e $policy ] || { trap "rm -f $policy" EXIT && printf "#!/bin/sh\nexit 101\n" >$policy && chmod 755 $policy; }
+        apt-get -qq -o DPkg::Lock::Timeout=300 update || echo "trying with the package lists that are here" >&2
+        apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$@" >/dev/null
+        for server in redis-server postgresql prometheus; do
+            [[ " $* " != *" $server "* ]] || ! command -v systemctl >/dev/null || systemctl -q disable $server || true
+        done
+    ' setup "$@" </dev/null
+}
+
+# Installs those of the tools that are missing. Where it cannot, it fails as `need` does.
+# shellcheck disable=SC2086 # PACKAGES is a list of words.
+provide() {
+    find_missing "$@"
+    [ -n "$MISSING" ] || return 0
+    case $MANAGER in
+        apt-get) install_with_apt $PACKAGES || true ;;
+        brew) brew install $PACKAGES || true ;;
+    esac
+    need "$@"
+}
+
+TEST_TOOLS=(hiredis sqlite redis-server redis-cli openssl strace ps python3)
+LINTERS=(flake8 mypy shellcheck)
+LONG_TOOLS=(postgresql promtool jq)
 
 # --- settings --------------------------------------------------------------------------------------------------------
 
@@ -124,7 +226,7 @@ load() {
 port() { echo $((PORT + $1 - 1)); }
 node_numbers() { seq 1 "$NODES"; }
 is_sentinel() { [ "$KIND" = sentinel ] && [ "$1" -ge 3 ]; }
-is_before_redis_7() { [[ $(redis-server --version) = *v=[2-6].* ]]; }
+is_before_redis_7() { [[ $(redis server --version) = *v=[2-6].* ]]; }
 
 described() {
     case $KIND in
@@ -197,9 +299,9 @@ cli() {
     local options=(-p "$(port "$1")")
     shift
     [ "$TLS" = no ] || options+=(--tls --cacert "$DIR/tls/ca.crt")
-    unset REDISCLI_AUTH
+    unset REDISCLI_AUTH VALKEYCLI_AUTH
     [ -z "$PASSWORD" ] || export REDISCLI_AUTH=$PASSWORD
-    redis-cli "${options[@]}" "$@" 2>&1
+    redis cli "${options[@]}" "$@" 2>&1
 }
 
 # Each start of a server adds one of these lines to its log. The log is used instead of a PING, because another program
@@ -212,7 +314,7 @@ launch() {
     local before port mode=()
     before=$(starts "$1") port=$(port "$1")
     ! is_sentinel "$1" || mode=(--sentinel)
-    LC_ALL=C redis-server "$DIR/node-$1/redis.conf" ${mode[@]+"${mode[@]}"} >/dev/null
+    LC_ALL=C redis server "$DIR/node-$1/redis.conf" ${mode[@]+"${mode[@]}"} >/dev/null
     wait_until has_started "$1" "$before" ||
         fail "node $1 does not start; its log ends with: $(tail -n 20 "$DIR/node-$1/log")"
     # A Cluster node listens on a second port, for the Cluster bus.
@@ -373,8 +475,7 @@ cmd_up() {
     [ "$KIND" != cluster ] || NODES=6
     [ "$PASSWORD" != - ] || IFS= read -r PASSWORD || true
     [ -z "$(settings_error)" ] || usage_error "up: $(settings_error)"
-    need redis-server && need redis-cli && need ps
-    [ "$TLS" = no ] || need openssl
+    if [ "$TLS" = yes ]; then need redis-server redis-cli ps openssl; else need redis-server redis-cli ps; fi
     # Older servers cannot allow replication and also keep other local users from overwriting our files.
     [ "$KIND" = plain ] || ! is_before_redis_7 || fail "--$KIND needs Redis 7 or Valkey"
 
@@ -499,73 +600,42 @@ cmd_logs() {
 }
 
 cmd_setup() {
-    local packages=() root=() long=${1:-}
     [ "${*:---long}" = --long ] || usage_error "setup has one option, --long"
-    if [ "$(uname -s)" = Darwin ]; then
-        have brew || fail "Homebrew is missing: https://brew.sh"
-        # SQLite and openssl are part of the system.
-        packages=(hiredis z3 python flake8 mypy shellcheck)
-        # Homebrew refuses redis beside valkey, which has the same commands.
-        { have redis-server && have redis-cli; } || packages+=(redis)
-        [ -z "$long" ] || have initdb || packages+=(postgresql)
-        [ -z "$long" ] || have promtool || packages+=(prometheus)
-        [ -z "$long" ] || have jq || packages+=(jq)
-        brew list "${packages[@]}" >/dev/null 2>&1 || brew install "${packages[@]}"
-        return
-    fi
-    [ -f /usr/include/hiredis/read.h ] || packages+=(libhiredis-dev)
-    [ -f /usr/include/sqlite3.h ] || packages+=(libsqlite3-dev)
-    { have redis-server && have redis-cli; } || packages+=(redis-server)
-    have openssl || packages+=(openssl)
-    have strace || packages+=(strace)
-    [ -d /usr/lib/python3/dist-packages/z3 ] || packages+=(python3-z3)
-    have flake8 || packages+=(flake8)
-    have mypy || packages+=(mypy)
-    have shellcheck || packages+=(shellcheck)
-    { have ps && have pgrep; } || packages+=(procps)
-    [ -z "$long" ] || have initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || packages+=(postgresql)
-    [ -z "$long" ] || have promtool || packages+=(prometheus)
-    [ -z "$long" ] || have jq || packages+=(jq)
-    [ ${#packages[@]} -gt 0 ] || return 0
-    have apt-get || fail "no apt-get here: install ${packages[*]} by hand (RPM systems say hiredis-devel and sqlite-devel)"
-    [ "$(id -u)" = 0 ] || root=(sudo)
-    echo "installing with apt-get: ${packages[*]}"
-    # shellcheck disable=SC2016
-    ${root[@]+"${root[@]}"} env DEBIAN_FRONTEND=noninteractive bash -ec '
-        # Debian starts every server that it installs, unless this file forbids it.
-        policy=/usr/sbin/policy-rc.d
-        [ -e $policy ] || { trap "rm -f $policy" EXIT && printf "#!/bin/sh\nexit 101\n" >$policy && chmod 755 $policy; }
-        apt-get -qq -o DPkg::Lock::Timeout=300 update || echo "trying with the package lists that are here" >&2
-        apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$@" >/dev/null
-        for server in redis-server postgresql prometheus; do
-            [[ " $* " != *" $server "* ]] || ! command -v systemctl >/dev/null || systemctl -q disable $server || true
-        done
-    ' setup "${packages[@]}" </dev/null
+    provide "${TEST_TOOLS[@]}" "${LINTERS[@]}" z3 ${1:+"${LONG_TOOLS[@]}"}
 }
 
 # --- checks ----------------------------------------------------------------------------------------------------------
 
-cmd_package() { cmd_setup && need_swift && "$ROOT/.ci/package" "${1:-$ROOT/.build/package}"; }
+cmd_package() {
+    need_swift
+    provide hiredis
+    "$ROOT/.ci/package" "${1:-$ROOT/.build/package}"
+}
 
 cmd_docs() {
-    need_swift && swift build --package-path "$ROOT" --target RedlockTesting &&
-        swift build --package-path "$ROOT" --target RedlockCalendar && "$ROOT/.ci/docs" "${1:-$ROOT/.build/docs}"
+    need_swift
+    provide hiredis
+    swift build --package-path "$ROOT" --target RedlockTesting
+    swift build --package-path "$ROOT" --target RedlockCalendar
+    "$ROOT/.ci/docs" "${1:-$ROOT/.build/docs}"
 }
 
 cmd_test() {
-    local word selection=()
+    local word selection=() tools=("${TEST_TOOLS[@]}")
     for word; do
         if [ "$word" = --long ]; then export REDLOCK_LONG_CHECKS=1; else selection+=("$word"); fi
     done
-    if [ "${REDLOCK_LONG_CHECKS:-}" = 1 ]; then cmd_setup --long; else cmd_setup; fi
+    [ ${#selection[@]} -gt 0 ] || tools+=("${LINTERS[@]}")
+    [ "${REDLOCK_LONG_CHECKS:-}" != 1 ] || tools+=(z3 "${LONG_TOOLS[@]}")
     need_swift
+    provide "${tools[@]}"
     "$ROOT/.ci/test" ${selection[@]+"${selection[@]}"}
 }
 
 # The demo starts servers of its own, which end with it. It is an ordinary debug build, so `test` reuses its objects.
 cmd_demo() {
-    cmd_setup
     need_swift
+    provide hiredis redis-server
     [ -x "$ROOT/.build/debug/FlashSale" ] || echo "building the demo, which takes several minutes the first time"
     swift build --package-path "$ROOT" --product FlashSale
     exec "$ROOT/.build/debug/FlashSale" demo "$@"

@@ -56,6 +56,35 @@ struct ClusterScriptTests {
         #expect(try await statusError(settings: Self.good, owner: 65534)?.contains("belongs to another user") == true)
     }
 
+    @Test(
+        "the demo asks only for a server, with the command of the machine's package manager, and Valkey will do",
+        arguments: [
+            ("dnf", "as root: dnf install valkey"), ("apt-get", "as root: apt-get install redis-server"), ("brew", "brew install redis"),
+        ])
+    func missingTools(manager: String, remedy: String) async throws {
+        let folder = try TemporaryDirectory()
+        func add(_ name: String, _ script: String) throws {
+            try folder.save("#!/bin/sh\n\(script)\n", as: name)
+            chmod(folder.file(name), 0o700)
+        }
+        func demo() async -> String? {
+            let error = await #expect(throws: RedisServerError.self) {
+                try await Program("bash").run([Self.script, "demo"], variables: ["PATH": folder.path], seconds: 60)
+            }
+            return error?.description
+        }
+        // A machine on which nothing can be installed: its user is not root, has no sudo, and Homebrew fails.
+        try add("dirname", #"echo "${1%/*}""#)
+        try add("id", "echo 1000")
+        try add("clang", "exit 0")
+        try add(manager, "exit 1")
+        try add("swift", "echo building; exit 1")
+        let refusal = await demo()
+        #expect(refusal?.contains("missing: redis-server; run") == true && refusal?.hasSuffix(remedy) == true, "\(refusal ?? "")")
+        try add("valkey-server", "exit 0")
+        #expect(await demo()?.hasSuffix("building") == true)
+    }
+
     @Test("the verbs start, pause, wipe and kill nodes that have a password, with and without TLS", arguments: ["redis", "rediss"])
     func life(scheme: String) async throws {
         let bash = try Program("bash")
