@@ -25,7 +25,7 @@ extension EndToEnd {
             try "#!/bin/sh\ncase $2 in \(ports) esac\nshift 2\nexec /usr/bin/env PATH=\"$REAL_PATH\" redis-cli -p \"$port\" \"$@\"\n"
                 .write(to: client, atomically: true, encoding: .utf8)
             try FileManager.default.setAttributes([.posixPermissions: 0o700], ofItemAtPath: client.path)
-            let path = ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin"
+            let path = Program.systemPath
             let program = Program(variables: ["PATH": "\(directory.path):\(path)", "REAL_PATH": path])
             return try await program.start(["-ec", script], "/bin/sh").end
         }

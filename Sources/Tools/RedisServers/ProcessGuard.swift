@@ -44,7 +44,7 @@ final class ProcessGuard: Sendable {
         folder = parent + "redlock-\(String(UInt64.random(in: .min ... .max), radix: 36))"
         // The watchdog starts before the folder is created, so the folder is never unguarded.
         _ = try ChildProcess(
-            "/bin/sh", ["-c", Self.script, folder], environment: Program.environment,
+            "/bin/sh", ["-c", Self.script, folder], environment: ["PATH": Program.inheritedPath],
             input: .pipe(pipe), output: .null, errors: .null, startsSession: true)
         try makePrivateDirectory(folder)
     }

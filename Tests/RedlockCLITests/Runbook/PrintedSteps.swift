@@ -35,5 +35,5 @@ final class PrintedSteps {
 
 extension Program {
     /// A value of `PATH` with which the manual's commands find `redlock`.
-    static let searchPath = URL(filePath: path).deletingLastPathComponent().path + ":" + (ProcessInfo.processInfo.environment["PATH"] ?? "")
+    static let searchPath = URL(filePath: path).deletingLastPathComponent().path + ":" + systemPath
 }

@@ -35,6 +35,8 @@ struct Program {
     }
 
     static let path = builtProgram("redlock", unless: "REDLOCK_BINARY")
+    /// A value of `PATH` with which scripts find the machine's programs, `redis-cli` among them.
+    static let systemPath = RedisServers.Program.searchPath
 
     var nodes: [String] = []
     var variables: [String: String] = [:]
@@ -52,6 +54,7 @@ struct Program {
     func start(_ arguments: [String], _ program: String = Self.path) throws -> Running {
         // The developer's own REDLOCK_ variables must not affect the tests.
         var environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("REDLOCK_") }
+        environment["PATH"] = Self.systemPath
         environment["REDLOCK_NODES"] = nodes.isEmpty ? nil : nodes.joined(separator: ",")
         return Running(try CapturedProcess(program, arguments, environment: environment.merging(variables) { $1 }))
     }
