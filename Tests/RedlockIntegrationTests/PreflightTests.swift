@@ -33,7 +33,10 @@ import Testing
                 await (try await redlock.acquire("r", ttl: .seconds(10))).release()
                 try FileManager.default.removeItem(atPath: name)
                 try FileManager.default.createSymbolicLink(atPath: name, withDestinationPath: fleet[2].unixSocketPath)
-                _ = try await fleet[0].cli("CLIENT", "KILL", "ADDR", "\(fleet[0].unixSocketPath):0")
+                // Redis and Valkey write the address of a Unix socket differently, but both give its clients the flag U.
+                for client in try await fleet[0].cli("CLIENT", "LIST").matches(of: /(?m)^id=(\d+) .* flags=\w*U/) {
+                    _ = try await fleet[0].cli("CLIENT", "KILL", "ID", String(client.1))
+                }
                 try await eventually("all three servers are asked") {
                     let lease = try await redlock.acquire("r", ttl: .seconds(10))
                     let holders = try await fleet.holders(of: "r")

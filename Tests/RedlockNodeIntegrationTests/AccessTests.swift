@@ -65,14 +65,13 @@ struct AccessTests {
         try await withRedisServer { server async throws in
             let url = "redis://locker:secret@127.0.0.1:\(server.port)"
             _ = try await server.cli("ACL", "SETUSER", "locker", "on", ">secret", "~*", "+@all", "-info")
-            try await expectFault(
-                url, .denied,
-                "does not answer INFO (NOPERM this user has no permissions to run the 'info' command); grant the user +info")
+            // Redis 7.0 says "this user", and later servers name the user.
+            let dryRun = try await server.cli("ACL", "DRYRUN", "locker", "INFO")
+            let denial = "NOPERM \(dryRun.contains("locker") ? "User locker" : "this user") has no permissions to run the"
+            try await expectFault(url, .denied, "does not answer INFO (\(denial) 'info' command); grant the user +info")
             _ = try await server.cli("ACL", "SETUSER", "locker", "+info", "-@scripting")
             try await expectFault(
-                url, .denied,
-                "does not let this user run scripts (NOPERM this user has no permissions to run the 'script|load' command); grant the user +@scripting"
-            )
+                url, .denied, "does not let this user run scripts (\(denial) 'script|load' command); grant the user +@scripting")
             // The permission for CLIENT SETNAME is optional.
             _ = try await server.cli("ACL", "SETUSER", "locker", "+@scripting", "-client")
             try await withNode(url) { try await $0.waitUntilUp() }

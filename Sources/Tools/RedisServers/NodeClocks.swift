@@ -47,6 +47,8 @@ package struct NodeClocks: Sendable {
             defer { try? handle.close() }
             try handle.write(contentsOf: [milliseconds * 1_000_000, permille, now].withUnsafeBytes { Data($0) })
         }
+        // Valkey 9.1 reads the wall clock only once a millisecond, so the next command could still see the former time.
+        usleep(2_000)
     }
 
     /// Steps the clocks of `nodes` to an offset that is one hour beyond the largest current offset of any node.

@@ -8,6 +8,15 @@ struct ServerGroupTests {
     /// A login with characters that URLs must escape.
     private let login = RedisServer.Options(password: "p/w:@", username: "app")
 
+    /// Since Redis 7.2, a redirection names a TLS port only to a client that uses TLS, and `cli` uses the Unix socket.
+    private func get(_ key: String, atPortOf server: RedisServer) async throws -> String {
+        var arguments = ["-h", "127.0.0.1", "-p", "\(server.port)"]
+        if let tls = server.options.tls { arguments += ["--tls", "--cacert", tls.authorityPath] }
+        if let user = server.options.username { arguments += ["--user", user] }
+        let variables = server.options.password.map { ["REDISCLI_AUTH": $0] } ?? [:]
+        return try await Program("redis-cli").run(arguments + ["GET", key], variables: variables)
+    }
+
     @Test("a promoted replica misses later writes, and its former primary loses them when it is re-pointed")
     func replicas() async throws {
         try await withReplicatedServers(replicas: 2, login) { group in
@@ -75,12 +84,12 @@ struct ServerGroupTests {
             #expect(try await first.cli("MSET", "{tag}a", "1", "{tag}b", "2") == "OK")
             let second = try await cluster.failOver(slot: slot)
             try await cluster.waitUntilSettled()
-            #expect(try await first.cli("GET", "{tag}a") == "MOVED \(slot) 127.0.0.1:\(second.port)")
+            #expect(try await get("{tag}a", atPortOf: first) == "MOVED \(slot) 127.0.0.1:\(second.port)")
 
             let migration = try await cluster.beginMoving(slot: slot)
             try await migration.move(["{tag}a"])
             #expect(try await migration.remainingKeys() == ["{tag}b"])
-            #expect(try await second.cli("GET", "{tag}a") == "ASK \(slot) 127.0.0.1:\(migration.target.port)")
+            #expect(try await get("{tag}a", atPortOf: second) == "ASK \(slot) 127.0.0.1:\(migration.target.port)")
             try await migration.finish()
             #expect(try await cluster.owner(ofSlot: slot) === migration.target)
 
