@@ -69,8 +69,11 @@ extension EndToEnd {
                 program.variables["PATH"] = Program.searchPath
                 let setting = "redis-cli -h 127.0.0.1 -p \(server.port) CONFIG SET min-replicas-to-write 1"
                 let run = try program.start(["run", "x", "-n", "--ttl", "60s", "--", "sh", "-c", setting])
-                try await eventually("a refused release") { try await server.cli("INFO", "errorstats").contains("NOREPLICAS") }
-                try await Task.sleep(for: .milliseconds(1500))
+                // By the client's backoff, the sixth try comes after the attempt timeout. A heartbeat may be refused too.
+                try await eventually("seven refusals") {
+                    let count = try await server.cli("INFO", "errorstats").firstMatch(of: /NOREPLICAS:count=(\d+)/)
+                    return count.flatMap { Int($0.1) } ?? 0 >= 7
+                }
                 _ = try await server.cli("CONFIG", "SET", "min-replicas-to-write", "0")
                 let end = await run.end
                 #expect(end.status == 0 && !end.errors.contains("release"), "\(end)")

@@ -161,8 +161,10 @@ extension EndToEnd {
                 #expect(foreign.status == 75 && foreign.errors.contains("is the key of another program"), "\(foreign)")
                 #expect(foreign.errors.hasSuffix("that program may still use it, so lock another name\n"), "\(foreign)")
 
-                let patient = try program.start(["run", "x", "--wait", "forever", "--", "true"])
-                try await Task.sleep(for: .milliseconds(300))
+                var named = program
+                named.variables["REDLOCK_HOLDER_NAME"] = "patient"
+                let patient = try named.start(["run", "x", "--wait", "forever", "--", "true"])
+                try await eventually("it waits") { try await fleet[0].cli("ZRANGE", "redlock.line:x", "0", "-1").contains("patient") }
                 try await hold("DEL", "x")
                 #expect(await patient.end.status == 0)
             }

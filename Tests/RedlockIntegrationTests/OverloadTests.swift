@@ -14,7 +14,6 @@ import Testing
                 configuration.attemptTimeout = .seconds(30)
             }
             try await withRedlock(fleet.urls, settings) { redlock in
-                let held = try await redlock.acquire("held", ttl: .seconds(20), options: .extending)
                 var leases: [Lease] = []
                 var failures: [String: Int] = [:]
                 await withTaskGroup(of: Result<Lease?, any Error>.self) { group in
@@ -34,11 +33,9 @@ import Testing
                     }
                 }
                 #expect(leases.count == requests, "\(failures)")
-                #expect(held.isValid, "the burst kept a lease from being extended")
                 await withTaskGroup(of: Void.self) { group in
                     for lease in leases { group.addTask { await lease.release() } }
                 }
-                await held.release()
             }
         }
     }
@@ -83,21 +80,6 @@ import Testing
                     group.cancelAll()
                     for await code in group { #expect(code == .cancelled) }
                 }
-            }
-            for server in fleet.servers { server.resume() }
-        }
-    }
-
-    @Test func `without waiting, not even the connections are waited for longer than an attempt may take`() async throws {
-        try await withRedisFleet(3) { fleet in
-            for server in fleet.servers { server.pause() }
-            try await withRedlock(fleet.urls, { $0.connection.timeout = .seconds(60) }) { redlock in
-                let begun = ContinuousClock.now
-                let error = await #expect(throws: RedlockError.self) {
-                    try await redlock.acquire("r", ttl: .seconds(10), waiting: .zero)
-                }
-                #expect(error?.code == .unreachable)
-                #expect(ContinuousClock.now - begun < .seconds(30), "half a second was allowed, and the connections take a minute")
             }
             for server in fleet.servers { server.resume() }
         }

@@ -25,12 +25,17 @@ import Testing
 
     private static let key = "redlock.line:r"
 
-    /// Waits until each node's wait queue has the clients with these names, in this order.
-    private func expect(_ names: [String], in fleet: RedisFleet) async throws {
+    /// The names of the clients in a node's wait queue, from its head.
+    private func queue(of server: RedisServer) async throws -> [String] {
+        try await server.cli("ZRANGE", Self.key, "0", "-1").split(separator: "\n").map { String($0.dropFirst(33)) }
+    }
+
+    /// Waits until each node's wait queue has the clients with these names.
+    ///
+    /// Their order is exact only to within what they know of the nodes' clocks, so `PromiseTests` checks it in virtual time.
+    private func expect(_ names: Set<String>, in fleet: RedisFleet) async throws {
         for server in fleet.servers {
-            try await eventually("\(names) in line") {
-                try await server.cli("ZRANGE", Self.key, "0", "-1").split(separator: "\n").map { $0.dropFirst(33) } == names.map { $0[...] }
-            }
+            try await eventually("\(names) in line") { try await queue(of: server).sorted() == names.sorted() }
         }
     }
 
@@ -39,7 +44,7 @@ import Testing
         .init(extra: ["user locks on >secret ~* &* +@all " + permissions.joined(separator: " ")])
     }
 
-    @Test func `clients get the lock in the order in which they asked, one after the other`() async throws {
+    @Test func `clients get the lock in the order of the wait queue, one after the other`() async throws {
         try await withRedisFleet(3) { fleet in
             let clients = try ["a", "b", "c", "d"].map { name in
                 var configuration = RedlockConfiguration(nodes: fleet.urls)
@@ -59,13 +64,12 @@ import Testing
                         order.note(name)
                         await lease.release()
                     })
-                try await expect(Array(["b", "c", "d"][..<index]), in: fleet)
-                // The order is exact to within what a client knows about the nodes' clocks.
-                try await Task.sleep(for: .milliseconds(100))
             }
+            try await expect(["b", "c", "d"], in: fleet)
+            let queued = try await queue(of: fleet[0])
             await first.release()
             for task in waiting { try await task.value }
-            #expect(order.names == ["b", "c", "d"])
+            #expect(order.names == queued)
             try await eventually("nothing stays behind") {
                 var left = 0
                 for server in fleet.servers { left += Int(try await server.cli("EXISTS", "r", Self.key, "redlock.turn:r")) ?? 1 }
@@ -108,15 +112,18 @@ import Testing
             try await withRedlock(fleet.urls) { redlock in
                 let first = try await redlock.acquire("r", ttl: .seconds(60), options: .extending)
                 let order = Order()
+                let executor = InTurn()
                 let waiting = (0..<10_000).map { number in
-                    Task {
+                    Task(executorPreference: executor) {
                         let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(100))
                         order.note("\(number)")
                         await lease.release()
                     }
                 }
-                // The last one asks only once the client has taken all requests before it.
-                await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .zero) }
+                // This call is answered only once the client has taken all requests before it.
+                let last = Task(executorPreference: executor) { try await redlock.tryAcquire("r", ttl: .seconds(1)) }
+                #expect(try await last.value == nil)
+                try await eventually("one entry for all tasks") { try await queue(of: fleet[0]).count == 1 }
                 func enqueueCount() async throws -> Int {
                     let line = try await fleet[0].cli("INFO", "commandstats").split(whereSeparator: \.isNewline).first {
                         $0.hasPrefix("cmdstat_zadd:")
@@ -134,7 +141,7 @@ import Testing
                 for task in waiting.dropFirst(100) {
                     do { try await task.value } catch RedlockError.cancelled {}
                 }
-                #expect(order.names.count >= 100)
+                #expect(order.names.compactMap { Int($0) }.sorted() == Array(0..<100), "a cancelled task has got the lock")
                 #expect(try await fleet[0].cli("EXISTS", "r", Self.key) == "0")
             }
         }

@@ -255,13 +255,17 @@ import Testing
         #expect(text == "there is no node \(number); the nodes are 1 to 3")
     }
 
-    @Test func `a mistake in real time leaves the test without locks`() async throws {
-        try await withClient({ $0.waitingForNodes = .zero }) { fleet, redlock in
-            await fleet.pause(redlock)
-            let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("job") }
-            #expect(error?.code == .unreachable)
-            await #expect(throws: (any Error).self) { try await fleet.restart(node: 0) }
+    @Test func `a mistake in real time is printed, and leaves the test without locks`() async throws {
+        let exit = try await #require(processExitsWith: .success, observing: [\.standardErrorContent]) {
+            try await withClient({ $0.waitingForNodes = .zero }) { fleet, redlock in
+                await fleet.pause(redlock)
+                let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("job") }
+                #expect(error?.code == .unreachable)
+                await #expect(throws: (any Error).self) { try await fleet.restart(node: 0) }
+            }
         }
+        let printed = String(decoding: exit.standardErrorContent, as: UTF8.self)
+        #expect(printed.contains("error: TestFleet ends all its nodes, because only a client that was made in"), "\(printed)")
     }
 
     @Test func `the example on TestFleet passes`() async throws {
