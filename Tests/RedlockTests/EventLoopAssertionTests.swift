@@ -1,4 +1,5 @@
-#if DEBUG
+// An exit test can capture a value since Swift 6.3.
+#if DEBUG && compiler(>=6.3)
 import RedlockCore
 import RedlockNode
 import RedlockTesting

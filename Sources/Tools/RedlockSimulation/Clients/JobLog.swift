@@ -4,11 +4,13 @@ package import RedlockHistory
 extension Logger {
     /// A logger that turns the library's warnings and errors about jobs into operations of a history.
     package static func jobReports(_ note: @escaping @Sendable (Operation.What) -> Void) -> Logger {
-        Logger(label: "jobs") { _ in JobLogHandler(note: note) }
+        // The cast finds the conformance at run time, so that its deprecation causes no warning here.
+        guard let handler = JobLogHandler(note: note) as Any as? any LogHandler else { preconditionFailure("not a LogHandler") }
+        return Logger(label: "jobs") { _ in handler }
     }
 }
 
-private struct JobLogHandler: LogHandler {
+private struct JobLogHandler {
     let note: @Sendable (Operation.What) -> Void
     var metadata: Logger.Metadata = [:]
     var logLevel = Logger.Level.warning
@@ -18,10 +20,14 @@ private struct JobLogHandler: LogHandler {
         set { metadata[key] = newValue }
     }
 
-    func log(event: LogEvent) {
+    func log(
+        level: Logger.Level, message: Logger.Message, metadata: Logger.Metadata?, source: String, file: String, function: String, line: UInt
+    ) {
         // A lost lease is logged under the job's name too, but does not say that the job has stopped.
-        let message = "\(event.message)"
-        guard event.level >= .warning, message.contains("job"), let name = event.metadata?["redlock.resource"] else { return }
-        note(.job("\(name)", .reported(message)))
+        guard level >= .warning, message.description.contains("job"), let name = metadata?["redlock.resource"] else { return }
+        note(.job("\(name)", .reported(message.description)))
     }
 }
+
+/// swift-log 1.11 deprecates this form of `log`, but the earlier versions that Package.swift allows have no other.
+@available(*, deprecated) extension JobLogHandler: LogHandler {}
