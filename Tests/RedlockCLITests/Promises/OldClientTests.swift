@@ -6,6 +6,12 @@ import Testing
 extension Program {
     /// The path of an earlier version's `redlock`, if REDLOCK_OLD names one.
     static let old = ProcessInfo.processInfo.environment["REDLOCK_OLD"]
+
+    /// Whether that version has nodes that fail over.
+    static func oldKnowsFailover() async throws -> Bool {
+        guard let old else { return false }
+        return try await Program().start(["run", "--help"], old).end.output.contains("--failover")
+    }
 }
 
 extension EndToEnd {
@@ -83,7 +89,7 @@ extension EndToEnd {
         @Test("a version either refuses the URL of a node that fails over, or keeps its pause")
         func failoverURLs() async throws {
             let old = try #require(Program.old)
-            let knowsFailover = try await Program().start(["run", "--help"], old).end.output.contains("--failover")
+            let knowsFailover = try await Program.oldKnowsFailover()
             try await withRedisFleet(3) { fleet in
                 for server in fleet.servers { _ = try await Program(nodes: [server.url])("admit", "--yes") }
                 let hosts = fleet.servers.map { "127.0.0.1:\($0.port)" }.joined(separator: ",")
@@ -98,10 +104,11 @@ extension EndToEnd {
         }
 
         /// An old client that meets the new primary first begins a pause, so an heir is certain only if the holder is new.
-        @Test("exclude each other through a planned failover, and an old client accepts an heir", arguments: Version.allCases)
+        @Test(
+            "exclude each other through a planned failover, and an old client accepts an heir",
+            .enabled("the old version has no nodes that fail over") { try await Program.oldKnowsFailover() }, arguments: Version.allCases)
         func plannedFailover(holder: Version) async throws {
             let old = try #require(Program.old)
-            guard try await Program().start(["run", "--help"], old).end.output.contains("--failover") else { return }
             let log = EventLog()
             defer { log.remove() }
             try await withRedisCluster(.init(nodeTimeoutMilliseconds: 60_000)) { cluster in

@@ -1,6 +1,7 @@
 import Foundation
 import RedisServers
 import Redlock
+import RedlockNode
 import TestSupport
 import Testing
 
@@ -8,11 +9,24 @@ extension EndToEnd {
     /// Checks that data and files written by an earlier version are still understood.
     @Suite("Stored by an earlier version", .takesTurns, .timeLimit(.minutes(2)))
     struct StoredTests {
+        /// Sends a section of stored.txt to each server. In a Cluster, only a key's owner accepts it.
+        private func store(_ section: String, on servers: [RedisServer]) async throws {
+            let lines = try Promises.lines("stored.txt").drop { $0 != "[\(section)]" }.dropFirst().prefix { !$0.hasPrefix("[") }
+            for server in servers {
+                let info = ServerInfo(try await server.cli("INFO"))
+                let runID = try #require(info["run_id"])
+                let replicationID = try #require(info["master_replid"])
+                for line in lines {
+                    let command = line.replacing("RUNID", with: runID).replacing("REPLID", with: replicationID)
+                    _ = try await server.command(command.split(separator: "\t").map(String.init))
+                }
+            }
+        }
+
         @Test("locks, fencing counters and guarded values on the servers")
         func keys() async throws {
             try await withRedisFleet(3) { fleet in
-                let commands = try Promises.lines("stored.txt").map { $0.split(separator: "\t").map(String.init) }
-                for server in fleet.servers { for command in commands { _ = try await server.command(command) } }
+                try await store("locks", on: fleet.servers)
                 let program = Program(nodes: fleet.urls)
                 func run(_ arguments: String...) async throws -> Program.Result {
                     try await program.start(
@@ -30,6 +44,59 @@ extension EndToEnd {
                 let shop = try await RedisFencingGuard(fleet.urls[0])
                 await #expect(throws: StaleFencingToken.self) { try await shop.get("stock", fencingToken: 7_999_999_999_999_999) }
                 #expect(try await shop.get("stock", fencingToken: 8_000_000_000_000_000) == "41")
+            }
+        }
+
+        @Test("cooldowns, and the records of jobs")
+        func jobs() async throws {
+            try await withRedisServer { server in
+                try await store("jobs", on: [server])
+                let program = Program(trusting: [server.url])
+                let jobs = try await program("jobs", "--json")
+                #expect(jobs["jobs.job"] == ["cool", "plain", "report", "sync"], "\(jobs)")
+                #expect(jobs["jobs.outcome"] == ["unknown", "completed", "failed", "failed"], "\(jobs)")
+                #expect(jobs["jobs.holder_name"] == ["backup@web-2:977", "shop web-1:4242", "sync@web-3:16794"], "\(jobs)")
+                #expect(jobs["jobs.last_success_at"] == ["2026-01-01T00:00:00Z", "2025-12-31T00:00:09Z"], "\(jobs)")
+                #expect(jobs["jobs.attempt"] == [1, 2, 1] && jobs["jobs.exit_status"] == [7], "\(jobs)")
+                for (job, reason) in [("cool", "ran at 2026-12-30 21:54:14 UTC"), ("sync", "retired")] {
+                    let run = try await program("run", job, "--try", "--once-per", "1h", "--", "true")
+                    #expect(run.status == 75 && run.errors.contains(reason), "\(run)")
+                }
+            }
+        }
+
+        @Test("term markers, which spare only their own server the pause")
+        func terms() async throws {
+            try await withRedisServer { server in
+                try await store("terms", on: [server])
+                for (prefix, state) in [("first:", "votes"), ("heir:", "votes"), ("former:", "quarantined")] {
+                    let status = try await Program(nodes: [server.url + "?failover=20s"])("status", "--json", "--prefix", prefix)
+                    #expect(status["nodes.state"] == [state], "\(prefix) \(status)")
+                }
+            }
+        }
+
+        @Test("a lock on the voters of a Cluster")
+        func voters() async throws {
+            try await withRedisCluster(.init(nodeTimeoutMilliseconds: 60_000)) { cluster in
+                let program = Program(nodes: [cluster.url + "?voters=3"])
+                #expect(try await program("admit", "--yes").status == 0)
+                try await store("voters", on: cluster.servers)
+                let run = try await program("run", "held", "--try", "--", "true")
+                #expect(run.status == 75 && run.errors.contains("held by nightly@web-3:4711"), "\(run)")
+            }
+        }
+
+        @Test("a permit, and a turnstile behind which later calls queue")
+        func permits() async throws {
+            try await withRedisServer { server in
+                try await store("permits", on: [server])
+                let program = Program(trusting: [server.url])
+                #expect(try await program("run", "pool", "--permits", "1", "--try", "--", "true").status == 75)
+                let waiting = try program.start(["run", "pool", "--permits", "1", "--wait", "60s", "--", "true"])
+                try await eventually("it queues") { try await server.cli("EXISTS", "redlock.line:pool#turnstile-1") == "1" }
+                _ = try await server.cli("DEL", "pool#0", "pool#turnstile-1")
+                #expect(await waiting.end.status == 0)
             }
         }
 
