@@ -136,12 +136,15 @@ struct UsageTests {
         #expect(bytes.status == 64 && bytes.errors == "redlock: argument 3 is not UTF-8; names of locks and nodes must be\n", "\(bytes)")
     }
 
-    @Test("a token in the wrong place is not echoed")
+    @Test("a token in the wrong place is not echoed, but an unknown option is")
     func hidesToken() async throws {
         let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
         let mistakes = [
             ([token, "or \(token)"], "2 unexpected arguments: 3, 4"),
             (["--force=\(token)"], "'--force' does not take any value."),
+            (["--verbose"], "Unknown option '--verbose'"),
+            (["--password=\(token)"], "Unknown option '--password'"),
+            (["--\(token)"], "Unknown option 3"),
         ]
         for (arguments, hint) in mistakes {
             let result = try await Program().start(["release", "x"] + arguments).end

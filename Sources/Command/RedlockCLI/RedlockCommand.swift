@@ -113,11 +113,16 @@ struct RedlockCommand: AsyncParsableCommand {
         var shown = message
         for (index, argument) in RawArguments.text.enumerated().dropFirst(2) {
             for secret in [argument, argument.split(separator: "=", maxSplits: 1).last.map(String.init) ?? ""]
-            where secret.count > 7 {
+            where mayBeSecret(secret) {
                 shown = shown.replacing("The value '\(secret)'", with: "Argument \(index)").replacing(
                     "'\(secret)'", with: "\(index)")
             }
         }
         return shown.replacing(#/, but \d+ was specified/#, with: "")
+    }
+
+    /// Whether an argument is long enough to be a secret, and does not look like the name of an option.
+    private static func mayBeSecret(_ argument: String) -> Bool {
+        argument.count > 7 && argument.wholeMatch(of: #/--[a-z]+(-[a-z]+)*/#) == nil
     }
 }
