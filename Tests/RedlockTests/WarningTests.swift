@@ -152,7 +152,7 @@ struct WarningTests {
             _ = try await redlock.acquire("report", ttl: .seconds(60))
             #expect(await fleet.nodes(holding: "report") == 0)
             try await log.wait(for: "dropped without a release", in: fleet)
-            #expect(log.lines.contains { $0.contains("dropped without a release") && $0.contains("report") })
+            #expect(log.lines.contains { $0.contains("dropped without a release") && $0.contains("report") && $0.contains("atLeast") })
             await redlock.shutdown()
         }
     }

@@ -66,7 +66,8 @@ extension CoordinatorState {
             guard record.isOpen else { return }
             if record.claimReport(of: .drop) {
                 logger.log(
-                    .warning, "a lease was dropped without a release; it is released now, in the background", resource: record.resource)
+                    .warning, "a lease was dropped without a release, so it is released now; to keep the lock taken, use `atLeast`",
+                    resource: record.resource)
             }
             release(record, nil, at: now)
         case .whenWritten(_, let call):
