@@ -79,9 +79,19 @@ extension EndToEnd {
             }
         }
 
+        private static func refusesSecondLoopbackAddress() async throws -> Bool {
+            guard LoopbackServer.canBeForeign else { return false }
+            return try await withRedisServer(.init(extra: ["protected-mode yes"])) { server in
+                let machine = try LoopbackServer.foreign(to: server.port)
+                defer { machine.stop() }
+                return try await !Program().shell("redis-cli -h 127.0.0.1 -p \(machine.port) PING").output.contains("PONG")
+            }
+        }
+
         @Test(
             "a server in protected mode gets a password, and then so do its clients",
-            .enabled(if: LoopbackServer.canBeForeign, "needs 127.0.0.2"))
+            .enabled(if: LoopbackServer.canBeForeign, "needs 127.0.0.2"),
+            .enabled("this server takes 127.0.0.2 for its own machine") { try await Self.refusesSecondLoopbackAddress() })
         func protectedMode() async throws {
             try await withRedisServer(.init(extra: ["protected-mode yes"])) { server in
                 let machine = try LoopbackServer.foreign(to: server.port)
@@ -94,7 +104,9 @@ extension EndToEnd {
             }
         }
 
-        @Test("gives remedies for servers at their client limit, with and without TLS, and for paused and dead servers")
+        @Test(
+            "gives remedies for servers at their client limit, with and without TLS, and for paused and dead servers",
+            .enabled(if: Machine.allowsDefaultClientLimit, "needs a hard limit of 10,032 open files"))
         func overload() async throws {
             let certificate = try await CertificateAuthority().certificate()
             try await withRedisFleet([.init(), .init(tls: certificate)]) { fleet in

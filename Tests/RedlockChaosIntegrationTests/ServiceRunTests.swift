@@ -108,8 +108,9 @@ struct ServiceRunTests {
             Self.calm + " --max-ttl 100ms --storage \(storage.url)", check: "echo sesame; false", "sh", "-c", script)
         #expect(status == 1 && output.contains(/copy 1 +redis:..shop:\*\*\*@127/), "\(output)")
         for name in ["output", "timeline.log", "verdict.json"] { #expect(try !program.text(name).contains("sesame")) }
-        let commands = try await storage.cli("INFO", "commandstats").matches(of: /cmdstat_(\w+)/).map { String($0.1) }
-        #expect(commands.sorted() == ["auth", "incr"])
+        let commands = try await storage.cli("INFO", "commandstats").matches(of: /cmdstat_([\w|]+)/).map { String($0.1) }
+        // valkey-cli sends CONFIG GET after its login.
+        #expect(Set(commands).subtracting(["config|get"]) == ["auth", "incr"])
         await storage.stop()
     }
 

@@ -70,8 +70,10 @@ struct AccessTests {
             let denial = "NOPERM \(dryRun.contains("locker") ? "User locker" : "this user") has no permissions to run the"
             try await expectFault(url, .denied, "does not answer INFO (\(denial) 'info' command); grant the user +info")
             _ = try await server.cli("ACL", "SETUSER", "locker", "+info", "-@scripting")
+            let alternative = try await RedisServer.supportsConditionalSet() ? ", or turn scripts off in all clients" : ""
             try await expectFault(
-                url, .denied, "does not let this user run scripts (\(denial) 'script|load' command); grant the user +@scripting")
+                url, .denied,
+                "does not let this user run scripts (\(denial) 'script|load' command); grant the user +@scripting\(alternative)")
             // The permission for CLIENT SETNAME is optional.
             _ = try await server.cli("ACL", "SETUSER", "locker", "+@scripting", "-client")
             try await withNode(url) { try await $0.waitUntilUp() }

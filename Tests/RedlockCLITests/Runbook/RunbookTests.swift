@@ -40,7 +40,7 @@ extension EndToEnd {
                 /[0-9a-f]{8}…/, with: "TOKEN"
             )
             .replacing(/(?:\d+(?:\.\d+)? ?(?:ms|s|m|h)\b\s*)+/, with: "TIME ").replacing(/\d+(?:\.\d+)+|\d{10,}/, with: "NUMBER")
-            .replacing(/\s+/, with: " ")
+            .replacing(/\s+/, with: " ").replacing("valkey NUMBER", with: "redis NUMBER")
         }
 
         @Test func `nobody can lock`() async throws {

@@ -11,6 +11,8 @@ enum Machine {
     static let withoutProc = "unshare -rm sh -c 'mount -t tmpfs none /proc && exec \"$@\"' sh"
     static let canHideProc = succeeds("\(withoutProc) true")
     static let canTrace = succeeds("strace -f true")
+    /// Whether a server may open the files for Redis's default of 10,000 clients.
+    static let allowsDefaultClientLimit = succeeds("ulimit -n 10032")
     static let hasPython = succeeds("python3 -c 'import ctypes'")
 
     private static func succeeds(_ script: String) -> Bool {
