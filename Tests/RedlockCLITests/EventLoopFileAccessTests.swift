@@ -14,7 +14,8 @@ extension EndToEnd {
         private func trace(_ program: Program, _ arguments: [String]) async throws -> (result: Program.Result, calls: [String]) {
             let log = EventLog()
             defer { log.remove() }
-            let strace = ["strace", "-f", "-qq", "-o", log.path, "-e", "trace=%file,/^epoll_p?wait"]
+            // Dispatch has a thread that calls epoll too. Without root, it logs that it cannot raise its priority, which reads a file.
+            let strace = ["LIBDISPATCH_LOG=NO", "strace", "-f", "-qq", "-o", log.path, "-e", "trace=%file,/^epoll_p?wait"]
             let result = try await program.start(strace + [Program.path] + arguments, "/usr/bin/env").end
             let lines = log.lines
             func thread(of line: String) -> Substring { line.prefix { $0.isNumber } }
