@@ -8,6 +8,9 @@ struct StorageURL: Sendable {
         "postgres": 5432, "postgresql": 5432, "mysql": 3306, "mariadb": 3306, "redis": 6379, "rediss": 6379, "valkey": 6379,
         "mongodb": 27017, "http": 80, "https": 443,
     ]
+    /// Parameters that libpq and other drivers prefer to the URL's address, so that a copy would go around its link.
+    private static let addressParameters: Set = ["host", "hostaddr", "port", "socket", "unix_socket", "servername", "portnumber"]
+
     /// A semicolon ends a value only where it also separates the parameters, as for SQL Server.
     private static func passwordParameter(in rest: String) -> Regex<(Substring, Substring, Substring)> {
         if rest.contains("?") { return /(?i)([?&;]\w*(?:password|pwd|pass|auth)=)([^&]+)/ }
@@ -32,6 +35,10 @@ struct StorageURL: Sendable {
         guard let port = port.map({ Int($0) ?? 0 }) ?? Self.defaultPorts[scheme.lowercased()], (1...65_535).contains(port) else {
             throw ToolFailure("--storage needs a port from 1 to 65535; write it after the host")
         }
+        // The query of an HTTP request is for the server.
+        if !scheme.lowercased().hasPrefix("http"), let name = Self.addressParameter(in: rest ?? "") {
+            throw ToolFailure("--storage has the parameter \(name), which would bypass the links; write the address only as host:port")
+        }
         self.text = text
         self.host = host.trimmingCharacters(in: ["[", "]"])
         self.port = port
@@ -47,6 +54,11 @@ struct StorageURL: Sendable {
         masked = "\(maskedStart)\(address)\(maskedEnd)"
         let written = [String(secret ?? "")] + afterAddress.matches(of: passwordParameter).map { String($0.2) }
         passwords = (written + written.compactMap(\.removingPercentEncoding)).filter { !$0.isEmpty }.sorted { $0.count > $1.count }
+    }
+
+    private static func addressParameter(in rest: Substring) -> String? {
+        let names = rest.matches(of: /[?&;]([^?&;=]+)=/).compactMap { String($0.1).removingPercentEncoding?.lowercased() }
+        return names.first(where: addressParameters.contains)
     }
 
     /// This URL with the address of a link.
