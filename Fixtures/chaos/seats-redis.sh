@@ -1,5 +1,5 @@
 #!/bin/sh
-# seats-redis.sh fenced|unfenced|check: sells the next seat in the Redis of CHAOS_STORAGE, or checks that none was sold twice.
+# seats-redis.sh fenced|unfenced|unfenced-read|check: sells the next seat in the Redis of CHAOS_STORAGE, or checks that none was sold twice.
 set -eu
 
 ask() { redis-cli -u "$CHAOS_STORAGE" "$@"; }
@@ -18,9 +18,12 @@ if [ "$1" = check ]; then
     exit
 fi
 
-last=$("$1" GET last)
+reading=${1%-read} writing=$1
+[ "$1" != unfenced-read ] || writing=fenced
+
+last=$("$reading" GET last)
 [ "$last" != stale ] || exit 0
 seat=$((${last:-0} + 1))
-[ "$("$1" SET last "$seat")" = OK ] || exit 0
+[ "$("$writing" SET last "$seat")" = OK ] || exit 0
 ask RPUSH sold "$seat" >/dev/null
 echo "seat $seat"

@@ -138,7 +138,7 @@ struct FaultProxyTests {
             let overtaking = Task { try await client.run("APPEND", "key", "a") }
             await intercepted.next()?.deliver()
             #expect(try await overtaking.value == .integer(1))
-            #expect(!late.isAnswered)
+            #expect(!late.isAnswered && !late.followsUnanswered)
             #expect(await late.deliver())
             await late.deliver()
             #expect(try await eventually { try await server.cli("GET", "key") == "abc" && late.isAnswered })
@@ -147,6 +147,31 @@ struct FaultProxyTests {
             _ = await intercepted.next()
             await link.stopIntercepting()
             #expect(try await last.value == .integer(4))
+        }
+    }
+
+    @Test("An intercepted request tells whether its sender has waited for answers")
+    func requestsWithoutWaiting() async throws {
+        try await withLink { _, _, link in
+            let (requests, continuation) = AsyncStream.makeStream(of: HeldRequest.self)
+            var intercepted = requests.makeAsyncIterator()
+            await link.intercept { continuation.yield($0) }
+            let sender = try await ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connect(host: "127.0.0.1", port: link.port)
+                .get()
+            try await sender.writeAndFlush(ByteBuffer(string: "PI"))
+            let first = try #require(await intercepted.next())
+            await first.deliver()
+            try await sender.writeAndFlush(ByteBuffer(string: "NG\r\n"))
+            let second = try #require(await intercepted.next())
+            #expect(second.followsUnanswered && second.connection == first.connection)
+            await second.deliver()
+            #expect(await eventually { first.isAnswered && second.isAnswered })
+
+            try await sender.writeAndFlush(ByteBuffer(string: "QUIT\r\n"))
+            let last = try #require(await intercepted.next())
+            #expect(!last.followsUnanswered && !last.isAbandoned)
+            try await sender.close()
+            #expect(await eventually { last.isAbandoned })
         }
     }
 

@@ -81,10 +81,19 @@ struct ServiceRunTests {
         expectVerdict(try await sellSeats("seats-redis", isFenced: isFenced), isFenced: isFenced)
     }
 
-    @Test(.long, arguments: [true, false])
-    func `a transaction in PostgreSQL needs the fence of the manual`(isFenced: Bool) async throws {
+    /// The job is not wrapped in a script, so each frozen copy ends with the status of a lost lock.
+    @Test(.long) func `a job that fences its write needs to fence its read too`() async throws {
+        let job = Self.script("seats-redis")
+        let (status, output) = try await run(
+            "--nodes 1 --nemesis late-write", check: "'\(job)' check", Self.redlock, "run", "seats", "--", job, "unfenced-read")
+        #expect(status == 1 && output.contains(/broken: the check ended .* was sold twice/), "\(output)")
+        #expect(output.contains("3 of 3  2 of 2") && !output.contains("ended by itself"), "\(output)")
+    }
+
+    /// Runs a PostgreSQL with the tables of `seats-sql.sh`, and passes its URL, which lacks only the value of `sslmode`.
+    private func withPostgres(_ body: (String) async throws -> Void) async throws {
         let port = try HeldPort().number
-        let url = "postgres://shop:sesame@127.0.0.1:\(port)/postgres?sslmode=disable"
+        let url = "postgres://shop:sesame@127.0.0.1:\(port)/postgres?sslmode="
         let server = try GuardedProcess(
             Self.script("postgres"), [program.temporary.appending(path: "postgres").path, "\(port)", "sesame"],
             log: program.folder.appending(path: "postgres.log").path)
@@ -93,12 +102,30 @@ struct ServiceRunTests {
         }
         let log = try program.text("postgres.log")
         try #require(server.isRunning, "\(log)")
-        _ = try await Program(Self.script("seats-sql")).run(["create"], variables: ["CHAOS_STORAGE": url])
-        let result = try await sellSeats("seats-sql", isFenced: isFenced, options: " --duration 60s --storage \(url)")
-        expectVerdict(result, isFenced: isFenced)
-        #expect(result.output.contains("because a successor waits for the storage"), "\(result.output)")
+        _ = try await Program(Self.script("seats-sql")).run(["create"], variables: ["CHAOS_STORAGE": url + "disable"])
+        try await body(url)
         kill(server.pid, SIGQUIT)
         #expect(await server.waitUntilGone(seconds: 30))
+    }
+
+    @Test(.long, arguments: [true, false])
+    func `a transaction in PostgreSQL needs the fence of the manual`(isFenced: Bool) async throws {
+        try await withPostgres { url in
+            let result = try await sellSeats("seats-sql", isFenced: isFenced, options: " --duration 60s --storage \(url)disable")
+            expectVerdict(result, isFenced: isFenced)
+            #expect(result.output.contains("because a successor waits for the storage"), "\(result.output)")
+        }
+    }
+
+    /// The write is about the tenth position from the end. A copy then finds the damage and fails, which saves the minutes of the others.
+    @Test(.long) func `a fence that is checked apart from its write is found behind TLS and SCRAM`() async throws {
+        try await withPostgres { url in
+            let script = #""$0" "$1" checked-steps && ! CHAOS_STORAGE=$2 "$1" check | grep twice"#
+            let (status, output) = try await run(
+                "--nodes 1 --nemesis late-write --storage \(url)require", "env", "LOCK_COMMAND=\(Self.redlock)", "sh", "-c", script,
+                Self.script("under-lock"), Self.script("seats-sql"), url + "disable")
+            #expect(status == 1 && output.contains("was sold twice") && output.contains(/positions left: 2\d/), "\(output)")
+        }
     }
 
     @Test func `a user's storage gets nothing from the harness, and its password is in no report`() async throws {
@@ -140,9 +167,9 @@ struct ServiceRunTests {
     }
 
     @Test func `a copy gets its variables, and one that crashes fails the run`() async throws {
-        let script = "echo $CHAOS_PROCESS $REDLOCK_MAX_TTL $OWN ${REDLOCK_PASSWORD-unset} $SWIFT_BACKTRACE; exit 7"
+        let script = "echo $CHAOS_PROCESS $REDLOCK_MAX_TTL $OWN ${REDLOCK_PASSWORD-unset} $SWIFT_BACKTRACE; exit 70"
         let (status, output) = try await run(Self.calm, "sh", "-c", script)
-        #expect(status == 1 && output.contains("copy 1 ended by itself with exit code 7"), "\(output)")
+        #expect(status == 1 && output.contains("copy 1 ended by itself with exit code 70; if that is from `redlock run`"), "\(output)")
         #expect(output.contains("1 2s inherited unset enable=no") && output.contains("--check true -- sh -c '\(script)'"), "\(output)")
     }
 

@@ -24,7 +24,7 @@ final class LinkStream: ChannelInboundHandler {
     private let requests: LinkStream?
     /// The intercepted request at which this stream stands still.
     private(set) var heldRequest: HeldRequest?
-    private var unansweredRequest: HeldRequest?
+    private var unansweredRequests: [HeldRequest] = []
 
     /// The first bytes of a Pub/Sub message in RESP. A node writes each message in one piece.
     private static let messagePrefix = Array("*3\r\n$7\r\nmessage\r\n".utf8)
@@ -59,17 +59,18 @@ final class LinkStream: ChannelInboundHandler {
             return false
         }
         if request === heldRequest {
-            unansweredRequest = heldRequest.take()
+            heldRequest = nil
+            unansweredRequests.append(request)
             deliverDueBytes()
         }
         return true
     }
 
-    private func noteAnswer() { unansweredRequest.take()?.noteAnswer() }
+    private func noteAnswer() { while let request = unansweredRequests.popLast() { request.noteAnswer() } }
 
     private func offerToInterceptor() {
         guard let interceptor = link.interceptor, heldRequest == nil, !isReceiverClosed else { return }
-        let request = HeldRequest(in: self, on: link.eventLoop)
+        let request = HeldRequest(in: self, on: link.eventLoop, followsUnanswered: !unansweredRequests.isEmpty)
         heldRequest = request
         interceptor(request)
     }
@@ -110,12 +111,14 @@ final class LinkStream: ChannelInboundHandler {
     /// Notes that the sender has closed. The receiver's connection is closed after all queued bytes are delivered.
     func channelInactive(context: ChannelHandlerContext) {
         isSenderClosed = true
+        heldRequest?.noteAbandonment()
         deliverDueBytes()
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         guard event as? ChannelEvent == .inputClosed else { return }
         isSenderHalfClosed = true
+        heldRequest?.noteAbandonment()
         deliverDueBytes()
     }
 

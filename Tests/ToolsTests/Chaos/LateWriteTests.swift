@@ -8,16 +8,17 @@ import Testing
     private var positions = HoldPositions()
     private var overtaking = Overtaking(silence: .seconds(2), patience: .seconds(6))
 
-    /// Plays holds with these numbers of requests, and returns the positions that are made late. Two successors follow each.
+    /// Plays holds with these numbers of requests, and returns the positions that are made late, negated if midway. Two
+    /// successors follow each.
     private mutating func turns(in holds: [Int], rounds: Int = 1, hasSuccessors: Bool = true) -> [Int] {
         var taken: [Int] = []
         var nextTarget = 0
         for (grant, length) in holds.enumerated() {
             for _ in 0..<length {
                 let position = positions.countRequest(of: 0, after: grant)
-                guard grant >= nextTarget, positions.isDue(position, rounds: rounds) else { continue }
-                positions.noteTurn(of: position, hadSuccessor: hasSuccessors)
-                taken.append(position)
+                guard grant >= nextTarget, let turn = positions.dueTurn(at: position, rounds: rounds) else { continue }
+                positions.note(turn, hasMetAim: hasSuccessors)
+                taken.append(turn.isMidway ? -position : position)
                 nextTarget = grant + 3
                 break
             }
@@ -25,20 +26,20 @@ import Testing
         return taken
     }
 
-    private func holds(of length: Int) -> [Int] { Array(repeating: length, count: 30) }
+    private func holds(of length: Int) -> [Int] { Array(repeating: length, count: 40) }
 
-    @Test mutating func `each position has its turn, from the last, before any has a second`() {
-        #expect(turns(in: holds(of: 3), rounds: 2) == [3, 2, 1, 3, 2, 1])
-        #expect(positions.hasFinished(rounds: 2) && positions.testedCount == 3)
+    @Test mutating func `each position has its turns, from the last, before any is repeated`() {
+        #expect(turns(in: holds(of: 3), rounds: 2) == [3, 2, 1, -3, -2, 3, 2, 1, -3, -2])
+        #expect(positions.hasFinished(rounds: 2) && positions.tested.count == 5)
     }
 
     @Test mutating func `a first hold that logs in does not stall the others`() {
-        #expect(turns(in: [9] + holds(of: 2)) == [2, 1])
+        #expect(turns(in: [9] + holds(of: 2)) == [2, 1, -2])
         #expect(positions.count == 2)
     }
 
     @Test mutating func `a rare write is taken when it comes`() {
-        #expect(turns(in: holds(of: 1) + [2]) == [1, 2])
+        #expect(turns(in: holds(of: 1) + [2] + holds(of: 1) + [2]) == [1, 2, -2])
     }
 
     @Test mutating func `a rare write that only a successor has made stays untested`() {
@@ -48,32 +49,57 @@ import Testing
 
     @Test mutating func `a turn without a successor is repeated once, and tests nothing`() {
         #expect(turns(in: holds(of: 2), hasSuccessors: false) == [2, 2, 1, 1])
-        #expect(positions.testedCount == 0)
+        #expect(positions.lacksSuccessors && positions.turnsLeft.isEmpty)
     }
 
-    @Test mutating func `a leader's first hold is aimed at`() {
+    @Test mutating func `a leader's first hold is aimed at, but never midway`() {
         positions = HoldPositions(cycle: 6)
         #expect(turns(in: [100]) == [6])
+        #expect(positions.turnsLeft.map(\.position) == [5, 4, 3, 2, 1])
     }
 
     @Test mutating func `the late request comes before the third successor's first`() {
-        let admitted = [1, 1, 2, 2].map { overtaking.admitRequest(after: $0, at: .seconds(2)) }
+        let admitted = [1, 1, 2, 2].map { overtaking.admitRequest(after: $0, position: 1, at: .seconds(2)) }
         #expect(!admitted.contains(false) && overtaking.outcome(at: .seconds(3), isAnswered: true) == nil)
-        let isThirdAdmitted = overtaking.admitRequest(after: 3, at: .seconds(3))
+        let isThirdAdmitted = overtaking.admitRequest(after: 3, position: 1, at: .seconds(3))
         #expect(!isThirdAdmitted && overtaking.outcome(at: .seconds(3), isAnswered: true) == .overtaken)
+    }
+
+    @Test mutating func `a midway request comes before the successor's request of the same position`() {
+        overtaking = Overtaking(silence: .seconds(2), patience: .seconds(6), midwayPosition: 3)
+        let admitted = [1, 2, 3].map { overtaking.admitRequest(after: 1, position: $0, at: .seconds(2)) }
+        #expect(admitted == [true, true, false] && overtaking.outcome(at: .seconds(2), isAnswered: true) == .midway)
+    }
+
+    /// - Parameter pace: the seconds that each turn takes.
+    @Test(arguments: [(nil, 5, 600), (20, 5, 20), (nil, 50, 45), (100, 50, 100)] as [(Int?, Int, Int)])
+    func `late writes end with the duration, at the limit, or when no turn comes`(duration: Int?, pace: Int, end: Int) {
+        var time = LateWriteTime(duration: duration.map { .seconds($0) }, patience: .seconds(6))
+        var second = 1
+        while !time.isOver(at: .seconds(second)) {
+            if second.isMultiple(of: pace) { time.noteTurn(at: .seconds(second)) }
+            second += 1
+        }
+        #expect(second == end)
+    }
+
+    @Test func `the duration that would do follows the pace so far`() {
+        var time = LateWriteTime(duration: .seconds(20), patience: .seconds(6))
+        for second in [5, 10, 15, 20] { time.noteTurn(at: .seconds(second)) }
+        #expect(time.sufficientDuration(turnsLeft: 43, at: .seconds(20)) == .seconds(360))
     }
 
     @Test mutating func `every wait for successors ends`() {
         #expect(overtaking.outcome(at: .seconds(5), isAnswered: true) == nil)
         #expect(overtaking.outcome(at: .seconds(6), isAnswered: true) == .noSuccessor)
-        _ = overtaking.admitRequest(after: 1, at: .seconds(2))
+        _ = overtaking.admitRequest(after: 1, position: 1, at: .seconds(2))
         #expect(overtaking.outcome(at: .seconds(4), isAnswered: false) == .successorWaits)
         #expect(overtaking.outcome(at: .seconds(4), isAnswered: true) == nil)
         #expect(overtaking.outcome(at: .seconds(8), isAnswered: true) == .overtaken)
     }
 
     @Test mutating func `a slow successor that ends up waiting has not overtaken`() {
-        for second in [2, 7] { _ = overtaking.admitRequest(after: 1, at: .seconds(second)) }
+        for second in [2, 7] { _ = overtaking.admitRequest(after: 1, position: 1, at: .seconds(second)) }
         #expect(overtaking.outcome(at: .seconds(8), isAnswered: false) == nil)
         #expect(overtaking.outcome(at: .seconds(9), isAnswered: false) == .successorWaits)
     }

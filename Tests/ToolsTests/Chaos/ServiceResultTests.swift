@@ -12,7 +12,8 @@ import Testing
 
     init() {
         _ = log.begin(.kill)
-        seen.trials[LockPattern("a")] = .init(lock: "a", takeovers: 2, lateRequests: 2, positions: 2, testedPositions: 2)
+        seen.trials[LockPattern("a")] = .init(
+            lock: "a", takeovers: 2, lateRequests: 2, positions: 2, testedPositions: 2, midwayPositions: 1)
     }
 
     private func result(_ faults: String = "kill,late-write") throws -> ServiceResult {
@@ -30,6 +31,26 @@ import Testing
         #expect(try result().run.reason.contains("only partly tested on b"))
         seen.trials[LockPattern("b")].prevented = 1
         #expect(try result().run.reason.contains("not tested on b: the storage closed"))
+    }
+
+    @Test mutating func `a position without its midway turn is admitted, with the duration if that would help`() throws {
+        seen.trials[LockPattern("a")].midwayPositions = 0
+        #expect(try result().run.reason.contains("an unfenced read may go unseen on a") && !result().run.reason.contains("--duration"))
+        seen.trials[LockPattern("a")].turnsLeft = 1
+        seen.trials.sufficientDuration = .seconds(70)
+        #expect(try result().run.reason.contains(/only partly tested on a: .* --duration 70s would do/))
+        #expect(try result().run.word == .valid)
+    }
+
+    @Test func `a run without a duration is repeated without one`() throws {
+        #expect(try !result().run.plan.command.contains("--duration"))
+        let (plan, service) = try TestCommand.parse(["--duration", "45s", "--check", "true", "--", "true"]).plans()
+        #expect(plan.command.contains("--duration 45s") && service.givenDuration == .seconds(45))
+    }
+
+    @Test func `a lost lock is no crash only for redlock run`() {
+        #expect(ServicePlan(command: ["env", "bin/redlock", "run", "a", "--", "job"], check: "true").normalStatuses == [0, 70, 75])
+        #expect(ServicePlan(command: ["swift", "run", "redlock"], check: "true").normalStatuses == [0])
     }
 
     @Test func `faults that were not made are named`() throws {

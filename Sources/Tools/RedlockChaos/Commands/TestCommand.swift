@@ -11,7 +11,8 @@ struct TestCommand: AsyncParsableCommand {
             Starts servers on free local ports, and copies of the command, each with its own links. After the first lock, \
             faults aim at holders, and then the seed decides the others. When they are undone, a copy must take a new lock. Then the \
             copies get SIGTERM, and the check runs. \
-            A copy that ends with status 0 is started again, and any other end fails the run.
+            A copy that ends with status 0 is started again, as is a `redlock run` whose lock was lost or not available. Any other \
+            end fails the run.
 
             The copies inherit your environment without its REDLOCK_ variables, and get these. The check gets the last two.
               REDLOCK_NODES    the URLs, separated by commas
@@ -24,9 +25,10 @@ struct TestCommand: AsyncParsableCommand {
               CHAOS_STORAGE    the URL of an empty Redis, or of --storage
 
             Faults: \(ServicePlan.faultNames(for: nil).joined(separator: ", ")). holder-pause freezes a copy that holds a lock until \
-            another has taken it. late-write also holds back one of its requests to CHAOS_STORAGE until successors have worked, which \
-            finds a missing fence. `help run` explains the others. With --kind, those of `help failover` that break no assumption \
-            replace the faults of nodes and links.
+            another has taken it. late-write also holds back one of its requests to CHAOS_STORAGE until successors have worked, or \
+            are about to write, which finds a missing or wrong fence. Without --duration, it tries each request of a holder, for up to \
+            \(LateWriteTime.limit.components.seconds / 60) minutes. `help run` explains the others. With --kind, those of `help failover` \
+            that break no assumption replace the faults of nodes and links.
 
             \(Transcript.fileName) in the report's folder has the copies' output, merged with the faults. --json has the keys of \
             `run`, with null for counts that only the service knows, and `locks` with what was tried on each.
@@ -50,8 +52,10 @@ struct TestCommand: AsyncParsableCommand {
     @Option(help: "Use a node that fails over instead of plain nodes. Needs Redis 7 or Valkey.")
     var kind: FailoverPlan.Kind?
 
-    @Option("How long random faults happen. Those that aim at holders come first, for up to as long", .upToADay, valueName: "duration")
-    var duration = ServicePlan.defaultDuration
+    @Option(
+        "How long random faults happen; \(ServicePlan.defaultDuration.argument) if not given. If given, it also limits the faults that "
+            + "aim at holders, which come first", .upToADay, valueName: "duration")
+    var duration: Duration?
 
     @Option(
         "The longest ttl, on which the length of faults depends; 2s if not given, and at least 4s with --kind",
@@ -106,6 +110,7 @@ struct TestCommand: AsyncParsableCommand {
     func plans() throws -> (run: RunPlan, service: ServicePlan) {
         let names = try chosenFaults()
         var service = ServicePlan(command: command, check: check, hasLeader: leader, timeout: timeout, server: server.program)
+        service.givenDuration = duration
         service.freezesHolders = names.contains(FaultKind.holderPauseName)
         service.makesLateWrites = names.contains(LateWrites.name)
         service.storage = try storageURL()
@@ -115,7 +120,7 @@ struct TestCommand: AsyncParsableCommand {
         plan.service = service
         plan.nodes = kind == nil ? nodes ?? plan.nodes : 0
         plan.clients = processes
-        plan.duration = duration
+        plan.duration = duration ?? ServicePlan.defaultDuration
         plan.maxTTL = maxTtl ?? (kind == nil ? ServicePlan.defaultMaxTTL : FailoverPlan.smallestMaxTTL)
         plan.ttl = plan.maxTTL
         plan.faults = ((kind == nil ? ServicePlan.plainFaults : []) + ServicePlan.copyFaults).filter { names.contains($0.name) }

@@ -5,7 +5,7 @@ struct Excerpts: Sendable {
     private static let tailLength = 20
     /// How many lines are kept on each side of a moment's start and end.
     private static let context = 3
-    /// Later moments repeat the positions of earlier ones, or are those of logins.
+    /// More moments would bury the verdict. The file has them all.
     private static let momentLimit = 8
 
     private var latest: [Line] = []

@@ -12,7 +12,9 @@ struct FencingTrials: Sendable {
         /// How many held requests the storage has kept from being late: it made the successor wait, or closed their connection.
         var prevented = 0
         /// See `HoldPositions`.
-        var positions = 0, testedPositions = 0
+        var positions = 0, testedPositions = 0, midwayPositions = 0
+        /// How many turns more time would have allowed.
+        var turnsLeft = 0
     }
 
     private static let rowLimit = 1_000
@@ -22,6 +24,8 @@ struct FencingTrials: Sendable {
     private static let others = LockPattern("(others)")
 
     private var byPattern: [LockPattern: Row] = [:]
+    /// The `--duration` with which no turn would be left.
+    var sufficientDuration = Duration.zero
 
     subscript(pattern: LockPattern) -> Row {
         get { byPattern[place(of: pattern)] ?? Row(lock: place(of: pattern).text) }
@@ -42,24 +46,35 @@ struct FencingTrials: Sendable {
         guard hasLateWrites else { return ["fencing was not tested with a late write, which --nemesis leaves out"] }
         let rows = rows
         let unseen = Self.names(rows.filter { $0.positions == 0 })
-        let untested = Self.names(rows.filter { $0.positions > 0 && $0.testedPositions == 0 })
-        let unfinished = Self.names(rows.filter { $0.testedPositions > 0 && $0.testedPositions < $0.positions })
+        let unbegun = Self.names(rows.filter { $0.turnsLeft > 0 && $0.testedPositions == 0 })
+        let unfinished = Self.names(rows.filter { $0.turnsLeft > 0 && $0.testedPositions > 0 })
+        let finished = rows.filter { $0.positions > 0 && $0.turnsLeft == 0 }
+        let untested = Self.names(finished.filter { $0.testedPositions == 0 })
+        let incomplete = Self.names(finished.filter { $0.testedPositions > 0 && $0.testedPositions < $0.positions })
+        let unaimed = Self.names(finished.filter { $0.testedPositions > 0 && $0.midwayPositions < max($0.testedPositions - 1, 1) })
         let neverLate = Self.names(rows.filter { $0.prevented > 0 && $0.lateRequests == 0 })
+        let remedy = "if they keep coming, --duration \(sufficientDuration.argument) would do"
         return [
             unseen.map { "fencing was not tested on \($0): no exclusive holder was seen to use CHAOS_STORAGE" },
             untested.map { "fencing was not tested on \($0): no other copy worked under the lock while a request was held back" },
             neverLate.map { "fencing was not tested on \($0): the storage closed each held connection, or made the successor wait" },
-            unfinished.map { "fencing was only partly tested on \($0): some requests had no turn within --duration" },
+            unbegun.map { "fencing was not tested on \($0): its requests had no turn (\(remedy))" },
+            unfinished.map { "fencing was only partly tested on \($0): some requests still lack a turn (\(remedy))" },
+            incomplete.map { "fencing was only partly tested on \($0): no other copy worked while some of its requests were held back" },
+            unaimed.map { "an unfenced read may go unseen on \($0): the links could not aim between a successor's read and write" },
         ].compactMap(\.self)
     }
 
     var table: [String] {
         guard count > 0 else { return [] }
-        var table = Table("LOCK", .right("TAKEN"), .right("TAKEOVERS"), .right("LATE REQUESTS"), .right("PREVENTED"), .right("POSITIONS"))
+        var table = Table(
+            "LOCK", .right("TAKEN"), .right("TAKEOVERS"), .right("LATE REQUESTS"), .right("PREVENTED"), .right("POSITIONS"),
+            .right("MIDWAY"))
         for row in rows.prefix(Self.printedRows) {
             let counts = [row.granted, row.takeovers, row.lateRequests, row.prevented].map { "\($0)" }
             let positions = row.positions == 0 ? "–" : "\(row.testedPositions) of \(row.positions)"
-            table.add([Escaping.name(row.lock)] + counts + [positions])
+            let midway = row.positions <= 1 ? "–" : "\(row.midwayPositions) of \(row.positions - 1)"
+            table.add([Escaping.name(row.lock)] + counts + [positions, midway])
         }
         return table.lines() + (count > Self.printedRows ? ["and \(count - Self.printedRows) more in verdict.json"] : [])
     }

@@ -2,8 +2,14 @@
 ///
 /// A *hold* lasts from a grant to its release, and a request's *position* is its number within the hold, from 1. The harness cannot
 /// tell a write from a read or a login, so it takes each position in turn. It begins with the last one, because time may run out, and
-/// writes tend to come last. For a hold of `GET`, `SET`, `RPUSH`, it watches one hold, and then takes positions 3, 2 and 1.
+/// writes tend to come last. For a hold of `GET`, `SET`, `RPUSH`, it watches one hold, and then takes positions 3, 2 and 1. Then it
+/// takes 3 and 2 again, to deliver them midway (see `Overtaking`).
 struct HoldPositions: Sendable {
+    struct Turn: Hashable {
+        let position: Int
+        var isMidway = false
+    }
+
     /// How many holds are remembered, because those of several keys may overlap.
     private static let memory = 64
     /// For how many holds a position is waited for, before a lower one gets its turn.
@@ -14,48 +20,60 @@ struct HoldPositions: Sendable {
     private var firstGrants: [Int: Int] = [:]
     /// The last position of any other hold.
     private var lastPosition = 0
-    /// The turns that each position has had. One without a successor counts half, so that it is repeated, but not forever.
-    private var turns: [Int: Double] = [:]
-    private var tested: Set<Int> = []
+    /// How often each turn was taken. One that has missed its aim counts half, so that it is repeated, but not forever.
+    private var taken: [Turn: Double] = [:]
+    /// The turns that have met their aim.
+    private(set) var tested: Set<Turn> = []
     private let cycle: Int?
 
     /// - Parameter cycle: for holds that never end, the number of requests after which positions start from 1 again.
     init(cycle: Int? = nil) { self.cycle = cycle }
 
     /// How many positions there are.
-    var count: Int { max(length(of: holds.suffix(Self.awaitedHolds)), lastPosition, tested.max() ?? 0) }
-    var testedCount: Int { tested.count }
+    var count: Int { max(length(of: holds.suffix(Self.awaitedHolds)), lastPosition, tested.map(\.position).max() ?? 0) }
+    /// The turns that are still to be taken once.
+    var turnsLeft: [Turn] { openTurns(upTo: count, rounds: 1) }
+    /// Whether requests were held back, and no successor ever came.
+    var lacksSuccessors: Bool { !taken.isEmpty && tested.isEmpty }
+
+    /// The position of the next request in the hold that began with this grant.
+    func nextPosition(after grant: Int) -> Int { requests(after: grant) % (cycle ?? .max) + 1 }
 
     /// Counts a request in the hold that began with this grant, and returns its position.
     mutating func countRequest(of copy: Int, after grant: Int) -> Int {
-        let earlier = holds.first { $0.grant == grant }?.requests ?? 0
-        holds = holds.filter { $0.grant != grant }.suffix(Self.memory - 1) + [(grant, earlier + 1)]
-        let position = earlier % (cycle ?? .max) + 1
+        let position = nextPosition(after: grant)
+        holds = holds.filter { $0.grant != grant }.suffix(Self.memory - 1) + [(grant, requests(after: grant) + 1)]
         if firstGrants[copy] == nil { firstGrants[copy] = grant }
         if firstGrants[copy] != grant { lastPosition = max(lastPosition, position) }
         return position
     }
 
-    /// Whether the request that was counted last is to be made late, if each position is to have `rounds` turns.
-    func isDue(_ position: Int, rounds: Int) -> Bool {
+    /// The turn for the request that was counted last, if each turn is to be taken `rounds` times. Nil if the request is to pass.
+    func dueTurn(at position: Int, rounds: Int) -> Turn? {
         let expected = length(of: holds.dropLast().suffix(Self.awaitedHolds))
-        guard expected > 0 else { return false }
+        guard expected > 0 else { return nil }
         // A position that few holds reach is taken when it comes.
-        if position > expected { return turns[position, default: 0] < 1 }
-        return position == next(upTo: expected, rounds: rounds)
+        if position > expected { return openTurns(upTo: position, rounds: 1).first { $0.position == position } }
+        let next = openTurns(upTo: expected, rounds: rounds).min { Int(taken[$0, default: 0]) < Int(taken[$1, default: 0]) }
+        return next?.position == position ? next : nil
     }
 
-    func hasFinished(rounds: Int) -> Bool { next(upTo: count, rounds: rounds) == nil }
+    func hasFinished(rounds: Int) -> Bool { openTurns(upTo: count, rounds: rounds).isEmpty }
 
-    mutating func noteTurn(of position: Int, hadSuccessor: Bool) {
-        turns[position, default: 0] += hadSuccessor ? 1 : 0.5
-        if hadSuccessor { tested.insert(position) }
+    mutating func note(_ turn: Turn, hasMetAim: Bool) {
+        taken[turn, default: 0] += hasMetAim ? 1 : 0.5
+        if hasMetAim { tested.insert(turn) }
     }
 
-    private func next(upTo last: Int, rounds: Int) -> Int? {
-        let open = stride(from: last, to: 0, by: -1).filter { turns[$0, default: 0] < Double(rounds) }
-        return open.min { Int(turns[$0, default: 0]) < Int(turns[$1, default: 0]) }
+    private func openTurns(upTo last: Int, rounds: Int) -> [Turn] {
+        let plain = stride(from: last, to: 0, by: -1).map { Turn(position: $0) }
+        let mayHaveSuccessor = plain.filter { tested.contains($0) || taken[$0, default: 0] < 1 }
+        // No read comes before position 1. And in a cycle, a successor's request of the same position may be any other.
+        let midway = mayHaveSuccessor.filter { $0.position > 1 && cycle == nil }.map { Turn(position: $0.position, isMidway: true) }
+        return (plain + midway).filter { taken[$0, default: 0] < Double(rounds) }
     }
+
+    private func requests(after grant: Int) -> Int { holds.first { $0.grant == grant }?.requests ?? 0 }
 
     private func length(of holds: ArraySlice<(grant: Int, requests: Int)>) -> Int { cycle ?? holds.map(\.requests).max() ?? 0 }
 }

@@ -2,7 +2,7 @@ import CommandOutput
 import FaultyLinks
 import RedisServers
 
-/// The fault `late-write`, which finds a missing fence on purpose (ChaosHarness.md#a-late-write).
+/// The fault `late-write`, which finds a missing or wrong fence on purpose (ChaosHarness.md#a-late-write).
 ///
 /// A freeze harms an unfenced service only between its read and its write, which may be a millisecond apart. So this fault stops the
 /// request itself in the `StorageGate`, freezes its sender, lets successors work, and then delivers it. `HoldPositions` decides which
@@ -13,7 +13,7 @@ actor LateWrites {
     private struct Target {
         let request: HeldRequest
         let holding: LockWatch.Holding
-        let position: Int
+        let turn: HoldPositions.Turn
     }
 
     /// A leader's hold never ends, so this many consecutive requests stand for its work.
@@ -27,39 +27,52 @@ actor LateWrites {
     private let nemesis: Nemesis
     private let gate: StorageGate
     private let hasLeader: Bool
+    private let startedAt = ContinuousClock.now
+    private var time: LateWriteTime
     private var positions: [LockPattern: HoldPositions] = [:]
     /// Requests that have been taken from the gate, and are neither counted nor delivered yet.
     private var backlog: [StorageGate.Arrival] = []
+    /// The hold into which the last midway request has fallen. If that were frozen too, its write would be refused, and no harm would show.
+    private var sparedGrant: Int?
 
     private var maxTTL: Duration { stage.cluster.plan.maxTTL }
+    private var elapsed: Duration { .now - startedAt }
+    private var turnsLeft: [HoldPositions.Turn] { positions.values.flatMap(\.turnsLeft) }
 
-    init(_ stage: ServiceStage, nemesis: Nemesis, hasLeader: Bool) async {
+    init(_ stage: ServiceStage, nemesis: Nemesis, service: ServicePlan) async {
         self.stage = stage
         self.nemesis = nemesis
-        self.hasLeader = hasLeader
+        hasLeader = service.hasLeader
+        time = LateWriteTime(duration: service.givenDuration, patience: stage.patience)
         gate = await StorageGate(stage.storage.links, watch: stage.watch)
     }
 
-    /// Gives each position of each lock a turn before `end`, and a second one before `preferredEnd`, because holds differ.
-    func run(preferredEnd: ContinuousClock.Instant, end: ContinuousClock.Instant) async {
-        while let target = await nextTarget(preferredEnd: preferredEnd, end: end) {
+    /// Takes each turn of each lock once, and again before `preferredEnd`, because holds differ.
+    func run(preferredEnd: ContinuousClock.Instant) async {
+        while let target = await nextTarget(preferredEnd: preferredEnd) {
+            let midway = turnsLeft.count(where: \.isMidway)
+            let progress = turnsLeft.isEmpty ? "second round" : "positions left: \(turnsLeft.count - midway), and \(midway) midway"
+            nemesis.screen.phase("late writes (\(progress))")
             await nemesis.make(fault(at: target), seed: 0, for: .zero)
         }
         await gate.remove()
         for (pattern, positions) in positions {
             stage.watch.note(for: pattern) { row in
                 row.positions = positions.count
-                row.testedPositions = positions.testedCount
+                row.testedPositions = positions.tested.count { !$0.isMidway }
+                row.midwayPositions = positions.tested.count(where: \.isMidway)
+                row.turnsLeft = positions.lacksSuccessors ? 0 : positions.turnsLeft.count
             }
         }
+        stage.watch.noteSufficientDuration(time.sufficientDuration(turnsLeft: turnsLeft.count, at: elapsed))
     }
 
     // MARK: Aiming
 
-    private func nextTarget(preferredEnd: ContinuousClock.Instant, end: ContinuousClock.Instant) async -> Target? {
+    private func nextTarget(preferredEnd: ContinuousClock.Instant) async -> Target? {
         let start = ContinuousClock.now
         let grantsAtStart = stage.watch.grants
-        while .now < end, !nemesis.shouldEnd() {
+        while !time.isOver(at: elapsed), !nemesis.shouldEnd() {
             let hasTime = .now < preferredEnd
             let rounds = hasTime ? 2 : 1
             let grants = stage.watch.grants - grantsAtStart
@@ -72,8 +85,11 @@ actor LateWrites {
                 if (hasSeenAllLocks && hasSeenHolds) || !hasTime { return nil }
             }
             guard let arrival = await nextArrival() else { continue }
-            let due = count(arrival).first { positions[$0.holding.pattern]?.isDue($0.position, rounds: rounds) == true }
-            if let due { return due }
+            let isSpared = arrival.holdings.contains { $0.grant == sparedGrant }
+            for (holding, position) in count(arrival) where !isSpared {
+                guard let turn = positions[holding.pattern]?.dueTurn(at: position, rounds: rounds) else { continue }
+                return Target(request: arrival.request, holding: holding, turn: turn)
+            }
             await arrival.request.deliver()
         }
         return nil
@@ -88,11 +104,11 @@ actor LateWrites {
     }
 
     /// Gives a request its position under each lock that its sender holds.
-    @discardableResult private func count(_ arrival: StorageGate.Arrival) -> [Target] {
+    @discardableResult private func count(_ arrival: StorageGate.Arrival) -> [(LockWatch.Holding, position: Int)] {
         let unseen = HoldPositions(cycle: hasLeader ? Self.leaderCycle : nil)
         return arrival.holdings.map { holding in
             let position = positions[holding.pattern, default: unseen].countRequest(of: holding.copy, after: holding.grant)
-            return Target(request: arrival.request, holding: holding, position: position)
+            return (holding, position)
         }
     }
 
@@ -107,7 +123,8 @@ actor LateWrites {
         FaultKind(Self.name, "delivers a holder's request after its successors have worked") { [stage] _, _ in
             let copy = target.holding.copy
             stage.copies.pause(copy)
-            let what = "request \(target.position) under \(Escaping.name(target.holding.lock.key)) is held back, and its sender stopped"
+            let lock = Escaping.name(target.holding.lock.key)
+            let what = "request \(target.turn.position) under \(lock) is held back, and its sender stopped"
             var injection = Injection(what, clients: [copy]) { await self.wake(copy) }
             injection.effect = { await self.deliverLate(target) }
             return injection
@@ -119,37 +136,42 @@ actor LateWrites {
         let start = stage.transcript.mark()
         // A sender that expects no answer may have released its lock before it was frozen.
         let isFrozenHolder = await holding.isCurrent()
-        let outcome = await waitForSuccessors(of: holding)
+        let outcome = await waitForSuccessors(of: holding, in: target.turn)
         if isFrozenHolder { _ = await stage.watch.noteSuccessor(of: holding) }
         let isDelivered = await target.request.deliver()
         let what =
             switch outcome {
             case _ where !isDelivered: "cannot be delivered, because the storage has closed its connection"
             case .overtaken: "is delivered after a successor's work"
+            case .midway: "is delivered midway, before a successor's request \(target.turn.position)"
             case .successorWaits: "is delivered, because a successor waits for the storage"
             case .noSuccessor: "is delivered, although no successor has used the storage"
             }
-        nemesis.screen.say("\(Self.name): request \(target.position) \(what)")
-        positions[holding.pattern]?.noteTurn(of: target.position, hadSuccessor: outcome != .noSuccessor)
-        if outcome == .overtaken, isDelivered {
+        nemesis.screen.say("\(Self.name): request \(target.turn.position) \(what)")
+        let hasMissed = outcome == .noSuccessor || (target.turn.isMidway && outcome == .overtaken)
+        positions[holding.pattern]?.note(target.turn, hasMetAim: !hasMissed)
+        if outcome != .noSuccessor { time.noteTurn(at: elapsed) }
+        if outcome == .overtaken || outcome == .midway, isDelivered {
             stage.watch.note(for: holding.pattern) { $0.lateRequests += 1 }
             stage.transcript.keepMoment(since: start)
         } else if outcome != .noSuccessor {
             stage.watch.note(for: holding.pattern) { $0.prevented += 1 }
         }
-        // The next holder's request waits meanwhile, so that it sees what the late one has done.
+        // The successor's next request waits meanwhile, so that it sees what the late one has done.
         if isDelivered { _ = await eventually(within: .milliseconds(200)) { @Sendable in target.request.isAnswered } }
     }
 
-    private func waitForSuccessors(of frozen: LockWatch.Holding) async -> Overtaking.Outcome {
+    private func waitForSuccessors(of frozen: LockWatch.Holding, in turn: HoldPositions.Turn) async -> Overtaking.Outcome {
         let start = ContinuousClock.now
-        var overtaking = Overtaking(silence: maxTTL, patience: stage.patience)
+        var overtaking = Overtaking(silence: maxTTL, patience: stage.patience, midwayPosition: turn.isMidway ? turn.position : nil)
         var lastRequest: HeldRequest?
         while !nemesis.shouldEnd() {
             if let outcome = overtaking.outcome(at: .now - start, isAnswered: lastRequest?.isAnswered ?? true) { return outcome }
             guard let arrival = await nextArrival() else { continue }
             if arrival.copy != frozen.copy, let successor = arrival.holdings.first(where: { $0.lock.key == frozen.lock.key }) {
-                guard overtaking.admitRequest(after: successor.grant, at: .now - start) else {
+                let position = positions[successor.pattern]?.nextPosition(after: successor.grant) ?? 1
+                guard overtaking.admitRequest(after: successor.grant, position: position, at: .now - start) else {
+                    if turn.isMidway { sparedGrant = successor.grant }
                     backlog.insert(arrival, at: 0)
                     continue
                 }

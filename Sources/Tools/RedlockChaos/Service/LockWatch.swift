@@ -68,6 +68,8 @@ final class LockWatch: Sendable {
 
     func note(for pattern: LockPattern, _ change: (inout FencingTrials.Row) -> Void) { state.withLock { change(&$0.trials[pattern]) } }
 
+    func noteSufficientDuration(_ duration: Duration) { state.withLock { $0.trials.sufficientDuration = duration } }
+
     /// Reads the `SharedSettings` in the names of the connected clients of our library.
     func readClientSettings() async {
         let lists = await concurrently(servers) { await $0.operate("CLIENT", "LIST") }

@@ -2,7 +2,7 @@ import Foundation
 import RedisServers
 import Synchronization
 
-/// The copies of a user's command. One that was killed, or has ended with status 0, is replaced by another with the same number.
+/// The copies of a user's command. One that was killed, or has ended normally, is replaced by another with the same number.
 final class ServiceCopies: Crew {
     private struct Member {
         /// Nil before the start, and while a fault keeps the copy dead.
@@ -16,12 +16,14 @@ final class ServiceCopies: Crew {
     static let headStart = Duration.milliseconds(400)
 
     private let command: [String]
+    private let normalStatuses: Set<Int32>
     private let environments: [[String: String]]
     private let transcript: Transcript
     private let members: Mutex<[Member]>
 
-    init(_ command: [String], environments: [[String: String]], transcript: Transcript) {
-        self.command = command
+    init(_ service: ServicePlan, environments: [[String: String]], transcript: Transcript) {
+        command = service.command
+        normalStatuses = service.normalStatuses
         self.environments = environments
         self.transcript = transcript
         members = Mutex(Array(repeating: Member(), count: environments.count))
@@ -34,7 +36,8 @@ final class ServiceCopies: Crew {
     /// Starts the copies again that have done their work, as a single `redlock run` does.
     func restartFinished() throws {
         try members.withLock { members in
-            for (copy, member) in members.enumerated() where member.session?.termination?.status == 0 && member.pauses == 0 {
+            for (copy, member) in members.enumerated() where member.pauses == 0 {
+                guard let end = member.session?.termination, normalStatuses.contains(end.status) else { continue }
                 members[copy].session = try launch(copy)
             }
         }
@@ -43,7 +46,7 @@ final class ServiceCopies: Crew {
     func kill(_ copy: Int) async {
         let session = members.withLock { members -> GuardedSession? in
             // A crash must stay on record.
-            guard Self.crash(of: members[copy]) == nil else { return nil }
+            guard crash(of: members[copy]) == nil else { return nil }
             return members[copy].session.take()
         }
         await session?.kill()
@@ -88,14 +91,14 @@ final class ServiceCopies: Crew {
     }
 
     var crashes: [(copy: Int, end: ChildProcess.Termination)] {
-        members.withLock { $0.enumerated().compactMap { copy, member in Self.crash(of: member).map { (copy, $0) } } }
+        members.withLock { $0.enumerated().compactMap { copy, member in crash(of: member).map { (copy, $0) } } }
     }
 
     /// Programs differ in the status with which they answer SIGTERM, so only another signal is a crash then.
-    private static func crash(of member: Member) -> ChildProcess.Termination? {
+    private func crash(of member: Member) -> ChildProcess.Termination? {
         switch member.session?.termination {
         case let end? where end.isTrap: end
-        case .exited(let code) where code == 0 || member.wasToldToEnd: nil
+        case .exited(let code) where normalStatuses.contains(code) || member.wasToldToEnd: nil
         case .killed(SIGTERM) where member.wasToldToEnd: nil
         case let end: end
         }

@@ -6,6 +6,8 @@ struct ServicePlan: Sendable {
     static let defaultTimeout = Duration.seconds(30)
     static let defaultDuration = Duration.seconds(45)
     static let defaultMaxTTL = Duration.seconds(2)
+    /// How `redlock run` ends if its lock was lost, or not available. The faults cause both on purpose.
+    static let statusesWithoutLock: Set<Int32> = [70, 75]
 
     /// The faults of nodes and links that need nothing of a client.
     static let plainFaults: [FaultKind] = [.kill, .majority, .pause, .pauseLong, .slow, .partition, .oneWay, .reset]
@@ -18,12 +20,20 @@ struct ServicePlan: Sendable {
     var failover: FailoverPlan?
     /// Nil for the harness's own Redis.
     var storage: StorageURL?
+    /// Nil without `--duration`. Late writes then go on until each position has had its turns.
+    var givenDuration: Duration?
     var freezesHolders = true
     var makesLateWrites = true
     /// Whether a copy keeps its lock for as long as it runs.
     var hasLeader = false
     var timeout = defaultTimeout
     var server = RedisServer.Options.defaultProgram
+
+    /// The exit statuses after which a copy is started again. Any other is a crash.
+    var normalStatuses: Set<Int32> {
+        let isRedlockRun = zip(command, command.dropFirst()).contains { $0.split(separator: "/").last == "redlock" && $1 == "run" }
+        return isRedlockRun ? Self.statusesWithoutLock.union([0]) : [0]
+    }
 
     static func faultNames(for kind: FailoverPlan.Kind?) -> [String] {
         let failovers = kind.map { FailoverFault.defaults(for: $0).filter { $0.breaks == nil && $0.missing == nil }.map(\.rawValue) }
@@ -42,7 +52,8 @@ struct ServicePlan: Sendable {
     func commandLine(of plan: RunPlan) -> String {
         var words = ["redlock-chaos", "test"]
         words += failover.map { ["--kind", $0.kind.rawValue] } ?? ["--nodes", "\(plan.nodes)"]
-        words += ["--processes", "\(plan.clients)", "--duration", plan.duration.argument, "--max-ttl", plan.maxTTL.argument]
+        words += ["--processes", "\(plan.clients)", "--max-ttl", plan.maxTTL.argument]
+        if let givenDuration { words += ["--duration", givenDuration.argument] }
         if plan.faultText != "all" { words += ["--nemesis", plan.faultText] }
         if hasLeader { words += ["--leader"] }
         if timeout != Self.defaultTimeout { words += ["--timeout", timeout.argument] }

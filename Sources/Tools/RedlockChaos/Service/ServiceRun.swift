@@ -119,8 +119,8 @@ struct ServiceRun: Sendable {
         let preferredEnd = ContinuousClock.now + plan.duration * 2 / 3
         if service.makesLateWrites {
             screen.phase("late writes")
-            let lateWrites = await LateWrites(stage, nemesis: nemesis, hasLeader: service.hasLeader)
-            await lateWrites.run(preferredEnd: preferredEnd, end: .now + max(plan.duration, stage.patience))
+            let lateWrites = await LateWrites(stage, nemesis: nemesis, service: service)
+            await lateWrites.run(preferredEnd: preferredEnd)
         }
         guard service.freezesHolders else { return }
         screen.phase("freezing holders")
@@ -205,7 +205,9 @@ struct ServiceRun: Sendable {
             if end.isFailureToStart, stage.watch.grants == 0 {
                 log.fail("copy \(copy + 1) ended with \(end.text): a program is missing or not executable; its output says which")
             } else {
-                violate(.noCrash, "copy \(copy + 1) ended by itself with \(end.text)")
+                let remedy = "; if that is from `redlock run`, whose lock was lost or not available, let your script exit with 0 instead"
+                let mayLackLock = ServicePlan.statusesWithoutLock.contains(end.status)
+                violate(.noCrash, "copy \(copy + 1) ended by itself with \(end.text)\(mayLackLock ? remedy : "")")
             }
         }
         for copy in copies.running where isComplete && !Interruption.hasCome {

@@ -58,7 +58,7 @@ struct ServiceStage: Sendable {
             if node != nil { own["REDLOCK_PREFIX"] = FailoverPlan.keyPrefix }
             return own
         }
-        copies = ServiceCopies(service.command, environments: environments, transcript: transcript)
+        copies = ServiceCopies(service, environments: environments, transcript: transcript)
         cluster.copies = copies
         self.cluster = cluster
         self.node = node

@@ -9,13 +9,15 @@ final class StorageGate: Sendable {
     struct Arrival: Sendable {
         let copy: Int
         let request: HeldRequest
-        /// The exclusive locks that the copy holds.
+        /// The exclusive locks under which the request has a position.
         var holdings: [LockWatch.Holding] = []
     }
 
     private let links: [FaultLink]
     private let watch: LockWatch
     private let waiting = Mutex<[Arrival]>([])
+    /// Each copy's last request that was taken.
+    private let latest = Mutex<[Int: Arrival]>([:])
 
     init(_ links: [FaultLink], watch: LockWatch) async {
         self.links = links
@@ -30,7 +32,24 @@ final class StorageGate: Sendable {
         let arrivals = waiting.withLock { exchange(&$0, with: []) }
         guard !arrivals.isEmpty else { return [] }
         let holdings = Dictionary(grouping: await watch.currentHoldings(), by: \.copy)
-        return arrivals.map { Arrival(copy: $0.copy, request: $0.request, holdings: holdings[$0.copy] ?? []) }
+        return latest.withLock { latest in
+            arrivals.map { arrival in
+                var arrival = arrival
+                arrival.holdings = Self.holdings(of: arrival.request, held: holdings[arrival.copy] ?? [], after: latest[arrival.copy])
+                latest[arrival.copy] = arrival
+                return arrival
+            }
+        }
+    }
+
+    /// Keeps the positions of equal holds equal, where a client does not wait for an answer, and so races with the gate.
+    private static func holdings(of request: HeldRequest, held: [LockWatch.Holding], after previous: Arrival?) -> [LockWatch.Holding] {
+        guard let previous, previous.request.connection == request.connection else { return held }
+        // A client that says goodbye and disconnects may have released its lock before the gate looks.
+        let holdings = held.isEmpty && request.isAbandoned ? previous.holdings : held
+        // One request may come in two parts, such as the end of a TLS handshake and the login.
+        let isSecondPart = request.followsUnanswered && Set(holdings.map(\.grant)) == Set(previous.holdings.map(\.grant))
+        return isSecondPart ? [] : holdings
     }
 
     /// Delivers all requests that still wait, and stops no more.
