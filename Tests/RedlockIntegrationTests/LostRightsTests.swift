@@ -28,6 +28,8 @@ import Testing
     func `the loss of a permission that all locks need is an outage, which ends without a call`(rule: String) async throws {
         try await withUser { server, redlock in
             _ = try await server.cli("ACL", "SETUSER", "locks", rule)
+            // A grant needs no `INFO` while the server's last proof of its role is good, which is for 10 ms.
+            try await Task.sleep(for: .milliseconds(20))
             await expectDenial(of: "a", by: redlock)
             try await waitForOutage(of: redlock)
             _ = try await server.cli("ACL", "SETUSER", "locks", "allkeys", "+@all")
