@@ -91,8 +91,8 @@ struct ImpatienceTests {
         let node = SlowNode()
         let client = try node.client()
         node.advance(.seconds(60))
-        // After 1, 2, 4 and 8 seconds, and then about every ten.
-        #expect((5...10).contains(node.connections.count), "\(node.connections.count) connections in a minute")
+        // After one and two seconds, and then about every four.
+        #expect((15...20).contains(node.connections.count), "\(node.connections.count) connections in a minute")
         client.close()
         node.loop.run()
     }
@@ -264,15 +264,42 @@ struct ImpatienceTests {
         node.loop.run()
     }
 
-    @Test("a waiter does not start a slow handshake over until eight connect timeouts have passed")
+    @Test("a waiter does not start a slow handshake over until four connect timeouts have passed")
     func patientHandshake() throws {
         let node = SlowNode()
         let client = try node.client()
         client.setStake(.placeInQueue, at: node.now)
-        node.advance(.milliseconds(7_900))
+        node.advance(.milliseconds(3_900))
         #expect(node.connections.count == 1)
         node.advance(.milliseconds(200))
         #expect(node.connections.count == 2)
+        client.close()
+        node.loop.run()
+    }
+
+    @Test(arguments: [Stake.lease, .call, .placeInQueue], [false, true])
+    func `however slow a node has been, a dead connection gets a rival every five seconds`(stake: Stake, accepts: Bool) throws {
+        let node = SlowNode()
+        let client = try node.client()
+        node.answer(on: 0)
+        client.setStake(stake, at: node.now)
+        for _ in 0..<5 {
+            client.send(["PING"])
+            client.openReplacement()
+            node.answer(on: 0)
+        }
+        node.accepts = accepts
+        client.send(["PING"])
+        // Like a coordinator's timer, this check is planned once, and knows nothing of the replacements that fail.
+        node.advance(try #require(client.checkAt) - node.now)
+        client.check(at: node.now)
+        #expect(node.connections.count == 7)
+        for _ in 0..<8 {
+            let before = node.connections.count
+            node.advance(accepts ? .seconds(5) : .milliseconds(1_100))
+            #expect((1...3).contains(node.connections.count - before))
+        }
+        #expect(client.access.lateness.recentLateness(at: node.now) == .zero)
         client.close()
         node.loop.run()
     }

@@ -226,7 +226,7 @@ package final class NodeLink: @unchecked Sendable {
 
     /// Ends a connection whose connect timeout has elapsed, with the most likely cause as its fault.
     private func abandon(_ connection: NodeConnection, timeout: Nanoseconds, elapsed: Nanoseconds, at now: Instant) {
-        if connection.isAccepted { stallMonitor.adaptiveTimeout.timeoutWasTooShort(at: now) }
+        if connection.isAccepted { stallMonitor.handshakeTimedOut(at: now) }
         let processRanLate = elapsed > timeout * 3 / 2
         if processRanLate {
             connection.end(.tooBusy)
@@ -362,7 +362,9 @@ package final class NodeLink: @unchecked Sendable {
         switch state {
         case .replacing(let current, let replacement) where replacement === connection:
             state = .up(current)
-            return
+            // The next replacement may be due already, and the owner has set no timer for it.
+            let now = now
+            return check(at: now, due: now)
         case .replacing(let current, let replacement) where current === connection:
             state = .connecting(replacement)
         case .up(let current) where current === connection:

@@ -15,6 +15,9 @@ import RedlockCore
 //   lease            125 ms    250 ms    500 ms to 4 s
 //   call             125 ms    1.625 s   5 s
 //   placeInQueue     1.625 s   1.625 s   5 s
+//
+// A slow past delays only the first race. If the second connection fails too, the next follows after one connect timeout,
+// or after four if the server had accepted it. So a node that is back is found within 5 s, however slow it was before.
 
 /// What a client stands to lose if its connection is dead.
 package enum Stake: Sendable {
@@ -41,8 +44,9 @@ struct StallMonitor {
 
     /// How much longer a client waits for a reply if it is in no hurry.
     private static let patience = Nanoseconds.milliseconds(1_500)
-    /// How many connect timeouts such a client gives a handshake at least. Starting over would repeat the server's work.
-    private static let patientHandshakeFactor: Int64 = 8
+    /// The most connect timeouts that a handshake may take. Starting over repeats a slow server's work, but an accepted
+    /// connection can be dead too.
+    private static let longestHandshakeFactor: Int64 = 4
 
     /// How long a silence lasts before a replacement is opened, while the node has not been slow.
     var replacementTimeout: Nanoseconds
@@ -72,7 +76,12 @@ struct StallMonitor {
 
     /// How many connect timeouts a connection may take once the server has accepted it.
     func handshakeFactor(at now: Instant) -> Int64 {
-        max(adaptiveTimeout.factor(at: now), stake == .placeInQueue ? Self.patientHandshakeFactor : 1)
+        stake == .placeInQueue ? Self.longestHandshakeFactor : min(adaptiveTimeout.factor(at: now), Self.longestHandshakeFactor)
+    }
+
+    /// Gives the next handshake more time, unless it has the most already.
+    mutating func handshakeTimedOut(at now: Instant) {
+        if adaptiveTimeout.factor(at: now) < Self.longestHandshakeFactor { adaptiveTimeout.timeoutWasTooShort(at: now) }
     }
 
     /// The instant from which a silence counts against the node, which may lie ahead.
@@ -103,7 +112,7 @@ struct StallMonitor {
         }
         let timeout = closeTimeout(in: silence)
         if now - start(of: silence) >= timeout { return .close(timeout: timeout) }
-        earliestReplacement = now + connectTimeout * adaptiveTimeout.factor(at: now)
+        earliestReplacement = now + connectTimeout
         return .replace
     }
 
