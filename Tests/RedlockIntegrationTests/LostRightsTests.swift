@@ -52,4 +52,12 @@ import Testing
             try await eventually("the end of the outage") { redlock.outage == nil }
         }
     }
+
+    @Test func `an idle client notices a lost permission after the server has forgotten its scripts`() async throws {
+        try await withUser { server, redlock in
+            _ = try await server.cli("SCRIPT", "FLUSH")
+            _ = try await server.cli("ACL", "SETUSER", "locks", "-get")
+            try await waitForOutage(of: redlock)
+        }
+    }
 }
