@@ -75,6 +75,17 @@ import Testing
         #expect(obstacle(inItsTerm: [field: ""]) == .hiddenReplication)
     }
 
+    @Test(arguments: ["sync_full", "sync_partial_ok"])
+    func `there is no heir unless a reset of the statistics would have shown`(counter: String) {
+        let quiet = ["total_net_repl_input_bytes": "0", "total_net_repl_output_bytes": "0"]
+        let served = quiet.merging([counter: "1"]) { $1 }
+        func follower(served: String) -> [String: String] { ["total_net_repl_input_bytes": "100", counter: served] }
+        #expect(obstacle(former: follower(served: "1"), inItsTerm: served) == nil)
+        #expect(obstacle(former: follower(served: "0"), inItsTerm: served) == .possibleSnapshot)
+        #expect(obstacle(former: follower(served: ""), inItsTerm: served) == .possibleSnapshot)
+        #expect(obstacle(former: follower(served: "1"), inItsTerm: quiet) == .possibleSnapshot)
+    }
+
     @Test(arguments: ["redis+sentinel://a,b,c/m", "redis+cluster://a,b,c"])
     func `with witnesses, an heir needs the next epoch, or a gap below W - D`(url: String) {
         #expect(obstacle(url: url, epoch: 4) == nil)

@@ -56,8 +56,11 @@ package struct Inheritance {
         guard let readInTerm = former.history.bytesRead, let sentInTerm = former.history.bytesSent else { throw .hiddenReplication }
         guard let read = history.bytesRead, let sent = history.bytesSent else { throw .hiddenReplication }
         guard let readOffset, let branchOffset = history.branchOffset, branchOffset > 0 else { throw .hiddenReplication }
-        // `CONFIG RESETSTAT` erases a snapshot's bytes. A server that was never a replica before shows that only here.
-        guard sent >= sentInTerm else { throw .possibleSnapshot }
+        // `CONFIG RESETSTAT` erases a snapshot's bytes, and shows only in a counter that was above 0. Every primary that has
+        // a replica has served a synchronization. The bytes stand in for that after an earlier reset, or a promotion.
+        let servedInTerm = former.history.synchronizations
+        guard servedInTerm > 0 || sentInTerm > 0 || readInTerm > 0 else { throw .possibleSnapshot }
+        guard history.synchronizations >= servedInTerm, sent >= sentInTerm else { throw .possibleSnapshot }
         let streamLength = readOffset - (branchOffset - 1)
         guard read - readInTerm == streamLength else { throw .possibleSnapshot }
     }
