@@ -114,6 +114,19 @@ extension EndToEnd {
             }
         }
 
+        @Test("a loss that only the release shows gets a warning, and the status stays the command's")
+        func lossAtRelease() async throws {
+            try await withRedisFleet(1) { fleet in
+                let script = "trap 'exit 3' USR1; " + Holder.started("while :; do sleep 0.01; done")
+                let holder = try await Holder(Program(trusting: fleet.urls), "--ttl", "60s", script: script)
+                defer { holder.remove() }
+                #expect(try await fleet[0].cli("FLUSHDB") == "OK")
+                holder.process.signal(SIGUSR1)
+                let end = await holder.process.end
+                #expect(end.status == 3 && end.errors.contains("was gone before the command ended"), "\(end)")
+            }
+        }
+
         @Test("a signal cancels the wait for the lock, and leaves no key behind")
         func signalWhileWaiting() async throws {
             try await withRedisFleet(3) { fleet in

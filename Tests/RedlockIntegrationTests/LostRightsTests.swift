@@ -60,4 +60,18 @@ import Testing
             try await waitForOutage(of: redlock)
         }
     }
+
+    @Test func `a user that may no longer release its locks is warned of once`() async throws {
+        try await withUser { server, _ in
+            let log = RecordedLog()
+            var configuration = RedlockConfiguration(nodes: [server.url.replacing("//", with: "//locks:secret@")])
+            configuration.quarantinesRestartedNodes = false
+            let redlock = try Redlock(configuration: configuration, logger: log.logger)
+            _ = try await server.cli("ACL", "SETUSER", "locks", "-del")
+            for name in ["b", "c"] { try await redlock.withLock(name) {} }
+            await redlock.shutdown()
+            try await eventually("the warning") { log.count("a node denies releases") > 0 }
+            #expect(log.count("a node denies releases") == 1)
+        }
+    }
 }

@@ -28,7 +28,9 @@ struct LeaseScriptTests {
             #expect(try await server.milliseconds("PTTL", "redlock.fence:k") > 500_000)
             let left = try await server.milliseconds("PTTL", "k")
             #expect(left > 30_000 && left <= 90_000)
-            for other in [.random(), token, token] { #expect(try await ask(.release("k", other)) == .granted()) }
+            #expect(try await ask(.release("k", .random())) == .refused)
+            #expect(try await ask(.release("k", token)) == .granted())
+            #expect(try await ask(.release("k", token)) == .refused)
             #expect(try await server.cli("GET", "k") != token.wireForm)
         }
     }

@@ -1,5 +1,7 @@
+import Logging
 import RedlockCore
 import RedlockNode
+import Synchronization
 
 /// Handles what the node clients report: votes, handovers, reconnections and clock steps.
 extension CoordinatorState {
@@ -84,11 +86,31 @@ extension CoordinatorState {
             break
         default:
             if ticket.kind == .coolDown, vote == .granted() { record.cooldown?.recordStored(on: node) }
+            if vote == .refused, ticket.kind.isRelease { noteMissingToken(of: record, releaseAt: index, on: node) }
             let rejectedAt = vote == .failed ? environment.now() : nil
+            if let rejectedAt, record.loopState.releases[index].wasHeld {
+                nodeGroup.log.warnIfReleaseIsDenied(of: record.resource, by: node, at: rejectedAt)
+            }
             let isSettled = record.loopState.recordReleaseReply(at: index, from: node, rejectedAt: rejectedAt)
             if isSettled, record.cooldown != nil { warnIfCooldownIsMissing(of: record, at: environment.now()) }
             if isSettled || rejectedAt != nil { leases.reschedule(record) }
         }
+    }
+
+    /// Handles a node that has not found a released token, and warns once that shows the lease was lost without notice.
+    private func noteMissingToken(of record: LeaseRecord, releaseAt index: Int, on node: NodeID) {
+        let wasUsed = record.loopState.releases[index].wasHeld && !record.loopState.isUnused
+        guard wasUsed, record.phase == .released else { return }
+        // After the validity, the key may have expired. A node in quarantine has lost it, but grants it to nobody else.
+        let now = environment.now()
+        guard now < record.validUntil, nodeGroup.nodes[node.index].quarantineEnd(at: now) == nil else { return }
+        record.loopState.releases[index].recordMissingToken(on: node)
+        guard record.loopState.releases[index].wasMissingOnQuorum else { return }
+        let isFirst = !record.wasMissingAtRelease.exchange(true, ordering: .relaxed)
+        guard isFirst, record.claimReport(of: .overrun) else { return }
+        logger.log(
+            .warning, "a lock was gone before its holder released it; another client may have worked at the same time",
+            resource: record.resource, reason: "its key was deleted, evicted or released by force; run `redlock doctor`")
     }
 
     // MARK: Handovers
@@ -173,8 +195,9 @@ extension CoordinatorState {
     /// Sends a reconnected node all releases that it has not confirmed.
     private mutating func resendPendingReleases(to node: NodeID) {
         for record in leases.all {
-            for release in record.loopState.releases where release.owed.contains(node) {
-                addToBatch(release, of: record, to: NodeSet([node]))
+            for index in record.loopState.releases.indices where record.loopState.releases[index].owed.contains(node) {
+                record.loopState.releases[index].recordResend(to: node)
+                addToBatch(record.loopState.releases[index], of: record, to: NodeSet([node]))
             }
         }
     }

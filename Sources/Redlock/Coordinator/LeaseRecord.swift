@@ -33,6 +33,8 @@ final class LeaseRecord: Sendable {
     private let phaseBox = Atomic<Phase>(.pending)
     private let isSharedBox: Atomic<Bool>
     private let hasBodyBox = Atomic(false)
+    /// Whether the replies to the release have shown that the key was gone, although the lease seemed valid.
+    let wasMissingAtRelease = Atomic(false)
     /// See `LockRequest.isPaced`.
     let isPaced: Bool
     let role: LockRequest.Role

@@ -1,10 +1,14 @@
 import RedlockCore
+import Synchronization
 
 // Waiting for a release, for `redlock run`. A client resends a release that the nodes have missed or rejected, but only
 // while its process lives.
 
 extension Lease {
     private static let releasePollInterval = Nanoseconds.milliseconds(20)
+
+    /// Whether the replies to the release have shown that a lock of this lease was gone, although the lease seemed valid.
+    package var wasMissingAtRelease: Bool { records.contains { $0.wasMissingAtRelease.load(ordering: .relaxed) } }
 
     /// Waits until so many nodes have confirmed the release of this lease that its keys block no quorum.
     ///

@@ -13,6 +13,8 @@ struct NodeLog {
     private let configuration: ValidatedConfiguration
     private let logger: LogQueue
     private var reporter: HealthReporter?
+    /// How often denied releases are logged. A user that lacks a permission has every one of them denied.
+    private var deniedReleases = Throttle(interval: .seconds(60))
 
     init(of nodes: [NodeClient], _ configuration: ValidatedConfiguration, to logger: LogQueue, isFirst: Bool) {
         self.nodes = nodes
@@ -80,6 +82,15 @@ struct NodeLog {
     /// Every coordinator logs this, because it may be the only one that has to reconnect.
     func warnOfLastCredentials(for id: NodeID, because problem: String) {
         logger.log(.warning, "a node has no new credentials, so the last ones are tried", node: nodes[id.index].endpoint, reason: problem)
+    }
+
+    /// Logs that a node has rejected a release for lack of a permission. Its other errors pass, or end in an outage.
+    mutating func warnIfReleaseIsDenied(of resource: String, by id: NodeID, at now: Instant) {
+        let node = nodes[id.index]
+        guard let fault = node.lastLockError, fault.kind == .denied, deniedReleases.admit(at: now) else { return }
+        logger.log(
+            .warning, "a node denies releases, so locks stay taken there until they expire", resource: resource, node: node.endpoint,
+            reason: fault.detail)
     }
 
     /// Logs the warnings about a node that has connected, each once for each server process.

@@ -27,6 +27,10 @@ package struct PendingRelease: Hashable, Sendable {
     package private(set) var answered = NodeSet.empty
     /// The nodes in `owed` that have answered with an error, and get the release again at `resendAt`.
     package private(set) var rejectedBy = NodeSet.empty
+    /// The nodes that may execute the release twice, and then lack the token because of the first time.
+    private var repeatedOn = NodeSet.empty
+    /// The nodes that have shown that they lacked the token before this release.
+    private var missingOn = NodeSet.empty
     package private(set) var resendAt = Instant.distantFuture
     /// Grows by a quarter each time, so that a lock is free soon after a short fault, and a long one costs few requests.
     private var resendDelay = PendingRelease.firstResendDelay
@@ -54,8 +58,20 @@ package struct PendingRelease: Hashable, Sendable {
         guard owed.contains(node) else { return }
         guard footprint.contains(node) else { return giveUp(on: node) }
         rejectedBy.insert(node)
+        repeatedOn.insert(node)
         resendAt = min(resendAt, now + resendDelay)
     }
+
+    /// Records that a node gets the release again, over a new connection.
+    package mutating func recordResend(to node: NodeID) { repeatedOn.insert(node) }
+
+    /// Records that a node has not found the token, which says nothing if it has got the release before.
+    package mutating func recordMissingToken(on node: NodeID) {
+        if !repeatedOn.contains(node) { missingOn.insert(node) }
+    }
+
+    /// Whether a quorum lacked the token, so that another client could get the lock. Nodes that are not asked never had it.
+    package var wasMissingOnQuorum: Bool { missingOn.count + quorum.nodes - asked.count >= quorum.needed }
 
     /// Returns the nodes that must get the release again now. Another rejection plans the next time.
     package mutating func takeDueResends(at now: Instant) -> NodeSet {

@@ -6,9 +6,9 @@ package struct NodeAnswer: Hashable, Sendable {
     /// The node's vote, or nil if the node has forgotten the script (after SCRIPT FLUSH or a restart). The request must
     /// then be sent again with the script's source.
     ///
-    /// For a release, `granted` means that the node executed it, so nothing of the token is left there. `failed` means
-    /// that the node reported an error. `unknown` means that the connection ended first, so the release must be
-    /// retried. A release that was to leave a cooldown is `refused` if the node did not have the token.
+    /// A release is `granted` if the node had the token, and `refused` if it did not. Either way, nothing of the token is
+    /// left there. `failed` means that the node reported an error. `unknown` means that the connection ended first, so the
+    /// release must be retried.
     package let vote: Vote?
 
     init(_ ticket: NodeTicket, _ vote: Vote) {
@@ -77,16 +77,15 @@ extension NodeAnswer {
     /// The vote in a reply that is not an error; nil if Redis never replies like this to this kind of request.
     private static func vote(_ kind: NodeTicket.Kind, _ head: ReplyTape.Token, _ tape: ReplyTape) -> Vote? {
         switch (kind, head.kind) {
-        case (.acquire, .status), (.plainExtend, .status), (.coolDown, .status): tape.isText(head, "OK") ? .granted() : nil
-        case (.acquire, .null), (.plainExtend, .null), (.coolDown, .null): .refused
+        case (.acquire, .status), (.plainExtend, .status), (.plainRelease, .status), (.coolDown, .status):
+            tape.isText(head, "OK") ? .granted() : nil
+        case (.acquire, .null), (.plainExtend, .null), (.plainRelease, .null), (.coolDown, .null): .refused
         case (.fencedAcquire, .integer), (.fencedEnqueue, .integer):
             head.value > 0 ? .granted(fence: UInt64(head.value)) : .refused
-        case (.acquireShared, .integer), (.enqueue, .integer), (.raise, .integer), (.coolDown, .integer):
+        case (.acquireShared, .integer), (.enqueue, .integer), (.raise, .integer), (.release, .integer), (.coolDown, .integer):
             head.value > 0 ? .granted() : .refused
         case (.extend, .integer) where head.value == keyRestoredReply: .restored
         case (.extend, .integer): head.value > 0 ? .granted() : .refused
-        case (.release, .integer), (.plainRelease, .null): .granted()
-        case (.plainRelease, .status): tape.isText(head, "OK") ? .granted() : nil
         default: nil
         }
     }

@@ -86,6 +86,12 @@ final class RunSession: @unchecked Sendable {
         }
         await recorder?.finish(within: isLost || child == nil ? .zero : waitToStoreCooldown)
         await redlock.shutdown()
+        // The shutdown has waited for the replies of all connected nodes.
+        if lease?.wasMissingAtRelease == true {
+            RunMessages.log(
+                "warning: the lock on \(request.name) was gone before the command ended, so another may have run at the same time; "
+                    + "run `redlock doctor`")
+        }
     }
 
     /// How long the process stays to repeat a release. It outlasts a short fault, and does not hold up a script for a long one.
