@@ -9,7 +9,7 @@ struct PlainCommandsTests {
     func dropsReplies(timesOut: Bool) async {
         let timeout = NodeFault(.timedOut, "did not answer")
         let outcome: PlainCommands.Outcome = await withCheckedContinuation { waiter in
-            let commands = PlainCommands(count: 2, waiter: waiter)
+            let commands = PlainCommands(count: 2) { waiter.resume(returning: $0) }
             commands.receive(.integer(1))
             if timesOut { #expect(commands.fail(timeout)) }
             commands.receive(.integer(2))

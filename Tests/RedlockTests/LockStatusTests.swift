@@ -38,6 +38,21 @@ import Testing
         }
     }
 
+    @Test func `a flood of reads waits in the client, and leaves room for extensions and new locks`() async throws {
+        try await withVirtualClient(nodes: 1, seeds: 0..<1, { $0.connection.requestLimit = 64 }) { fleet, redlock in
+            let lease = try await redlock.acquire("held")
+            await fleet.delay(node: 1, by: .milliseconds(20))
+            let reads = (0..<400).map { _ in Task { try await redlock.status(of: "held") } }
+            await fleet.settle()
+            let start = fleet.elapsed
+            try await lease.extend()
+            try await redlock.withLock("other", waiting: .zero) {}
+            #expect(fleet.elapsed - start <= .milliseconds(100))
+            for read in reads { #expect(try await read.value != .free) }
+            await lease.release()
+        }
+    }
+
     enum Doubt: CaseIterable { case dead, silent, quarantined, holderMayHaveDeadNode }
 
     @Test(arguments: Doubt.allCases)

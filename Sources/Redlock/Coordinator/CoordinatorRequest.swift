@@ -17,6 +17,8 @@ enum CoordinatorRequest {
     case drop(LeaseRecord)
     /// Resumes the caller once all earlier requests have been written to the nodes. Paced ones count only with `isPaced`.
     case whenWritten(isPaced: Bool, SuspendedCall<Void>)
+    /// Sends commands outside the lock protocol, once the nodes have room for them.
+    case poll(PendingPoll)
     /// Records a metrics event that belongs to no single lease, such as the end of a call for several locks.
     indirect case note(MetricsReport.Event)
     /// Adds to the gauge of waiting calls, or subtracts from it.
@@ -38,6 +40,7 @@ extension CoordinatorRequest {
             call?.resume()
         case .shutDown(_, _, let call): call?.resume()
         case .whenWritten(_, let call), .beginHold(_, _, _, let call): call.resume()
+        case .poll(let poll): poll.arrivals.finish()
         case .cancel, .drop, .note, .countWaiting: break
         }
     }

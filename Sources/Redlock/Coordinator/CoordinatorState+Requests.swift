@@ -6,7 +6,7 @@ import RedlockNode
 
 /// Handles the requests that callers post to the mailbox.
 extension CoordinatorState {
-    private static let timeForReads = TimeAmount.microseconds(100)
+    static let timeForReads = TimeAmount.microseconds(100)
 
     /// Handles the mailbox's requests in one tick, or in several if `RequestQueue` says that replies must be read in
     /// between.
@@ -73,6 +73,8 @@ extension CoordinatorState {
         case .whenWritten(_, let call):
             // The next task of the event loop runs after this tick's flush.
             eventLoop.execute { call.resume() }
+        case .poll(let poll):
+            nodeGroup.polls.append(poll)
         case .note(let event):
             metrics?.note(event)
         case .countWaiting(let change):

@@ -79,6 +79,7 @@ struct CoordinatorState {
         beginPostponedAttempts()
         resumeUnblockedLeases()
         nodeGroup.write()
+        nodeGroup.writePolls()
         nodeGroup.setStake(leases.stake, at: now)
         nodeGroup.reviewHealth(at: now)
         closeIfDrained(at: now)

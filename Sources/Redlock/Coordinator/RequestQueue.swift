@@ -59,7 +59,7 @@ struct RequestQueue {
         // A lease could run out while its release waits, and would then get no cooldown.
         case .release(let record, let isUnused, _): record.isPaced && (isUnused || record.cooldown == nil)
         case .whenWritten(let isPaced, _): isPaced && !paced.isEmpty
-        case .acquire, .cancel, .beginHold, .note, .countWaiting, .shutDown: false
+        case .acquire, .cancel, .beginHold, .poll, .note, .countWaiting, .shutDown: false
         }
     }
 

@@ -1,3 +1,4 @@
+import DequeModule
 import NIOCore
 import RedlockCore
 import RedlockNode
@@ -26,6 +27,8 @@ struct NodeGroup {
 
     /// The commands since the last write. They go out together, with one write to each node.
     var batch: CommandBatch
+    /// The polls that wait for room at the nodes, oldest first.
+    var polls = Deque<PendingPoll>()
     /// Which nodes accept which requests, as of the last `updateAvailability`.
     private(set) var availability = NodeAvailability.nobody
     /// Whether a quorum can vote, but no quorum would answer a new attempt promptly because of its backlog.
@@ -84,7 +87,8 @@ struct NodeGroup {
         publishesOutage = false
     }
 
-    func close() {
+    mutating func close() {
+        while let poll = polls.popFirst() { poll.arrivals.finish() }
         for node in nodes { node.link.close() }
         handovers.close()
         census?.end()

@@ -6,14 +6,15 @@ import Synchronization
 /// Polls the nodes with commands outside the lock protocol, to learn which permits of a semaphore are free or who leads
 /// an election, and to read and write the record of a periodic job.
 ///
-/// A node that is silent or has fallen behind is skipped, so that polls do not pile up on its connection.
+/// A node that is silent or has fallen behind is skipped, so that polls do not pile up on its connection. While all
+/// nodes are busy, a poll waits for its turn (`NodeGroup.writePolls`).
 final class NodePoll: Sendable {
     /// How many read requests a node may leave unanswered before further polls skip it.
     private static let maximumBacklog = 4
 
     private let coordinator: QuorumCoordinator
     /// How long each node has to answer one poll.
-    private let timeout: Nanoseconds
+    let timeout: Nanoseconds
     /// The number of unanswered polls, by the index of the node.
     private let backlog: Mutex<[Int]>
 
@@ -35,10 +36,12 @@ final class NodePoll: Sendable {
         _ commands: [[[UInt8]]], parse: ([RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool,
         onErrorReply: (NodeFault) -> Void = { _ in }
     ) async -> [Answer] {
-        let votingNodes = await nodes(where: \.isReadable)
-        guard votingNodes.count >= coordinator.configuration.quorum.needed else { return [] }
-        let requests = votingNodes.map { (node: $0, commands: commands) }
-        return await send(requests, parse: { parse($1) }, until: isDecided, onErrorReply: onErrorReply)
+        let needed = coordinator.configuration.quorum.needed
+        let arrivals = submit { health, now in
+            let votingNodes = health.nodes(where: \.isReadable, at: now).filter(self.isKeepingUp)
+            return votingNodes.count >= needed ? votingNodes.map { (node: $0, commands: commands) } : []
+        }
+        return await collect(arrivals, parse: { parse($1) }, until: isDecided, onErrorReply: onErrorReply)
     }
 
     /// Asks as `ask` does, and returns the answers of the first quorum; nil if there is none.
@@ -55,20 +58,25 @@ final class NodePoll: Sendable {
         _ requests: [(node: NodeClient, commands: [[[UInt8]]])], parse: (NodeID, [RESPValue]) -> Answer?,
         until isDecided: ([Answer]) -> Bool, onErrorReply: (NodeFault) -> Void = { _ in }
     ) async -> [Answer] {
-        let (arrivals, continuation) = AsyncStream.makeStream(of: (NodeClient, [RESPValue]?).self)
-        for (node, commands) in requests {
-            backlog.withLock { $0[node.id.index] += 1 }
-            // An unstructured task, because a command cannot be cancelled, and a task group would wait for the slowest
-            // node.
-            Task(executorPreference: coordinator.environment.taskExecutor) { [self] in
-                let replies = try? await node.link.commands(commands, timeout: timeout)
-                backlog.withLock { $0[node.id.index] -= 1 }
-                continuation.yield((node, replies))
-            }
-        }
+        await collect(submit { _, _ in requests }, parse: parse, until: isDecided, onErrorReply: onErrorReply)
+    }
+
+    /// Hands a poll to the coordinator, and returns each node's replies as they arrive.
+    private func submit(_ requests: @escaping @Sendable (NodeHealth, Instant) -> [PendingPoll.Request]) -> AsyncStream<PendingPoll.Arrival>
+    {
+        let (arrivals, continuation) = AsyncStream.makeStream(of: PendingPoll.Arrival.self)
+        let pending = PendingPoll(of: self, at: coordinator.environment.now(), to: continuation, requests)
+        continuation.onTermination = { [weak pending] _ in pending?.isAbandoned.store(true, ordering: .relaxed) }
+        coordinator.submit(.poll(pending))
+        return arrivals
+    }
+
+    private func collect<Answer>(
+        _ arrivals: AsyncStream<PendingPoll.Arrival>, parse: (NodeID, [RESPValue]) -> Answer?, until isDecided: ([Answer]) -> Bool,
+        onErrorReply: (NodeFault) -> Void
+    ) async -> [Answer] {
         var answers: [Answer] = []
-        for await (node, replies) in arrivals.prefix(requests.count) {
-            guard let replies else { continue }
+        for await (node, replies) in arrivals {
             for case .error(let text) in replies { onErrorReply(NodeFault(errorReply: text, of: node.endpoint.spelling)) }
             guard let answer = parse(node.id, replies) else { continue }
             answers.append(answer)
@@ -88,6 +96,8 @@ final class NodePoll: Sendable {
             }
         }
     }
+
+    func addToBacklog(_ polls: Int, of node: NodeClient) { backlog.withLock { $0[node.id.index] += polls } }
 
     private func isKeepingUp(_ node: NodeClient) -> Bool { backlog.withLock { $0[node.id.index] } < Self.maximumBacklog }
 }

@@ -7,13 +7,13 @@ package import RedlockCore
 final class PlainCommands {
     typealias Outcome = Result<[RESPValue], NodeFault>
 
-    private var waiter: CheckedContinuation<Outcome, Never>?
+    private var waiter: ((Outcome) -> Void)?
     private let count: Int
     /// The replies so far. Empty once the task was resumed, because the timer keeps this object until the timeout, and
     /// a scan reads hundreds of thousands of replies in that time.
     private(set) var replies: [RESPValue] = []
 
-    init(count: Int, waiter: CheckedContinuation<Outcome, Never>) {
+    init(count: Int, waiter: @escaping (Outcome) -> Void) {
         self.count = count
         self.waiter = waiter
     }
@@ -35,7 +35,7 @@ final class PlainCommands {
 
     private func finish(_ outcome: Outcome) {
         replies = []
-        waiter.take()?.resume(returning: outcome)
+        waiter.take()?(outcome)
     }
 }
 
@@ -62,19 +62,20 @@ extension NodeLink {
     /// Sends several commands with one write, and returns their replies in order. `timeout` is for all of them
     /// together.
     package func commands(_ batch: [[[UInt8]]], timeout: Nanoseconds = .seconds(1)) async throws(NodeFault) -> [RESPValue] {
-        guard !batch.isEmpty else { return [] }
         let outcome: PlainCommands.Outcome = await withCheckedContinuation { continuation in
-            eventLoop.execute {
-                let commands = PlainCommands(count: batch.count, waiter: continuation)
-                guard let connection = self.connection, self.isUp else {
-                    commands.fail(self.fault ?? NodeFault(.notConnected, "is not connected"))
-                    return
-                }
-                connection.writeCommands(batch, as: .plain(commands))
-                self.scheduleTimeout(timeout, for: commands)
-            }
+            eventLoop.execute { self.send(batch, timeout: timeout) { continuation.resume(returning: $0) } }
         }
         return try outcome.get()
+    }
+
+    /// The form of `commands(_:timeout:)` for code on the event loop. `completion` is called exactly once.
+    package func send(_ batch: [[[UInt8]]], timeout: Nanoseconds, then completion: @escaping (Result<[RESPValue], NodeFault>) -> Void) {
+        eventLoop.assertInEventLoop()
+        guard !batch.isEmpty else { return completion(.success([])) }
+        guard let connection, isUp else { return completion(.failure(fault ?? NodeFault(.notConnected, "is not connected"))) }
+        let commands = PlainCommands(count: batch.count, waiter: completion)
+        connection.writeCommands(batch, as: .plain(commands))
+        scheduleTimeout(timeout, for: commands)
     }
 
     private func scheduleTimeout(_ timeout: Nanoseconds, for commands: PlainCommands) {

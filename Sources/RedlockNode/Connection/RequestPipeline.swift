@@ -7,7 +7,7 @@ struct RequestPipeline {
     enum Request {
         /// A request about a lock. Its reply becomes a `NodeAnswer`.
         case lock(NodeTicket)
-        /// One of the commands that a tool awaits.
+        /// One of the commands that a tool or a poll awaits.
         case plain(PlainCommands)
         /// A command of the client itself, with the handler of its reply.
         case query((RESPValue) -> Void)
@@ -40,6 +40,8 @@ struct RequestPipeline {
     private(set) var requests = Deque<Request>()
     /// How many of `requests` are clock or role checks.
     private(set) var checkCount = 0
+    /// How many of `requests` are `plain`.
+    private(set) var plainCount = 0
     /// The current silence, which has no meaning while the pipeline is empty.
     var silence: Silence
     private(set) var throughput = ThroughputSampler()
@@ -62,10 +64,15 @@ struct RequestPipeline {
         requests.append(contentsOf: tickets.lazy.map { .lock($0) })
     }
 
-    /// Appends one request. `now` is evaluated only if a silence begins or becomes urgent.
+    /// Appends one request. `now` is evaluated only if a silence begins, or the request is `plain`.
     mutating func append(_ request: Request, at now: @autoclosure () -> Instant) {
         if isEmpty { silence = Silence(since: now()) }
-        if case .plain = request, silence.urgentSince == .distantFuture { silence.urgentSince = now() }
+        if case .plain = request {
+            let now = now()
+            silence.urgentSince = min(silence.urgentSince, now)
+            throughput.beginSampleIfIdle(unanswered: count + 1, at: now)
+            plainCount += 1
+        }
         if request.isCheck { checkCount += 1 }
         requests.append(request)
     }
@@ -74,6 +81,7 @@ struct RequestPipeline {
     mutating func takeAnswered(at now: Instant) -> Request? {
         guard let request = requests.popFirst() else { return nil }
         if request.isCheck { checkCount -= 1 }
+        if case .plain = request { plainCount -= 1 }
         throughput.countReply(at: now)
         return request
     }
@@ -81,5 +89,6 @@ struct RequestPipeline {
     mutating func removeAll() {
         requests.removeAll()
         checkCount = 0
+        plainCount = 0
     }
 }

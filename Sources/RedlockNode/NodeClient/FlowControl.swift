@@ -47,7 +47,7 @@ struct FlowControl {
     }
 }
 
-/// Measures how fast a node answers. It follows one lock request at a time, from the write to the reply.
+/// Measures how fast a node answers. It follows one request at a time, from the write to the reply.
 struct ThroughputSampler {
     /// The node gave `replies` replies within `duration`.
     struct Sample {

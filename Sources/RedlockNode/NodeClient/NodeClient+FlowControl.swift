@@ -22,6 +22,19 @@ extension NodeClient {
             roundTrip: quarantine.clock.roundTrip)
     }
 
+    /// Whether the node can take another poll at all. Polls have the same limit as attempts, but count only each other.
+    package var acceptsPolls: Bool { connection.map { flowControl.capacity(load: $0.pipeline.plainCount) > 0 } ?? false }
+
+    /// Whether polls use less than half of what the node would answer within `span`. The other half is left to attempts, and
+    /// those do not count here, so a flood of one kind cannot starve the other.
+    package func hasRoomForPoll(within span: Nanoseconds) -> Bool {
+        guard let connection else { return false }
+        let room = flowControl.promptCapacity(
+            within: span, load: connection.pipeline.plainCount * 2, sample: connection.pipeline.throughput.latest,
+            roundTrip: quarantine.clock.roundTrip)
+        return room > 0
+    }
+
     /// Whether the node can take more extensions, and requests that raise a fencing counter. These have a higher
     /// limit on unanswered requests than new attempts, so a flood of attempts cannot cost a lease.
     package var acceptsLeaseRequests: Bool {
