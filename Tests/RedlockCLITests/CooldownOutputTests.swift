@@ -26,6 +26,14 @@ struct CooldownOutputTests {
         #expect(sentence(cooldown, token, token).hasPrefix("held by 3fa94c01…"))
     }
 
+    @Test("a release that has reached only some nodes, or some of them late, is a cooldown, as for status(of:)")
+    func partial() {
+        func holder(_ values: String?...) -> String? { LockVerdict(Self.snapshots(values)).cooldown?.holder }
+        #expect(holder("\(token) web-1:42", cooldown, nil) == "web-1:42")
+        #expect(holder("redlock.cooldown 5 6 web", "redlock.cooldown 5 7 web", nil) == "web")
+        #expect(holder("\(token) web-2:7", cooldown, nil) == nil)
+    }
+
     @Test("the former holder's name is escaped")
     func hostileName() {
         let sentence = LockVerdict(Self.snapshots(["redlock.cooldown 5 6 \u{1B}[2J"])).sentence(nodes: 1)

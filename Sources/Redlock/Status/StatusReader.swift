@@ -44,7 +44,7 @@ struct StatusReader {
     private func read(_ keys: [LockKey], using poll: NodePoll) async -> (values: [QuorumValue], fault: NodeFault?) {
         let quorum = runtime.configuration.quorum
         func values(in answers: [[[UInt8]?]]) -> [QuorumValue] {
-            keys.indices.map { index in QuorumValue(ofLock: answers.map { $0[index] }, in: quorum) }
+            keys.indices.map { index in LockTally(answers.map { $0[index] }, in: quorum).outcome }
         }
         var fault: NodeFault?
         let answers: [[[UInt8]?]] = await poll.ask(
@@ -53,15 +53,13 @@ struct StatusReader {
         return (values(in: answers), fault)
     }
 
-    /// One node's values, in a form that is the same on all nodes that agree. Nil if the node has answered with an error.
+    /// One node's values. Nil if the node has answered with an error.
     private static func storedValues(in replies: [RESPValue]) -> [[UInt8]?]? {
         var values: [[UInt8]?] = []
         for reply in replies {
             switch reply {
             case .bulk(let value):
-                // The end of a cooldown is left out, because it may differ on a node that got the release late.
-                let cooldown = Cooldown(value: value).map { Cooldown(grantedAtMs: $0.grantedAtMs, holder: $0.holder) }
-                values.append(cooldown?.value ?? value)
+                values.append(value)
             case .error(let text):
                 // A key of another type refuses clients as a holder without a name does.
                 guard text.hasPrefix("WRONGTYPE") else { return nil }
@@ -71,20 +69,6 @@ struct StatusReader {
             }
         }
         return values
-    }
-}
-
-extension QuorumValue {
-    /// The value of a lock. One whose release into a cooldown has reached only some nodes has no value on a quorum, but
-    /// is not free.
-    fileprivate init(ofLock values: [[UInt8]?], in quorum: Quorum) {
-        self.init(values, in: quorum)
-        guard self == .absent, let cooldown = values.compactMap({ $0.flatMap { Cooldown(value: $0) } }).first else { return }
-        let afterRelease = values.map { value -> [UInt8]? in
-            guard let value, value != LockValue.shared, Cooldown(value: value) == nil else { return value }
-            return Cooldown(grantedAtMs: cooldown.grantedAtMs, holder: LockValue(value).name).value
-        }
-        self.init(afterRelease, in: quorum)
     }
 }
 

@@ -1,10 +1,11 @@
 import CommandOutput
+import Redlock
 import RedlockCore
 
 /// The state of one lock, derived from the snapshots of all nodes. Pure.
 enum LockVerdict: Sendable, Hashable {
-    /// The lock is held: a quorum of the nodes stores the same value, and will for at least `atLeast` unless it is
-    /// released. `atLeast` is nil if the keys never expire, which means that another program wrote them.
+    /// The lock is held: by its `LockTally`, a quorum of the nodes stands for one value, and will for at least `atLeast`
+    /// unless it is released. `atLeast` is nil if the keys never expire, which means that another program wrote them.
     /// A lock in its ``cooldown`` counts as held, because no client can take it.
     case held(token: [UInt8], nodes: Int, atLeast: Duration?)
     /// The lock is free: no node stores a value for it, and the unavailable nodes are too few to form a quorum.
@@ -28,7 +29,7 @@ enum LockVerdict: Sendable, Hashable {
     init(_ snapshots: [LockSnapshot]) {
         let count = snapshots.count
         let quorum = Quorum(nodes: count).needed
-        var holders: [[UInt8]: [Duration?]] = [:]
+        var voters: [LockSnapshot] = []
         var unavailable = 0
         var foreign = 0
         var quarantined: [Duration] = []
@@ -39,21 +40,21 @@ enum LockVerdict: Sendable, Hashable {
             // hold the lock.
             case .held where snapshot.quarantine != nil, .free where snapshot.quarantine != nil:
                 quarantined += [snapshot.quarantine ?? .zero]
-            case .held(let token, let ttl): holders[token, default: []].append(ttl)
-            case .wrongType: foreign += 1
-            case .free: break
+            case .held, .free: voters.append(snapshot)
+            case .wrongType:
+                voters.append(snapshot)
+                foreign += 1
             }
         }
-        let largest = holders.max { $0.value.count < $1.value.count }
-        let possible = (largest?.value.count ?? 0) + unavailable
-        if let largest, largest.value.count >= quorum {
+        let tally = LockTally(voters.map(\.token), in: Quorum(nodes: count))
+        let holders = voters.compactMap(\.token)
+        let possible = tally.supporters.count + unavailable
+        if tally.isTaken, let value = tally.value {
             // The lock ends when fewer than a quorum of its keys are left, that is, at the quorum-th largest ttl.
-            let nodes = largest.value.count
-            let descendingTTLs = largest.value.compactMap(\.self).sorted(by: >)
+            let nodes = tally.supporters.count
+            let descendingTTLs = tally.supporters.compactMap { voters[$0].ttl }.sorted(by: >)
             let endless = nodes - descendingTTLs.count
-            self = .held(
-                token: largest.key, nodes: nodes, atLeast: endless < quorum ? descendingTTLs[quorum - 1 - endless] : nil
-            )
+            self = .held(token: value, nodes: nodes, atLeast: endless < quorum ? descendingTTLs[quorum - 1 - endless] : nil)
         } else if possible >= quorum {
             self = .unknown(answering: snapshots.count - unavailable)
         } else if possible + quarantined.count >= quorum {
@@ -69,17 +70,17 @@ enum LockVerdict: Sendable, Hashable {
             self = .split(
                 "a key of another type is in the way on \(NodeShare(foreign, of: count)); nobody holds the lock",
                 isForeign: true)
-        } else if !holders.isEmpty, holders.keys.allSatisfy({ Cooldown(value: $0) != nil }) {
-            let nodes = holders.values.joined().count
+        } else if !holders.isEmpty, holders.allSatisfy({ Cooldown(value: $0) != nil }) {
+            let nodes = holders.count
             let isFree = count - nodes >= quorum
             self = .split(
                 "a cooldown remains on \(NodeShare(nodes, of: count)); nobody holds the lock, "
                     + "and \(isFree ? "clients can take it" : "nobody can take it until these keys expire")")
-        } else if holders.count > 1 {
+        } else if Set(holders).count > 1 {
             self = .split(
-                "\(holders.count) clients hold some nodes, none has the \(quorum) it needs; nobody holds the lock")
-        } else if let largest {
-            let nodes = largest.value.count
+                "\(Set(holders).count) clients hold some nodes, none has the \(quorum) it needs; nobody holds the lock")
+        } else if !holders.isEmpty {
+            let nodes = holders.count
             let isFree = count - nodes >= quorum
             self = .split(
                 "one client holds \(NodeShare(nodes, of: count)) and needs \(quorum); nobody holds the lock, "
