@@ -16,6 +16,8 @@ package struct SocketTransport: NodeTransport {
             .connectTimeout(.nanoseconds(timeout.count))
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
+                    // SwiftNIO makes sockets that a child process inherits, with their login. This is the first chance to change that.
+                    try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self, System.closeOnExec)
                     let connection = setUp.value.connection
                     let tls = setUp.value.tls
                     if let tls {

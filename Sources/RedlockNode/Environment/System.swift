@@ -167,6 +167,9 @@ package enum System {
         return names
     }
 
+    /// Keeps the programs that this process starts from inheriting a descriptor.
+    static func closeOnExec(_ descriptor: Int32) { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
+
     /// The SO_LINGER value with which a socket discards its unsent data when it is closed.
     ///
     /// A bit cast, because, in a release build, the compiler attributes the initializer of `linger` to a C module
