@@ -136,31 +136,35 @@ struct RunRequest: Sendable {
         let end = wait.map {
             command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) is over"
         }
-        return CommandFailure(command.statusIfHeld, await explanation(otherwise: error?.message) + (end ?? ""))
+        return CommandFailure(command.statusIfHeld, await explanation(isRefused: true, otherwise: error?.message) + (end ?? ""))
     }
 
     /// Describes the cooldowns of the locks that a wrong clock has made too long. They would stop the job for days.
     private func overlongCooldowns() async -> [String] {
         let locks = InspectCommand.locks(of: command.resources, permits: command.permits)
-        return zip(locks, await verdicts(on: locks)).compactMap { lock, verdict in
+        return zip(locks, await verdicts(on: locks, isRefused: true)).compactMap { lock, verdict in
             verdict.hasOverlongCooldown ? "\(Escaping.name(lock)) is \(verdict.sentence(nodes: deployment.endpoints.count))" : nil
         }
     }
 
-    private func verdicts(on locks: [String]) async -> [LockVerdict] {
+    /// - Parameter isRefused: whether the nodes have just refused the lock. They vote then, although new connections, which can
+    ///   go only by a server's uptime, may find them paused for a moment longer.
+    private func verdicts(on locks: [String], isRefused: Bool) async -> [LockVerdict] {
         // An explanation is not worth a long wait.
         var deployment = deployment
         deployment.timeout = deployment.timeout ?? .seconds(1)
-        return await LockSnapshot.read(locks.map { deployment.key(of: $0) }, on: deployment).map(LockVerdict.init)
+        return await LockSnapshot.read(locks.map { deployment.key(of: $0) }, on: deployment).map { snapshots in
+            LockVerdict(isRefused ? snapshots.map { LockSnapshot(state: $0.state) } : snapshots)
+        }
     }
 
     /// Queries the nodes and describes who holds the lock, and whether waiting can help.
     ///
     /// - Parameter fallback: the text for when the nodes answer too slowly, or the lock is free by now.
-    func explanation(otherwise fallback: String? = nil) async -> String {
+    func explanation(isRefused: Bool = false, otherwise fallback: String? = nil) async -> String {
         let nesting = isNested ? "; this command was itself started under that lock, so leave this redlock run out" : ""
         if let permits = command.permits { return "all \(permits) permits of \(name) are taken\(nesting)" }
-        for (resource, verdict) in zip(command.resources, await verdicts(on: command.resources)) {
+        for (resource, verdict) in zip(command.resources, await verdicts(on: command.resources, isRefused: isRefused)) {
             let state: String
             switch verdict {
             case .held(let value, _, let left?):
