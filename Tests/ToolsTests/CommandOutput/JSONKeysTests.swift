@@ -46,6 +46,11 @@ import Testing
                 at: .now, nodes: 1, voting: 1, quorum: 1, held: 1, contended: 0, unknown: 0, cooldowns: 0, grantsPerS: 1, lossesPerS: 0,
                 complete: true)
             return [summary.json(snakeCase: true)]
+        case "redlock jobs --import":
+            let merge = JobMerge(StoredJob(name: "x"), nodes: [nil], at: 0)
+            var node = NodeRow("n", nil, nil)
+            node.lackingJobs = 0
+            return [JobTransferReport(before: [merge], after: [merge], nodes: [node], quorum: 1, note: "a note").json(snakeCase: true)]
         case "redlock-chaos run":
             let history = try History(jsonLines: Repository.text("Fixtures/histories/two-holders.jsonl"))
             let start = Instant(nanoseconds: 0)

@@ -13,7 +13,7 @@ struct DoctorCommand: AsyncParsableCommand {
         discussion: """
             Each check prints a line: ok, unknown, warning or error. For a warning or an error, it also \
             prints the nodes, why it matters, and the command or the line of redis.conf that fixes \
-            it.
+            it. A note does the same for nodes that could forget jobs, but changes no exit status.
 
             All nodes are asked at once. To test the user's rights, the doctor writes a key and a \
             counter of its own to each node, and deletes them. It also looks at 10,000 keys \
@@ -38,7 +38,8 @@ struct DoctorCommand: AsyncParsableCommand {
                            and id, primary and epoch, or the reason why it names none
               checks       for each finding: check, level, nodes (empty if it concerns all
                            of them), detail, why, remedy. An unknown result has the level
-                           ok, and "not known" in its detail
+                           ok, and "not known" in its detail. A note has the level ok,
+                           and a remedy
               Checks: nodes, reachable, quorum, distinct, role, mode, version, round_trip,
               budget, memory, persistence, uptime, clock, clients, rights, writes, tls,
               leftovers, failover if a node fails over, and jobs if any are found.
@@ -137,10 +138,10 @@ struct DoctorReport: Report {
     /// One line for each finding. Problems are followed by the nodes, why it matters, and how to fix it.
     private func findingLines(width: Int) -> [String] {
         checks.filter { !$0.isUnknown }.flatMap { finding in
-            let level = finding.level.rawValue
+            let level = finding.isNote ? "note" : finding.level.rawValue
             var lines = wrapped(finding.detail, width: width, after: level.padded(to: 9) + finding.title.padded(to: 13))
             lines[0] = Terminal.output.styled(level, Self.style(finding.level)) + lines[0].dropFirst(level.count)
-            let why = finding.level > .ok || explains ? finding.why : nil
+            let why = finding.level > .ok || finding.isNote || explains ? finding.why : nil
             for (label, text) in finding.nodes.map({ ("node", NodeRow.label(of: $0)) }) + [("why", why), ("do", finding.remedy)] {
                 if let text { lines += wrapped(text, width: width, after: "         " + label.padded(to: 6)) }
             }
@@ -165,6 +166,7 @@ struct DoctorReport: Report {
     private var summary: String {
         let problems = [("error", counts["error"] ?? 0), ("warning", counts["warning"] ?? 0)]
         if problems.allSatisfy({ $0.1 == 0 }) {
+            if checks.contains(where: \.isNote) { return "healthy for locks; see \"note\" above" }
             return "healthy: nothing to fix" + (checks.contains(where: \.isUnknown) ? " in what was examined; see \"unknown\" above" : "")
         }
         return problems.map { "\($1) \($0)\($1 == 1 ? "" : "s")" }.joined(separator: ", ")

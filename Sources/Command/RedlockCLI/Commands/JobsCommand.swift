@@ -6,10 +6,11 @@ import Redlock
 struct JobsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "jobs",
-        abstract: "Show the scheduled jobs, or run, repair, retire or resume one.",
+        abstract: "Show, change, export or import the scheduled jobs.",
         usage: """
             redlock jobs [JOB ...] [OPTIONS]
             redlock jobs JOB (--run-now | --repair | --retire | --resume) [OPTIONS]
+            redlock jobs (--export FILE | --import FILE) [OPTIONS]
             """,
         discussion: """
             Shows the latest run of each job of every or of redlock run --once-per, and says what needs \
@@ -30,10 +31,14 @@ struct JobsCommand: AsyncParsableCommand {
             lock), none or unknown. --once-per 24h may be a weekly or monthly job, so it can be overdue only \
             after runs on seven days in a row. A job with --at-least shows only during its cooldown.
 
+            --export and --import move all jobs to other servers or another prefix, at most 50,000. An \
+            import can be repeated, reaches paused nodes, and never undoes a later run or change.
+
             EXAMPLES
               redlock jobs
               redlock jobs report --run-now
               redlock jobs --json | jq -r '.jobs[] | select(.problem).job'
+              redlock jobs --export - --prefix old: | redlock jobs --import -
 
             JSON
               verdict      ok, problem, or unknown if too few nodes were read
@@ -45,15 +50,20 @@ struct JobsCommand: AsyncParsableCommand {
                            problem, remedy, doubt
               nodes        as in list
               Keys without a value are left out. After a change, there are only job,
-              detail and verdict: changed, unchanged or missing.
+              detail and verdict: changed, unchanged or missing, and perhaps a note.
+              After --export or --import, the verdict is exported, imported or incomplete.
+              Each job has job, detail and result: exported, stored, kept, left_out or
+              lacking, which counts sums up. After --import, nodes have lacking_jobs.
 
             EXIT STATUS
               0   all is well, or the change is stored or was not needed
               2   a job is overdue, missing, or stopped by a wrong clock, or its
                   latest run has failed, was abandoned or was given up
-              64  wrong usage                    74  the output could not be written
-              69  too few nodes answer           75  the job to change has no record,
-                                                     or --run-now names a job of cron
+              64  wrong usage, or a file that cannot be imported
+              69  too few nodes answer
+              74  the output or the file could not be written
+              75  the job to change has no record, --run-now names a job of cron, there
+                  is no job to export, or a quorum lacks a job after --import
             """)
 
     @Argument(help: ArgumentHelp("The jobs to look at. (default: all)", valueName: "job"))
@@ -71,22 +81,59 @@ struct JobsCommand: AsyncParsableCommand {
     @Flag(help: "End a retirement. The job runs when its schedule says so.")
     var resume = false
 
+    @Option(
+        name: .customLong("export"), help: ArgumentHelp("Write all jobs to this file, or with - to standard output.", valueName: "file"),
+        completion: .file())
+    var exportPath: String?
+
+    @Option(
+        name: .customLong("import"), help: ArgumentHelp("Merge the jobs of such a file, or with - of standard input.", valueName: "file"),
+        completion: .file())
+    var importPath: String?
+
     @Flag(help: "Print JSON.") var json = false
     @OptionGroup(title: "Nodes") var nodes: NodeOptions
 
     func run() async throws {
         let options: [(isGiven: Bool, change: JobChange)] = [(runNow, .runNow), (repair, .repair), (retire, .retire), (resume, .resume)]
         let changes = options.filter(\.isGiven).map(\.change)
-        try require(changes.count <= 1, "--run-now, --repair, --retire and --resume exclude each other; leave all but one of them out")
+        let paths = [exportPath, importPath].compactMap(\.self)
+        try require(
+            changes.count + paths.count <= 1,
+            "--run-now, --repair, --retire, --resume, --export and --import exclude each other; leave all but one of them out")
+        try require(paths.isEmpty || names.isEmpty, "--export and --import are for all jobs; leave the names out")
+        try require(paths != [""], "the file has no name; write for example jobs.json")
         try require(changes.isEmpty || names.count == 1, "a change is for one job; write its name, as in: redlock jobs report --run-now")
         let deployment = try nodes.deployment()
         await deployment.warnOfOtherVoters()
         for name in names { try ResourceName.validate(name, prefix: deployment.prefix) }
         if let change = changes.first {
             try await make(change, to: names[0], deployment)
+        } else if let exportPath {
+            try await export(to: exportPath, deployment)
+        } else if let importPath {
+            try await importJobs(from: importPath, deployment)
         } else {
             try await show(deployment)
         }
+    }
+
+    private func export(to path: String, _ deployment: Deployment) async throws {
+        var transfer = JobTransfer(deployment)
+        let report = try await transfer.export(to: path)
+        if path == JobFile.standardStream {
+            report.sentences.forEach(StandardError.log)
+        } else {
+            try StandardOutput.write(report, json: json)
+        }
+    }
+
+    private func importJobs(from path: String, _ deployment: Deployment) async throws {
+        let jobs = try JobTransfer.jobs(at: path, prefix: deployment.prefix)
+        var transfer = JobTransfer(deployment)
+        let report = try await transfer.store(jobs)
+        try StandardOutput.write(report, json: json)
+        if report.verdict == .incomplete { throw ExitCode(ExitStatus.notObtained) }
     }
 
     private func show(_ deployment: Deployment) async throws {
@@ -114,7 +161,10 @@ struct JobsCommand: AsyncParsableCommand {
             throw CommandFailure(status: ExitStatus.unavailable, messages: [error.message] + reasons)
         }
         await redlock.shutdown()
-        let report = JobChangeReport(name, change, outcome, template: deployment.commandTemplate)
+        var report = JobChangeReport(name, change, outcome, template: deployment.commandTemplate)
+        if change == .retire, !report.isRefused {
+            report.note = JobPersistence.note(on: await NodeConnections(deployment).query { _, _ in }, of: deployment)
+        }
         try StandardOutput.write(report, json: json)
         if report.isRefused { throw ExitCode(ExitStatus.notObtained) }
     }
@@ -167,9 +217,11 @@ struct JobChangeReport: Report {
     let verdict: Verdict
     /// Whether the change is impossible, and not merely needless.
     private(set) var isRefused = false
+    /// Why the change may not last.
+    var note: String?
 
     enum CodingKeys: CodingKey {
-        case job, verdict, detail
+        case job, verdict, detail, note
     }
 
     init(_ job: String, _ change: JobChange, _ outcome: JobChange.Outcome, template: CommandTemplate) {
@@ -206,5 +258,7 @@ struct JobChangeReport: Report {
         }
     }
 
-    func lines(width: Int) -> [String] { wrapped("\(Escaping.name(job)): \(detail)", width: width) }
+    func lines(width: Int) -> [String] {
+        ["\(Escaping.name(job)): \(detail)", note.map { "note: \($0)" }].compactMap(\.self).flatMap { wrapped($0, width: width) }
+    }
 }

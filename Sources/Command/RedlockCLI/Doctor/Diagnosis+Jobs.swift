@@ -1,4 +1,5 @@
 import CommandOutput
+import RedlockNode
 
 /// The doctor's check of scheduled jobs and cooldowns.
 extension Diagnosis {
@@ -8,6 +9,18 @@ extension Diagnosis {
         let problems = jobs.compactMap { job in
             job.problem.map { Finding(.jobs, .warning, "\(Escaping.name(job.job)) \($0)", job.remedy) }
         }
-        return ok(.jobs, "no problem with the \(jobs.count) that were found; `redlock jobs` shows all", unless: problems)
+        return ok(.jobs, "no problem with the \(jobs.count) that were found; `redlock jobs` shows all", unless: problems) + jobPersistence
+    }
+
+    private var jobPersistence: [Finding] {
+        nodeFindings { node in
+            guard let server = node.server else { return nil }
+            switch server.keepsAppendOnlyFile {
+            case true?: return nil
+            case false?:
+                return .note(.jobs, JobPersistence.risk, JobPersistence.remedy, why: "Only an append-only file keeps the latest run.")
+            case nil: return .unknown(.jobs, "not known: whether a restart keeps the jobs, because INFO lacks aof_enabled")
+            }
+        }
     }
 }

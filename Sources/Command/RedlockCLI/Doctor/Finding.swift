@@ -28,6 +28,13 @@ struct Finding: Encodable, Sendable, Hashable {
         return finding
     }
 
+    /// Advice that changes no exit status, because it concerns a deployment that is sound for locks.
+    static func note(_ check: Check, _ detail: String, _ remedy: String, why: String) -> Finding {
+        Finding(check, .ok, detail, remedy, why: why)
+    }
+
+    var isNote: Bool { level == .ok && remedy != nil }
+
     var title: String { check.rawValue.replacing("_", with: " ") }
 
     enum Level: String, Encodable, Sendable, Comparable, CaseIterable {

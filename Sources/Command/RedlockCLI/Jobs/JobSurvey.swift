@@ -42,18 +42,27 @@ struct JobSurvey {
 
     var nodeRows: [NodeRow] { zip(nodes.deployment.nodes, outcomes).map { NodeRow($0, reading: $1) } }
 
+    /// For each node, why it is no longer read. Empty before the first query.
+    var faults: [NodeFault?] { outcomes.map(\.fault) }
+
+    /// Names the nodes that have answered and that a restart would empty, with the remedy; nil if there is none.
+    var persistenceNote: String? { JobPersistence.note(on: outcomes, of: nodes.deployment) }
+
     /// Scans all keys under the prefix for records and cooldowns, and returns the names of their jobs in order.
-    mutating func findNames() async -> [String] {
-        let found = Mutex(Set<String>())
+    ///
+    /// - Parameter limit: the scan ends as soon as it has found more names than this.
+    mutating func findNames(atMost limit: Int = .max) async -> [String] {
+        // Names are compared as bytes, because strings that Swift finds equal can be different keys.
+        let found = Mutex(Set<[UInt8]>())
         let deployment = nodes.deployment
         outcomes = await nodes.query { node, _ throws(NodeFault) in
             var scan = KeyScan(pattern: deployment.prefix.asPattern + "*")
-            while let keys = try await scan.next(from: node) {
+            while found.withLock({ $0.count <= limit }), let keys = try await scan.next(from: node) {
                 let names = try await Self.names(ofJobsAmong: keys, on: node, deployment)
-                found.withLock { $0.formUnion(names) }
+                found.withLock { $0.formUnion(names.asBytes) }
             }
         }
-        return found.withLock { $0.sorted() }
+        return found.withLock { $0.map { String(decoding: $0, as: UTF8.self) } }.sorted()
     }
 
     /// The names of the jobs whose records or cooldowns are among these keys, which are under the prefix.
@@ -108,50 +117,48 @@ struct JobSurvey {
     }
 
     private mutating func readOnce(_ names: [String]) async -> [JobSnapshot] {
-        let faults = outcomes.map(\.fault)
-        let prefix = nodes.deployment.prefix
-        let responses = await nodes.query { node, _ throws(NodeFault) in
-            if !faults.isEmpty, let fault = faults[node.id.index] { throw fault }
-            return try await Self.read(names, under: prefix, from: node)
-        }
-        outcomes = responses.map(\.outcome)
-        let readings = responses.compactMap { try? $0.vote.get() }
-        let times = readings.map(\.timeMs).sorted()
-        guard !times.isEmpty else { return [] }
-        let timeMs = times[(times.count - 1) / 2]
-        return names.enumerated().map { index, name in
-            let locks = responses.map { response in
-                var lock = response.snapshot { $0.locks[index] }
+        guard let (keys, timeMs) = await readKeys(of: names) else { return [] }
+        let faults = faults
+        return zip(names, keys).map { name, keysByNode in
+            let locks = zip(keysByNode, faults).compactMap { keys, fault in
                 // A key on a paused node is no vote, but still tells of a run.
-                lock.quarantine = nil
-                return lock
+                (keys?.lock.state ?? fault.map(LockSnapshot.State.unavailable)).map { LockSnapshot(state: $0) }
             }
-            let record = JobRecord.merged(readings.compactMap { $0.records[index] }, at: timeMs)
+            let record = JobRecord.merged(keysByNode.compactMap { $0?.record }, at: timeMs)
             return JobSnapshot(name: name, record: record, lock: LockVerdict(locks), timeMs: timeMs)
         }
     }
 
-    /// One node's clock, and what it stores for each job.
-    private struct Reading: Sendable {
-        let records: [JobRecord?]
-        let locks: [LockSnapshot]
-        let timeMs: Int64
+    /// Reads the keys of the jobs, by job and then by node, and the median of the nodes' clocks. Nil if no node answers.
+    mutating func readKeys(of names: [String]) async -> (keys: [[JobKeys?]], timeMs: Int64)? {
+        let faults = faults
+        let prefix = nodes.deployment.prefix
+        let responses = await nodes.query { node, status throws(NodeFault) in
+            if !faults.isEmpty, let fault = faults[node.id.index] { throw fault }
+            return try await Self.read(names, under: prefix, from: node, quarantine: status.quarantine)
+        }
+        outcomes = responses.map(\.outcome)
+        let readings = responses.map { try? $0.vote.get() }
+        let times = readings.compactMap { $0?.timeMs }.sorted()
+        guard !times.isEmpty else { return nil }
+        return (keys: names.indices.map { index in readings.map { $0?.keys[index] } }, timeMs: times[(times.count - 1) / 2])
     }
 
-    private static func read(_ names: [String], under prefix: String, from node: ConnectedNode) async throws(NodeFault) -> Reading {
+    private static func read(_ names: [String], under prefix: String, from node: ConnectedNode, quarantine: Duration?)
+        async throws(NodeFault) -> (keys: [JobKeys], timeMs: Int64)
+    {
         let locks = try await LockSnapshot.read(names.map { prefix + $0 }.asBytes, .holder, from: node)
-        var records: [JobRecord?] = []
-        while records.count < names.count {
-            let batch = names.dropFirst(records.count).prefix(LockSnapshot.batchSize)
-            let commands = batch.map { ["GETRANGE", prefix + JobRecord.namePrefix + $0, "0", lastRecordByte].asBytes }
-            for reply in try await node.replies(to: commands) {
-                if case .error(let text) = reply, !text.hasPrefix("WRONGTYPE") { throw NodeFault(errorReply: text, of: node.spelling) }
-                records.append(reply.text.flatMap(JobRecord.init(text:)))
-            }
+        let commands = names.map { ["GETRANGE", prefix + JobRecord.namePrefix + $0, "0", lastRecordByte].asBytes }
+        var keys: [JobKeys] = []
+        for (var lock, reply) in zip(locks, try await node.replies(inBatchesTo: commands)) {
+            if case .error(let text) = reply, !text.hasPrefix("WRONGTYPE") { throw NodeFault(errorReply: text, of: node.spelling) }
+            let value: [UInt8]? = if case .bulk(let value) = reply { value } else { nil }
+            lock.quarantine = quarantine
+            keys.append(JobKeys(recordValue: value, lock: lock))
         }
         guard let time = try await node.send(["TIME"]).serverTime else {
             throw NodeFault(.protocolViolation, "does not answer TIME as Redis does")
         }
-        return Reading(records: records, locks: locks, timeMs: time.wholeMilliseconds)
+        return (keys: keys, timeMs: time.wholeMilliseconds)
     }
 }

@@ -34,15 +34,17 @@ enum LockRemoval {
     static func forceRelease(
         _ key: LockKey, seen before: [LockSnapshot], raising fence: UInt64?, _ deployment: Deployment
     ) async -> [Outcome] {
-        // The marker names the most common value on every node, including nodes that have lost the key. A cooldown needs
-        // no marker, because no client restores it.
-        let values = before.filter { $0.state.cooldown == nil }.compactMap(\.token)
+        // The marker names the most common value on every node, including nodes that have lost the key. A holder needs it
+        // most. That of a cooldown only keeps `redlock jobs --import` from bringing it back.
+        let holders = before.filter { $0.state.cooldown == nil }.compactMap(\.token)
+        let values = holders.isEmpty ? before.compactMap(\.token) : holders
         let nodesByValue = Dictionary(grouping: values, by: \.self)
         let holder = nodesByValue.max { $0.value.count < $1.value.count }?.key ?? []
         let keys = fence == nil ? ["1", key.name] : ["2", key.name, key.fenceName]
         let counter = fence.map { ["\($0)", "\(deployment.fences.timeToLive.wholeMilliseconds)"] } ?? []
-        // The marker must outlast the lease, which ends within maxTTL once it cannot be extended.
-        let markerTTL = Array("\((deployment.maxTTL * 2).wholeMilliseconds)".utf8)
+        // The marker must outlast the cooldown, or the lease, which ends within maxTTL once it cannot be extended.
+        let cooldownLeftMs = holders.isEmpty ? before.compactMap(\.ttl).max()?.milliseconds : nil
+        let markerTTL = Array("\((deployment.maxTTL * 2).wholeMilliseconds + (cooldownLeftMs ?? 0))".utf8)
         return await remove(key, deployment) { index, _ in
             (["EVAL", LockScripts.forceReleaseSource] + keys).asBytes + [before[index].token ?? [], holder, markerTTL]
                 + counter.asBytes

@@ -39,6 +39,13 @@ struct ConnectedNode: Sendable {
         }
     }
 
+    /// Like ``replies(to:)`` for any number of commands. The timeout is for each batch, and other clients are served in between.
+    func replies(inBatchesTo commands: [[[UInt8]]]) async throws(NodeFault) -> [RESPValue] {
+        var all: [RESPValue] = []
+        while all.count < commands.count { all += try await replies(to: Array(commands[all.count...].prefix(LockSnapshot.batchSize))) }
+        return all
+    }
+
     /// The advice to append to a timeout error. Only a longer timeout can distinguish a slow node from one that is
     /// down.
     static func remedy(after timeout: Nanoseconds) -> String {

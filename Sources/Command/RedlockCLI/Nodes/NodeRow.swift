@@ -42,6 +42,8 @@ struct NodeRow: Encodable, Sendable {
     var warnings: [String]?
     /// What each listed Sentinel or Cluster node says. Only `redlock doctor` asks them all.
     var witnesses: [WitnessRow]?
+    /// How many jobs of a file the node lacks after `redlock jobs --import`. Nil if it was not read back.
+    var lackingJobs: Int?
 
     /// Why a failover has paused the node if no client has stored an obstacle.
     private var unprovedReason: String {

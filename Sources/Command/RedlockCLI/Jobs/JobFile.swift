@@ -1,0 +1,152 @@
+import CommandOutput
+import Foundation
+import Redlock
+import RedlockCore
+
+/// All that keeps one job from running again. Neither part depends on the prefix or on a node.
+struct StoredJob: Sendable, Equatable {
+    let name: String
+    var record: JobRecord?
+    var cooldown: Cooldown?
+
+    var isEmpty: Bool { record == nil && cooldown == nil }
+}
+
+/// The file of `redlock jobs --export`, of which Fixtures/promises/jobs-export.json is a sample.
+///
+/// Records and cooldowns are strings in their stored form, which every later version reads anyway, and no formatter rounds.
+enum JobFile {
+    /// The path that stands for standard input or output.
+    static let standardStream = "-"
+    static let jobLimit = 50_000
+    static let byteLimit = 64 << 20
+
+    private static let format = "redlock-jobs"
+    private static let version = 1
+
+    /// What is wrong with a file, to follow its name.
+    struct Fault: Error {
+        let text: String
+
+        static let tooLarge = Fault(text: "is over the limit of \(jobLimit) jobs or \(byteLimit >> 20) MiB")
+    }
+
+    /// The part that all versions have in common.
+    private struct Header: Decodable {
+        let format: String
+        let version: Int
+    }
+
+    private struct Contents: Codable {
+        struct Entry: Codable {
+            let job: String
+            let record, cooldown: String?
+        }
+
+        let format: String
+        let version: Int
+        let jobs: [Entry]
+    }
+
+    // MARK: Text
+
+    /// The text is ASCII, so that no change of its encoding or Unicode normalization can rename a job.
+    static func text(of jobs: [StoredJob]) throws(Fault) -> String {
+        let entries = jobs.map { job in
+            Contents.Entry(
+                job: job.name, record: job.record?.text, cooldown: job.cooldown.map { String(decoding: $0.value, as: UTF8.self) })
+        }
+        var ascii: [UInt8] = []
+        for unit in Contents(format: format, version: version, jobs: entries).json(isPretty: true).utf16 {
+            if unit < 0x80 { ascii.append(UInt8(unit)) } else { ascii += String(format: "\\u%04x", Int(unit)).utf8 }
+        }
+        guard ascii.count < byteLimit else { throw .tooLarge }
+        return String(decoding: ascii, as: UTF8.self) + "\n"
+    }
+
+    /// Parses a whole file, or throws at its first fault.
+    ///
+    /// - Parameter prefix: the key prefix under which the jobs' names must be valid.
+    static func jobs(in data: Data, prefix: String) throws(Fault) -> [StoredJob] {
+        guard data.count <= byteLimit else { throw .tooLarge }
+        guard let header = try? JSONDecoder().decode(Header.self, from: data), header.format == format else { throw fault(ofUnknown: data) }
+        guard header.version == version else {
+            throw Fault(text: "has version \(header.version) of the format; import it with the redlock that wrote it, or a later one")
+        }
+        guard let entries = try? JSONDecoder().decode(Contents.self, from: data).jobs else { throw damage("its list of jobs is not valid") }
+        guard entries.count <= jobLimit else { throw .tooLarge }
+        guard !entries.isEmpty else { throw damage("it has no jobs") }
+        var names = Set<[UInt8]>()
+        return try entries.map { entry throws(Fault) in
+            guard names.insert(Array(entry.job.utf8)).inserted else { throw damage("it has \(shown(entry.job)) twice") }
+            return try job(entry, prefix: prefix)
+        }
+    }
+
+    private static func job(_ entry: Contents.Entry, prefix: String) throws(Fault) -> StoredJob {
+        let key = LockKey(prefix + entry.job)
+        guard !entry.job.isEmpty, !key.isReserved, key.name.utf8.count <= LockKey.byteLimit else {
+            throw Fault(text: "has the job \"\(shown(entry.job))\", but no lock can have that name under this prefix")
+        }
+        let record = entry.record.flatMap(JobRecord.init(text:))
+        let cooldown = entry.cooldown.flatMap { Cooldown(value: Array($0.utf8)) }
+        let job = StoredJob(name: entry.job, record: record, cooldown: cooldown)
+        let isParsed = (record == nil) == (entry.record == nil) && (cooldown == nil) == (entry.cooldown == nil)
+        guard isParsed, !job.isEmpty else { throw damage("the record or cooldown of \(shown(entry.job)) is not valid") }
+        return job
+    }
+
+    /// Tells from its beginning what a file is instead of an export. Its text is never quoted, because it may have secrets.
+    private static func fault(ofUnknown data: Data) -> Fault {
+        // Without white space, zeros and byte order marks, all encodings look alike.
+        let start = String(decoding: data.prefix(4_096).filter { (0x21...0x7E).contains($0) }, as: UTF8.self)
+        if start.isEmpty { return Fault(text: "is empty; export the jobs again") }
+        if start.contains(format) { return damage("it is cut short, or is not valid JSON") }
+        if start.hasPrefix("redlock.job") || start.hasPrefix("redlock.cooldown") {
+            return Fault(
+                text: "was written by the shell function save_jobs; use `redlock jobs --export` on the old nodes instead. If those are "
+                    + "gone, load the file into a spare server with your load_jobs, and export from there")
+        }
+        return Fault(text: "was not written by `redlock jobs --export`")
+    }
+
+    private static func damage(_ detail: String) -> Fault { Fault(text: "is damaged: \(detail); export the jobs again") }
+
+    private static func shown(_ name: String) -> String { Escaping.name(String(name.unicodeScalars.prefix(100))) }
+
+    // MARK: Files
+
+    /// Reads a file or a stream, but no further than is needed to see that it is too large.
+    static func read(from path: String) throws(Fault) -> Data {
+        let descriptor = path == standardStream ? STDIN_FILENO : open(path, O_RDONLY)
+        guard descriptor >= 0 else { throw systemFault("read") }
+        defer { if path != standardStream { close(descriptor) } }
+        var data = Data()
+        var buffer = [UInt8](repeating: 0, count: 1 << 16)
+        while data.count <= byteLimit {
+            let count = buffer.withUnsafeMutableBytes { Foundation.read(descriptor, $0.baseAddress, $0.count) }
+            if count == 0 { break }
+            guard count > 0 || errno == EINTR else { throw systemFault("read") }
+            data.append(buffer, count: max(count, 0))
+        }
+        return data
+    }
+
+    /// Replaces a file in one step, so that a failure leaves it as it was.
+    static func write(_ text: String, to path: String) throws(Fault) {
+        var status = stat()
+        // A rename would replace a device or a pipe, instead of writing to it.
+        let isSpecial = stat(path, &status) == 0 && status.st_mode & S_IFMT != S_IFREG
+        let url = URL(filePath: path)
+        do {
+            try Data(text.utf8).write(to: isSpecial ? url : url.resolvingSymlinksInPath(), options: isSpecial ? [] : .atomic)
+        } catch {
+            let cause = (error as? CocoaError)?.underlying.map { ($0 as NSError).code }
+            throw systemFault("written", code: cause.map { Int32(clamping: $0) } ?? EIO)
+        }
+    }
+
+    private static func systemFault(_ verb: String, code: Int32 = errno) -> Fault {
+        Fault(text: "cannot be \(verb): \(String(cString: strerror(code)))")
+    }
+}

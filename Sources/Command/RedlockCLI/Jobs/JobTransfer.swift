@@ -1,0 +1,152 @@
+import CommandOutput
+import Foundation
+import Redlock
+import RedlockCore
+import RedlockNode
+
+/// Moves jobs between the nodes and a ``JobFile``. Unlike a client, it needs no votes, so it also works on paused nodes.
+struct JobTransfer {
+    private let nodes: NodeConnections
+    private var survey: JobSurvey
+    /// For each node, why its latest writes have failed.
+    private var writeFaults: [NodeFault?]
+    private var deployment: Deployment { nodes.deployment }
+
+    /// How often a job is written, while other processes change its keys in between.
+    private static let mostWrites = 3
+    /// Replaces the value `ARGV[1]`. `LockScripts.replace` cannot give a cooldown its expiry in the same step.
+    private static let replaceScript = """
+        if redis.call('GET', KEYS[1]) ~= ARGV[1] then return false end
+        return redis.call('SET', KEYS[1], unpack(ARGV, 2))
+        """
+
+    init(_ deployment: Deployment) {
+        nodes = NodeConnections(deployment)
+        survey = JobSurvey(nodes)
+        writeFaults = deployment.nodes.map { _ in nil }
+    }
+
+    // MARK: Export
+
+    /// Writes all jobs to `path`. An export without jobs is refused, because a wrong prefix must not replace a good file.
+    mutating func export(to path: String) async throws(CommandFailure) -> JobTransferReport {
+        let progress = ProgressLine()
+        defer { progress.end() }
+        let names = await survey.findNames(atMost: JobFile.jobLimit)
+        guard names.count <= JobFile.jobLimit else { throw Self.failure(.tooLarge, of: "the export", ExitStatus.usage) }
+        progress.show("reading \(names.count) jobs")
+        let merges = await merge(names.map { StoredJob(name: $0) }).filter { !$0.job.isEmpty }
+        progress.end()
+        guard survey.isComplete else { throw tooFewNodes("nothing was exported") }
+        guard !merges.isEmpty else {
+            throw CommandFailure(
+                ExitStatus.notObtained, "no jobs, so nothing was exported; a service with a key prefix needs the same --prefix here")
+        }
+        let text: String
+        do throws(JobFile.Fault) { text = try JobFile.text(of: merges.map(\.job)) } catch {
+            throw Self.failure(error, of: "the export", ExitStatus.usage)
+        }
+        if path == JobFile.standardStream {
+            try StandardOutput.write(text: text)
+        } else {
+            do throws(JobFile.Fault) { try JobFile.write(text, to: path) } catch {
+                throw Self.failure(error, of: Escaping.name(path), ExitStatus.output)
+            }
+        }
+        return JobTransferReport(exported: merges, nodes: survey.nodeRows, quorum: deployment.quorum)
+    }
+
+    // MARK: Import
+
+    /// Parses a whole file. Call this before connecting, so that a wrong file is refused at once.
+    static func jobs(at path: String, prefix: String) throws(CommandFailure) -> [StoredJob] {
+        do throws(JobFile.Fault) { return try JobFile.jobs(in: JobFile.read(from: path), prefix: prefix) } catch {
+            throw failure(error, of: path == JobFile.standardStream ? "standard input" : Escaping.name(path), ExitStatus.usage)
+        }
+    }
+
+    /// Merges the jobs into every node that answers, and reports what was read back.
+    mutating func store(_ jobs: [StoredJob]) async throws(CommandFailure) -> JobTransferReport {
+        let progress = ProgressLine()
+        defer { progress.end() }
+        let before = await merge(jobs)
+        guard survey.isComplete else { throw tooFewNodes("nothing was imported") }
+        var merges = before
+        for _ in 0..<Self.mostWrites {
+            let pending = merges.indices.filter { !merges[$0].isOnAllReadNodes }
+            if pending.isEmpty { break }
+            progress.show("storing \(pending.count) jobs")
+            await write(pending.map { merges[$0] })
+            let readBack = await merge(pending.map { jobs[$0] })
+            guard survey.isComplete else { throw tooFewNodes("the import may be incomplete; repeat it") }
+            for (index, merge) in zip(pending, readBack) { merges[index] = merge }
+        }
+        var rows = survey.nodeRows
+        for index in rows.indices {
+            let lacking = merges.count { $0.isLacking(onNode: index) }
+            rows[index].lackingJobs = survey.faults[index] == nil ? lacking : nil
+            if lacking > 0 { rows[index].reason = writeFaults[index]?.detail ?? rows[index].reason }
+        }
+        return JobTransferReport(before: before, after: merges, nodes: rows, quorum: deployment.quorum, note: survey.persistenceNote)
+    }
+
+    private mutating func write(_ merges: [JobMerge]) async {
+        let (prefix, usesScripts) = (deployment.prefix, deployment.usesScripts)
+        let responses = await nodes.query { node, _ throws(NodeFault) in
+            let writes = merges.flatMap { $0.writes(onNode: node.id.index) }
+            let needsScript = usesScripts && writes.contains { $0.old != nil }
+            let digest = needsScript ? try await node.send(["SCRIPT", "LOAD", Self.replaceScript]).text : nil
+            let replies = try await node.replies(inBatchesTo: writes.map { Self.command(for: $0, under: prefix, digest: digest) })
+            for case .error(let text) in replies { throw NodeFault(errorReply: text, of: node.spelling) }
+        }
+        writeFaults = responses.map(\.fault)
+    }
+
+    /// - Parameter digest: that of `replaceScript`; nil for a server that is used without scripts.
+    private static func command(for write: JobMerge.Write, under prefix: String, digest: String?) -> [[UInt8]] {
+        let key = prefix + write.name
+        let value = [write.new] + (write.expiresAtMs.map { ["PXAT", "\($0)"].asBytes } ?? [])
+        guard let old = write.old else { return ["SET", key].asBytes + value + ["NX"].asBytes }
+        guard let digest else { return ["SET", key].asBytes + value + ["IFEQ"].asBytes + [old] }
+        return ["EVALSHA", digest, "1", key].asBytes + [old] + value
+    }
+
+    // MARK: Reading
+
+    /// Merges each job with what the nodes have. Returns none if no node answers.
+    private mutating func merge(_ jobs: [StoredJob]) async -> [JobMerge] {
+        guard let (keys, timeMs) = await survey.readKeys(of: jobs.map(\.name)) else { return [] }
+        var merges = zip(jobs, keys).map { JobMerge($0, nodes: $1, at: timeMs) }
+        for index in await releasedCooldowns(among: merges) { merges[index].omitCooldown(because: "`redlock release` has ended it") }
+        return merges
+    }
+
+    /// The indices of the jobs for whose cooldown any node has the marker of a forced release.
+    private func releasedCooldowns(among merges: [JobMerge]) async -> Set<Int> {
+        let markers = merges.enumerated().compactMap { index, merge in
+            merge.job.cooldown.map { cooldown in
+                (
+                    index: index,
+                    key: deployment.key(of: merge.job.name).forcedReleaseName(of: String(decoding: cooldown.value, as: UTF8.self))
+                )
+            }
+        }
+        let faults = survey.faults
+        let responses = await nodes.query { node, _ throws(NodeFault) -> [Int] in
+            if let fault = faults[node.id.index] { throw fault }
+            let replies = try await node.replies(inBatchesTo: markers.map { ["GET", $0.key].asBytes })
+            // If the ACL hides a marker, the cooldown stays, which is the side on which no job runs twice.
+            return zip(markers, replies).compactMap { marker, reply in if case .bulk = reply { marker.index } else { nil } }
+        }
+        return Set(responses.flatMap { (try? $0.vote.get()) ?? [] })
+    }
+
+    private func tooFewNodes(_ consequence: String) -> CommandFailure {
+        let reasons = survey.nodeRows.remarks.map { "  \($0)" }
+        return CommandFailure(status: ExitStatus.unavailable, messages: ["too few nodes were read, so \(consequence)"] + reasons)
+    }
+
+    private static func failure(_ fault: JobFile.Fault, of subject: String, _ status: Int32) -> CommandFailure {
+        CommandFailure(status, "\(subject) \(fault.text)")
+    }
+}

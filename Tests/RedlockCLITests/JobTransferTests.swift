@@ -1,0 +1,125 @@
+import Foundation
+import RedisServers
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    @Suite("redlock jobs --export and --import", .takesTurns, .timeLimit(.minutes(3)))
+    struct JobTransferTests {
+        private static let sample = Promises.folder.appending(path: "jobs-export.json").path
+        private static let token = String(repeating: "a", count: 40)
+
+        private func importSample(_ nodes: [String]) async throws -> Program.Result {
+            try await Program(nodes: nodes)("jobs", "--import", Self.sample, "--json", "--timeout=20s")
+        }
+
+        @Test func `the promised sample goes through paused nodes and another prefix unchanged`() async throws {
+            try await withRedisFleet(3) { fleet in
+                let first = try await importSample(fleet.urls)
+                #expect(first.status == 0 && first["jobs.result"] == ["stored", "stored", "stored"], "\(first)")
+                #expect(first["nodes.state"] == ["quarantined", "quarantined", "quarantined"] && first["nodes.lacking_jobs"] == [0, 0, 0])
+                #expect(try await importSample(fleet.urls)["jobs.result"] == ["kept", "kept", "kept"])
+
+                let program = Program(nodes: fleet.urls, variables: ["PATH": Program.searchPath, "REDLOCK_TIMEOUT": "20s"])
+                let moved = try await program.shell("redlock jobs --export - | redlock jobs --import - --prefix 'a*:'")
+                #expect(moved.status == 0 && moved.output.contains("complete on 3 of 3 nodes"), "\(moved)")
+                let exported = try await program("jobs", "--export", "-", "--prefix", "a*:")
+                #expect(try exported.output == String(contentsOfFile: Self.sample, encoding: .utf8))
+                let expiry = try await fleet[2].cli("PTTL", "a*:backup")
+                let endMs = try #require(Double(expiry)) + Date().timeIntervalSince1970 * 1000
+                #expect(abs(endMs - 8_000_000_000_000) < 180_000)
+            }
+        }
+
+        @Test func `an import replaces older states, and undoes no later run, change or release`() async throws {
+            try await withRedisServer { server in
+                _ = try await server.cli("SET", "redlock.job:purge", "redlock.job 900 1 completed 0")
+                _ = try await server.cli("SET", "backup", "redlock.cooldown 900 7000000000000", "PXAT", "7000000000000")
+                #expect(try await importSample([server.url]).status == 0)
+                #expect(try await server.cli("GET", "redlock.job:purge").contains("retired=1"))
+                #expect(try await server.cli("GET", "backup").contains("8000000000000"))
+                #expect(try await server.cli("TTL", "backup") != "-1")
+
+                let program = Program(trusting: [server.url])
+                #expect(try await program("jobs", "purge", "--resume").status == 0)
+                #expect(try await program("release", "café \"eu\" 🔒", "--force", "--yes").status == 0)
+                let laterRun = "redlock.job 1790086400000 1 failed 0 began=1790086400020 success=1790000060000"
+                _ = try await server.cli("SET", "redlock.job:backup", laterRun)
+                _ = try await server.cli("DEL", "backup")
+                let again = try await importSample([server.url])
+                #expect(again.status == 0 && again["jobs.result"] == ["kept", "left_out", "kept"], "\(again)")
+                #expect(try await server.cli("EXISTS", "backup", "café \"eu\" 🔒") == "0")
+                #expect(try await server.cli("GET", "redlock.job:backup") == laterRun)
+                #expect(try await !server.cli("GET", "redlock.job:purge").contains("retired=1"))
+            }
+        }
+
+        @Test func `an import replaces no held lock and no foreign key, and fails until they are gone`() async throws {
+            try await withRedisFleet(3) { fleet in
+                for server in fleet.servers.prefix(2) {
+                    _ = try await server.cli("SET", "backup", Self.token, "EX", "600")
+                    _ = try await server.cli("LPUSH", "café \"eu\" 🔒", "data")
+                }
+                _ = try await fleet[0].cli("SET", "redlock.job:purge", "")
+                _ = try await fleet[1].cli("SET", "redlock.job:purge", "data")
+                let blocked = try await importSample(fleet.urls)
+                #expect(blocked.status == 75 && blocked["jobs.result"] == ["lacking", "lacking", "lacking"], "\(blocked)")
+                #expect(blocked.output.contains("its lock is held") && blocked.output.contains("another program's key"), "\(blocked)")
+                #expect(try await fleet[0].cli("GET", "backup") == Self.token)
+                #expect(try await fleet[0].cli("STRLEN", "redlock.job:purge") == "0")
+                #expect(try await fleet[1].cli("GET", "redlock.job:purge") == "data")
+                // The holder must be able to restore its key on the third node.
+                #expect(try await fleet[2].cli("EXISTS", "backup") == "0")
+
+                for server in fleet.servers.prefix(2) { _ = try await server.cli("FLUSHALL") }
+                _ = try await fleet[0].cli("CONFIG", "SET", "maxmemory", "1")
+                let partial = try await importSample(fleet.urls)
+                #expect(partial.status == 0 && partial["nodes.lacking_jobs"] == [3, 0, 0], "\(partial)")
+                #expect(partial.output.contains("out of memory"), "\(partial)")
+            }
+        }
+
+        @Test func `an export has the latest of all nodes, and a failed one leaves the file`() async throws {
+            try await withTemporaryFolder { folder in
+                try await withRedisFleet(3) { fleet in
+                    // The last two names are equal as Swift strings.
+                    for name in ["a", "\u{E9}", "e\u{301}"] {
+                        _ = try await fleet[0].cli("SET", "redlock.job:\(name)", "redlock.job 900 1 completed 0")
+                    }
+                    _ = try await fleet[1].cli("SET", "redlock.job:a", "redlock.job 1000 1 failed 0")
+                    _ = try await fleet[2].cli("SET", "a", "redlock.cooldown 1000 8000000000000", "EX", "600")
+                    let path = folder.appending(path: "jobs.json").path
+                    let program = Program(nodes: fleet.urls, variables: ["REDLOCK_TIMEOUT": "20s"])
+                    #expect(try await program("jobs", "--export", path, "--json")["counts.jobs"] == 3)
+                    let text = try String(contentsOfFile: path, encoding: .utf8)
+                    #expect(text.contains("redlock.job 1000 1 failed") && text.contains("redlock.cooldown 1000"))
+
+                    #expect(try await program("jobs", "--export", path, "--prefix", "wrong:").status == 75)
+                    #expect(try await program("jobs", "--export", path + "/below").status == 74)
+                    for server in fleet.servers.suffix(2) { await server.kill() }
+                    #expect(try await program("jobs", "--export", path).status == 69)
+                    #expect(try String(contentsOfFile: path, encoding: .utf8) == text)
+                    #expect(try await importSample(fleet.urls).status == 69)
+                    #expect(try await fleet[0].cli("DBSIZE") == "3")
+                }
+            }
+        }
+
+        @Test func `doctor and a retirement note nodes that would forget jobs, until the remedy is followed`() async throws {
+            try await withVotingFleet { fleet, nodes in
+                let program = Program(nodes: nodes, variables: ["REDLOCK_TIMEOUT": "20s"])
+                #expect(try await !program("doctor").output.contains("appendonly"))
+                for server in fleet.servers { _ = try await server.cli("SET", "redlock.job:a", "redlock.job 900 1 completed 0") }
+                let retired = try await program("jobs", "a", "--retire")
+                #expect(retired.status == 0 && retired.output.contains("note:") && retired.output.contains(nodes[2]), "\(retired)")
+                let noted = try await program("doctor", "--strict")
+                #expect(noted.status == 0 && noted.output.contains(/note +jobs +can forget jobs/), "\(noted)")
+
+                let remedy = try #require(noted.output.firstMatch(of: /`(CONFIG SET appendonly.*?)`/)).1
+                for server in fleet.servers { try await server.obey(remedy.components(separatedBy: " ")) }
+                #expect(try await !program("doctor").output.contains("appendonly"))
+                #expect(try await !program("jobs", "a", "--retire").output.contains("note"))
+            }
+        }
+    }
+}
