@@ -3,9 +3,9 @@
 # The service `admit` lets the new nodes vote at once. The volume remembers that this was done, so the votes of restarted nodes are ignored
 # as usual. `docker compose down -v` deletes everything, and the next `up` is a new deployment.
 services:
-  lock1: {image: "redis:8.2", command: redis-server --save "", ports: ["127.0.0.1:7001:6379"]}
-  lock2: {image: "redis:8.2", command: redis-server --save "", ports: ["127.0.0.1:7002:6379"]}
-  lock3: {image: "redis:8.2", command: redis-server --save "", ports: ["127.0.0.1:7003:6379"]}
+  lock1: {image: "redis:8.2", command: redis-server --save "" --appendonly yes, ports: ["127.0.0.1:7001:6379"]}
+  lock2: {image: "redis:8.2", command: redis-server --save "" --appendonly yes, ports: ["127.0.0.1:7002:6379"]}
+  lock3: {image: "redis:8.2", command: redis-server --save "" --appendonly yes, ports: ["127.0.0.1:7003:6379"]}
   admit:
     image: redis:8.2
     depends_on: [lock1, lock2, lock3]

@@ -41,8 +41,14 @@ spec:
           args: [redis-server, /etc/redlock/redis.conf]
           ports: [{containerPort: 6379}]
           readinessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 70}
-          volumeMounts: [{name: config, mountPath: /etc/redlock}]
+          volumeMounts:
+            - {name: config, mountPath: /etc/redlock}
+            # The entrypoint gives /data to the user redis only if it has no other files, and a volume's root has lost+found.
+            - {name: data, mountPath: /data, subPath: redis}
       volumes: [{name: config, secret: {secretName: redlock}}]
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 2Gi}}}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -19,7 +19,7 @@ extension EndToEnd {
         }
 
         @Test func `the command against eviction changes the policy`() async throws {
-            let command = try #require(article).code(containing: "CONFIG SET").components(separatedBy: " ")
+            let command = try #require(article).code(containing: "CONFIG SET maxmemory").components(separatedBy: " ")
             try await withRedisServer(.init(extra: ["maxmemory-policy volatile-lru"])) { server in
                 _ = try await server.command(command)
                 let memory = try await server.cli("INFO", "memory")
@@ -34,10 +34,13 @@ extension EndToEnd {
                     let command, volumes, ports: [String]
                 }
                 let services: [String: Service]
+                let volumes: [String: [String: String]]
             }
             let compose = try YAMLDecoder().decode(Compose.self, from: #require(article?.blocks("yaml").first))
             let node = try #require(compose.services["redlock"])
-            #expect(node.volumes == [".:/etc/redlock:ro"] && node.command.last?.hasSuffix("redis-server /etc/redlock/redis.conf\n") == true)
+            #expect(node.volumes == [".:/etc/redlock:ro", "data:/data"])
+            #expect(node.command.last?.hasSuffix("redis-server /etc/redlock/redis.conf\n") == true)
+            #expect(compose.volumes["data"] != nil)
             #expect(node.ports == ["10.0.0.1:6379:6379"])
         }
 
@@ -94,6 +97,8 @@ extension EndToEnd {
                         }
                         let spec: Pod
                     }
+                    struct Claim: Decodable { let metadata: [String: String] }
+                    let volumeClaimTemplates: [Claim]?
                     let replicas, maxUnavailable: Int?
                     let template: Template?
                     let publishNotReadyAddresses: Bool?
@@ -118,6 +123,9 @@ extension EndToEnd {
             // `command` would replace the image's entrypoint, which is what stops Redis from running as root.
             #expect(container.command == nil && container.args?.first == "redis-server")
             #expect(container.args?.last?.hasPrefix(try #require(container.volumeMounts.first?["mountPath"])) == true)
+            // The image runs Redis in /data, so the append-only file is there.
+            let data = try #require(container.volumeMounts.first { $0["mountPath"] == "/data" })
+            #expect(nodes.volumeClaimTemplates?.map(\.metadata["name"]) == [data["name"]])
         }
     }
 }

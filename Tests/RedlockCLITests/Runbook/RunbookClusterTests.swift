@@ -40,7 +40,7 @@ extension EndToEnd {
         func `reshard a Cluster`(hasVoters: Bool) async throws {
             try await SceneSite.withCluster(hasVoters: hasVoters) { cluster, settings in
                 let target = try await addShard(to: cluster)
-                let slot = try await cluster.slot(ofKey: SceneSite.cluster(cluster).places(settings)[0].prefix)
+                let slot = try await cluster.slot(ofKey: hasVoters ? "{voter1-720}" : "{redlock}")
                 let source = try await cluster.owner(ofSlot: slot)
                 let sourceID = try await source.cli("CLUSTER", "MYID")
                 let targetID = try await target.cli("CLUSTER", "MYID")

@@ -18,6 +18,8 @@ extension EndToEnd {
             let (oldToken, printed) = try await releaseByForce()
             try await SceneSite.with(kind) { site, settings in
                 for (key, fence) in fences {
+                    // A wrong name must not look right at the second try.
+                    for _ in 1...2 { #expect(try await raise(fence, to: printed, on: site.servers[0]) == "\n") }
                     #expect(try await isAccepted(oldToken, for: key, by: settings.nodes[0]))
                     try await raise(fence, to: printed, on: site.servers[0])
                     #expect(try await !isAccepted(oldToken, for: key, by: settings.nodes[0]))
@@ -44,13 +46,17 @@ extension EndToEnd {
             }
         }
 
-        private func raise(_ fence: String, to token: UInt64, on server: RedisServer) async throws {
+        /// Returns what the command has printed.
+        @discardableResult
+        private func raise(_ fence: String, to token: UInt64, on server: RedisServer) async throws -> String {
             let exampleHost = "-h 10.0.0.9"
             let command = try MarkdownArticle("Runbook.md").block("sh", containing: exampleHost)
                 .replacing(exampleHost, with: "-h 127.0.0.1 -p \(server.port)")
                 .replacing("redlock.guard:report", with: fence)
                 .replacing(/\d{16}/, with: "\(token)")
-            #expect(try await Program().shell(command).status == 0)
+            let result = try await Program().shell(command)
+            #expect(result.status == 0)
+            return result.output
         }
 
         private func isAccepted(_ token: UInt64, for key: String, by url: String) async throws -> Bool {

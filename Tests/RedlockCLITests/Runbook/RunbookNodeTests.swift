@@ -1,3 +1,4 @@
+import Foundation
 import RedisServers
 import TestSupport
 import Testing
@@ -6,22 +7,56 @@ extension EndToEnd {
     /// Follows the runbook's procedures for independent servers, each until the servers that had the jobs are no majority.
     @Suite(.takesTurns, .long, .timeLimit(.minutes(10)))
     struct RunbookNodeTests {
-        private func places(_ servers: [RedisServer]) -> [SavedJobs.Place] { servers.map { SavedJobs.Place(server: $0) } }
-
-        @Test(arguments: [SceneSite.Kind.oneServer, .threeServers])
-        func `restart every node`(kind: SceneSite.Kind) async throws {
-            try await SceneSite.with(kind) { site, settings in
-                try await Scene.play(settings) { scene in
-                    for server in site.servers {
-                        let steps = try PrintedSteps("Restart a node")
-                        try steps.read("1. [Save the jobs]")
-                        let jobs = try await SavedJobs.save(from: places(site.servers), in: scene)
-                        try steps.read("2. Restart the node")
-                        try await server.wipe()
-                        try steps.read("3. Load the jobs")
-                        try await jobs.load(into: places([server]))
-                        try await scene.waitForVotes(steps.line("redlock status"))
+        @Test(arguments: [1, 3])
+        func `restart and then kill every node, with the manual's configuration`(count: Int) async throws {
+            let lines = try #require(MarkdownArticle("DeployingNodes.md").blocks("").first).split(separator: "\n").map(String.init)
+            try await withVotingFleet(count, .init(extra: lines), login: "locks:PASSWORD@") { fleet, nodes in
+                try await Scene.play(SceneSettings(nodes: nodes)) { scene in
+                    // A running service would restore its jobs by itself.
+                    await scene.stopServices()
+                    for signal in [SIGTERM, SIGKILL] {
+                        for server in fleet.servers {
+                            let steps = try PrintedSteps("Restart a node")
+                            try steps.read("1. Restart the node")
+                            kill(try #require(server.pid), signal)
+                            try await patiently("the server has ended") { server.pid == nil }
+                            try await server.restart()
+                            try await scene.waitForVotes(steps.line("redlock status"))
+                        }
                     }
+                    try scene.startServices()
+                }
+            }
+        }
+
+        @Test func `a node was a replica, and has an outdated snapshot from that time`() async throws {
+            try await withRedisFleet(2) { fleet in
+                let (former, node) = (fleet[0], fleet[1])
+                try await former.admit()
+                try await Scene.play(SceneSettings(nodes: [former.url])) { scene in
+                    await scene.stopServices()
+                    try await scene.run("redlock jobs \(Scene.retiredJob) --resume")
+                    try await node.replicate(former)
+                    try await node.waitUntilSynced(with: former)
+                    try await scene.run("redlock jobs \(Scene.retiredJob) --retire")
+                    try await node.waitUntilSynced(with: former)
+                    try await node.promoteToPrimary()
+                    scene.settings.nodes = [node.url]
+
+                    let steps = try PrintedSteps("A node was a replica")
+                    try steps.read("1. [Export the jobs]")
+                    try await scene.exportJobs()
+                    try steps.read("stop the former primary for good")
+                    await former.kill()
+                    try steps.read("3. Wait for `maxTTL`")
+                    try await Task.sleep(for: .seconds(scene.settings.maxTTLSeconds))
+                    try steps.read("and restart it")
+                    try await node.restart()
+                    let outdated = try await node.cli("GET", "redlock.job:\(Scene.retiredJob)")
+                    #expect(outdated.hasPrefix("redlock.job") && !outdated.contains("retired=1"))
+                    try steps.read("5. Import the jobs")
+                    try await scene.importJobs()
+                    try scene.startServices()
                 }
             }
         }
@@ -35,16 +70,16 @@ extension EndToEnd {
                         var servers = site.servers
                         for (index, spare) in spares.servers.enumerated() {
                             let steps = try PrintedSteps("Replace a node")
-                            try steps.read("1. [Save the jobs]")
-                            let jobs = try await SavedJobs.save(from: places(servers), in: scene)
+                            try steps.read("1. [Export the jobs]")
+                            try await scene.exportJobs()
                             try steps.read("stop the old node for good")
                             await servers[index].kill()
                             try steps.read("2. Start the new node")
                             try await spare.restart()
-                            try steps.read("3. Load the jobs")
-                            try await jobs.load(into: places([spare]))
-                            try steps.read("update the settings of all clients, one after another")
+                            try steps.read("3. Import the jobs with the new list of nodes")
                             servers[index] = spare
+                            try await scene.importJobs(nodes: servers.map(\.url))
+                            try steps.read("update the settings of all clients, one after another")
                             try await scene.rollOut(nodes: servers.map(\.url))
                             try steps.read("5. Wait until the new node votes")
                             try await scene.waitForVotes("redlock status")
@@ -64,8 +99,8 @@ extension EndToEnd {
                 try await fleet[0].admit()
                 try await Scene.play(SceneSettings(nodes: [fleet[0].url])) { scene in
                     for index in 1...2 {
-                        let jobs = try await SavedJobs.save(from: places(Array(fleet.servers[..<index])), in: scene)
-                        try await jobs.load(into: places([fleet[index]]))
+                        try await scene.exportJobs()
+                        try await scene.importJobs(nodes: Array(fleet.urls[...index]))
                         try await scene.waitForVotes("redlock status --node \(fleet[index].url)")
                         try await scene.rollOut(nodes: Array(fleet.urls[...index]))
                         try await Task.sleep(for: .seconds(2))

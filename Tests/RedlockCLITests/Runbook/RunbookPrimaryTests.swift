@@ -107,11 +107,15 @@ extension EndToEnd {
                     try await successor.waitUntilSynced(with: former)
                     let steps = try PrintedSteps("Replace or re-point Sentinels")
                     try steps.read("To point the Sentinels")
+                    try steps.read("1. [Export the jobs]")
+                    try await scene.exportJobs()
                     let remove = try steps.line("SENTINEL REMOVE", values)
                     for sentinel in group.sentinels { #expect(try await send(remove, to: sentinel) == "OK\n") }
                     try await successor.obey(steps.command("REPLICAOF"))
                     let monitor = try steps.line("SENTINEL MONITOR", values)
                     for sentinel in group.sentinels { #expect(try await send(monitor, to: sentinel) == "OK\n") }
+                    try steps.read("Import the jobs")
+                    try await scene.importJobs()
                     try await scene.waitForVotes("redlock status")
                     try steps.read("4. Restart A as a replica of B")
                     try await former.restart()

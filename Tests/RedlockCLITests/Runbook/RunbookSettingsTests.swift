@@ -7,38 +7,39 @@ extension EndToEnd {
     /// Follows the runbook's procedures for clients, and shows that the judgement of a ``Scene`` condemns their shortcuts.
     @Suite(.takesTurns, .long, .timeLimit(.minutes(10)))
     struct RunbookSettingsTests {
-        /// Follows "Change a shared setting". A node loses writes when only one of the services has stopped.
+        /// Follows "Change a shared setting" up to the start of the clients.
         ///
-        /// - Parameter target: the servers to which the jobs are copied; nil if their keys stay the same.
-        private func change(_ old: SceneSettings, to new: SceneSettings, on site: SceneSite, copyingTo target: SceneSite?) async throws {
+        /// - Parameter whileStopping: what happens when only one of the services has stopped.
+        private func follow(in scene: Scene, to new: SceneSettings, whileStopping: () async throws -> Void = {}) async throws {
+            let steps = try PrintedSteps("Change a shared setting")
+            try steps.read("1. [Export the jobs]")
+            try await scene.exportJobs()
+            try steps.read("2. Stop all clients")
+            try await whileStopping()
+            await scene.killServices()
+            try steps.read("and export again")
+            try await scene.exportJobs()
+
+            try steps.read("3. Wait for the length of [a pause](Pauses.md) with the *old* settings, and at least 5 s")
+            // Every pause is longer than `maxTTL`.
+            try await Task.sleep(for: .seconds(max(scene.settings.maxTTLSeconds, 5)))
+
+            try steps.read("4. Change the setting everywhere")
+            scene.settings = new
+            try steps.read("import the jobs with the new settings")
+            try await scene.importJobs()
+            try steps.read("5. Start the clients")
+        }
+
+        /// Changes the settings in a scene in which a node loses writes.
+        private func change(_ old: SceneSettings, to new: SceneSettings, on site: SceneSite) async throws {
             try await Scene.play(old) { scene in
-                let steps = try PrintedSteps("Change a shared setting")
-                try steps.read("1. Stop all clients")
-                try await site.lose {
-                    await scene.stopOldestService()
-                    try await scene.waitForLocks()
+                try await follow(in: scene, to: new) {
+                    try await site.lose {
+                        await scene.stopOldestService()
+                        try await scene.waitForLocks()
+                    }
                 }
-                await scene.killServices()
-
-                try steps.read("2. Wait for the length of [a pause](Pauses.md) with the *old* settings, and at least 5 s")
-                // Every pause is longer than `maxTTL`.
-                try await Task.sleep(for: .seconds(max(old.maxTTLSeconds, 5)))
-
-                try steps.read("3. If the prefix, the database, `voters` or the servers change, [copy the jobs]")
-                if let target {
-                    let jobs = try await SavedJobs.save(from: site.places(old), in: scene)
-                    try await jobs.load(into: target.places(new))
-                }
-
-                try steps.read("4. Change the setting everywhere")
-                scene.settings = new
-                let check = try steps.line("redlock jobs")
-                try await patiently("every job is shown") {
-                    let names: [String]? = try await new.terminal.shell(check + " --json")["jobs.job"]
-                    return Set(names ?? []) == Set(Scene.jobs)
-                }
-
-                try steps.read("5. Start the clients")
                 try scene.startServices()
             }
         }
@@ -48,32 +49,57 @@ extension EndToEnd {
             try await SceneSite.with(kind) { site, settings in
                 let old = SceneSettings(nodes: settings.nodes, maxTTLSeconds: oldSeconds)
                 let new = SceneSettings(nodes: settings.nodes, maxTTLSeconds: newSeconds)
-                try await change(old, to: new, on: site, copyingTo: nil)
+                try await change(old, to: new, on: site)
             }
         }
 
-        @Test(arguments: [SceneSite.Kind.threeServers, .clusterWithVoters])
-        func `change the prefix`(kind: SceneSite.Kind) async throws {
-            try await SceneSite.with(kind) { site, old in
-                try await change(old, to: SceneSettings(nodes: old.nodes, prefix: "{shop}:"), on: site, copyingTo: site)
+        @Test func `move from one server to three, to another prefix and back, and to a Cluster with voters`() async throws {
+            try await SceneSite.with(.oneServer) { _, one in
+                try await SceneSite.with(.threeServers) { _, three in
+                    try await SceneSite.with(.clusterWithVoters) { _, voters in
+                        try await Scene.play(one) { scene in
+                            try await follow(in: scene, to: three)
+                            try await scene.tempt()
+
+                            // The former prefix is left with records that are outdated on the way back.
+                            await scene.stopServices()
+                            let retired = [Scene.retiredJob, SceneService.retiredJob]
+                            for job in retired { try await scene.run("redlock jobs \(job) --resume") }
+                            try await follow(in: scene, to: SceneSettings(nodes: three.nodes, prefix: "shop:"))
+                            for job in retired { try await scene.run("redlock jobs \(job) --retire") }
+                            try await scene.tempt()
+
+                            try await follow(in: scene, to: three)
+                            try await scene.tempt()
+                            try await follow(in: scene, to: voters)
+                            try scene.startServices()
+                        }
+                    }
+                }
+            }
+        }
+
+        @Test func `change the prefix of a Cluster with voters`() async throws {
+            try await SceneSite.with(.clusterWithVoters) { site, old in
+                try await change(old, to: SceneSettings(nodes: old.nodes, prefix: "{shop}:"), on: site)
             }
         }
 
         @Test func `move from a plain URL to one that fails over`() async throws {
             try await SceneSite.with(.sentinel) { site, new in
-                try await change(SceneSettings(nodes: [site.servers[0].url]), to: new, on: site, copyingTo: nil)
+                try await change(SceneSettings(nodes: [site.servers[0].url]), to: new, on: site)
             }
         }
 
         @Test func `add voters`() async throws {
             try await SceneSite.with(.cluster) { site, old in
-                try await change(old, to: SceneSettings(nodes: [old.nodes[0] + "?voters=3"]), on: site, copyingTo: site)
+                try await change(old, to: SceneSettings(nodes: [old.nodes[0] + "?voters=3"]), on: site)
             }
         }
 
         @Test func `move into a Cluster`() async throws {
             try await SceneSite.with(.managedAddress) { site, old in
-                try await SceneSite.with(.cluster) { cluster, new in try await change(old, to: new, on: site, copyingTo: cluster) }
+                try await SceneSite.with(.cluster) { _, new in try await change(old, to: new, on: site) }
             }
         }
 
@@ -141,9 +167,9 @@ extension EndToEnd {
                 try await Scene.play(SceneSettings(nodes: settings.nodes, maxTTLSeconds: 60), expecting: violations) { scene in
                     // A real token leads the clock by a second or so, which a stall would hide.
                     _ = try await site.servers[0].cli("INCRBY", "redlock.fence:\(SceneService.busyLock)", "600000000")
-                    let jobs = try await SavedJobs.save(from: site.places(settings), in: scene)
+                    try await scene.exportJobs()
                     scene.settings.prefix = "shop:"
-                    try await jobs.load(into: site.places(scene.settings))
+                    try await scene.importJobs()
                     try await scene.waitForLocks()
                     await scene.killServices()
                     try scene.startServices()

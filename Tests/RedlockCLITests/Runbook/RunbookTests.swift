@@ -107,39 +107,6 @@ extension EndToEnd {
             }
         }
 
-        @Test func `loading jobs takes the latest of several nodes' values, and overwrites nothing`() async throws {
-            let values = [
-                ("redlock.job:a", "redlock.job 900 1 completed 0", "redlock.job 1000 1 failed 0"),
-                ("redlock.job:b", "redlock.job 900 2 started 0", "redlock.job 900 2 completed 0"),
-                ("redlock.job:c", "redlock.job 900 1 completed 0", "redlock.job 900 1 completed 0 revision=1797497165482 retired=1"),
-                ("d", "redlock.cooldown 800 8000000000000", "redlock.cooldown 900 9000000000000 web 1"),
-            ]
-            let text = values.map { key, older, latest in "\(older)\t\(key)\n\(latest)\t\(key)\n\(older)\t\(key)\n" }.joined()
-            try await withRedisServer { server in
-                _ = try await server.cli("SET", "held", "token")
-                try await SavedJobs(text: text + "redlock.cooldown 900 9000000000000\theld\n").load(into: [.init(server: server)])
-                for (key, _, latest) in values { #expect(try await server.cli("GET", key) == latest) }
-                #expect(try await server.cli("TTL", "d") != "-1")
-                #expect(try await server.cli("GET", "held") == "token")
-            }
-        }
-
-        @Test func `saving and loading jobs fail loudly`() async throws {
-            try await withRedisServer(.init(password: "secret")) { server in
-                _ = try await server.cli("SET", "redlock.job:a", "redlock.job 900 1 completed 0")
-                var terminal = Program(trusting: [server.url])
-                terminal.variables["PATH"] = Program.searchPath
-                let withoutLogin = [#"save_jobs ''"#, #"printf 'redlock.job 900 1 completed 0\ta\n' | load_jobs ''"#]
-                let wrongPrefix = ["export REDISCLI_AUTH=secret; save_jobs wrong:", "export REDLOCK_PREFIX=wrong:; save_jobs ''"]
-                // This user can read the job's record, but not its cooldown.
-                _ = try await server.cli("ACL", "SETUSER", "records", "on", ">secret", "~redlock.job:*", "+@all")
-                for call in withoutLogin + wrongPrefix + ["export REDISCLI_AUTH=secret; save_jobs '' --user records"] {
-                    let result = try await SavedJobs.run("\(call) -h 127.0.0.1 -p \(server.port)", in: terminal)
-                    #expect(result.status != 0 && result.output.isEmpty && !result.errors.isEmpty, "\(call): \(result)")
-                }
-            }
-        }
-
         @Test func `rotate the password`() async throws {
             defer { try? FileManager.default.removeItem(atPath: settings) }
             let users = try #require(MarkdownArticle("DeployingNodes.md").blocks("").first).split(separator: "\n").map(String.init)

@@ -4,15 +4,15 @@ import Redlock
 import TestSupport
 import Testing
 
-/// What is going on while a test follows a procedure: a holder, a waiter, a finished job of `every`, and a finished and a
-/// retired job of cron.
+/// What is going on while a test follows a procedure: a holder, a waiter, and a finished and a retired job, each of
+/// `every` and of cron.
 ///
 /// Afterwards, locks must be granted again, and there must have been no second holder, falling fence or repeated job.
 final class Scene {
     /// The name has characters that a careless script would lose.
     static let finishedJob = "nightly \"eu\" *"
     static let retiredJob = "retired"
-    static let jobs = [SceneService.job, finishedJob, retiredJob]
+    static let jobs = [SceneService.job, SceneService.retiredJob, finishedJob, retiredJob]
     /// The hour in UTC at which the jobs are due each day. It has just passed, so that no test sees their next period.
     static let jobHour = (Int(Date().timeIntervalSince1970) / 3600 - 1) % 24
 
@@ -21,20 +21,28 @@ final class Scene {
     let ledger = SceneLedger()
     private var services: [SceneService] = []
 
-    private init(_ settings: SceneSettings) { self.settings = settings }
+    /// The operator's working directory.
+    private let folder: URL
+
+    private init(_ settings: SceneSettings, in folder: URL) {
+        self.settings = settings
+        self.folder = folder
+    }
 
     /// Sets the scene, runs `procedure`, and judges it.
     static func play(
         _ settings: SceneSettings, expecting violations: Set<SceneLedger.Violation> = [],
         sourceLocation: SourceLocation = #_sourceLocation, _ procedure: (Scene) async throws -> Void
     ) async throws {
-        let scene = Scene(settings)
-        try await ending(with: { await scene.stopServices() }) {
-            try await scene.begin()
-            try await procedure(scene)
-            try await scene.end()
+        try await withTemporaryFolder { folder in
+            let scene = Scene(settings, in: folder)
+            try await ending(with: { await scene.stopServices() }) {
+                try await scene.begin()
+                try await procedure(scene)
+                try await scene.end()
+            }
+            #expect(scene.ledger.violations == violations, sourceLocation: sourceLocation)
         }
-        #expect(scene.ledger.violations == violations, sourceLocation: sourceLocation)
     }
 
     // MARK: What an operator does
@@ -70,6 +78,27 @@ final class Scene {
         try await patiently("`\(line)` succeeds") { try await settings.terminal.shell(line).status == 0 }
     }
 
+    func exportJobs() async throws { try await run(copyCommand("--export")) }
+
+    /// Repeats the import until it is complete on all nodes.
+    ///
+    /// - Parameter nodes: the new list of nodes, if the clients do not have it yet.
+    func importJobs(nodes: [String]? = nil) async throws {
+        var settings = settings
+        settings.nodes = nodes ?? settings.nodes
+        try await patiently("every node has the jobs") {
+            let output = try await settings.terminal.shell(copyCommand("--import")).output
+            return output.contains(/complete\son\s(?:the\snode|(\d)\sof\s\1)/)
+        }
+    }
+
+    private func copyCommand(_ option: String) throws -> String {
+        let lines = try MarkdownArticle("ScheduledJobs.md").blocks("sh", below: "Copy jobs").joined().split(separator: "\n")
+        let found = lines.first { $0.contains(option) }
+        let line = try #require(found)
+        return "cd '\(folder.path)' && \(line)"
+    }
+
     /// Repeats the manual's `redlock status` until it shows that every node votes.
     func waitForVotes(_ status: String) async throws {
         try await patiently("every node votes") {
@@ -93,6 +122,8 @@ final class Scene {
         try startServices()
         try await waitForLocks()
         try await waitForCompletedJob()
+        try await run("redlock jobs \(SceneService.retiredJob) --retire")
+        try await patiently("the retired job has no run") { try await shown("outcome", of: SceneService.retiredJob) != "running" }
         try await patiently("a job of cron has finished") {
             try await runCronLine(of: Self.finishedJob)
             return try await shown("state", of: Self.finishedJob) == "cooldown"
@@ -108,6 +139,11 @@ final class Scene {
     /// Gives every lock and every job the chance to go wrong.
     private func end() async throws {
         try await waitForLocks()
+        try await tempt()
+    }
+
+    /// Starts new services and the cron lines, so that each job that the nodes have forgotten runs.
+    func tempt() async throws {
         // A new service remembers no run, so only the nodes keep it from repeating the job.
         await stopServices()
         try startServices()

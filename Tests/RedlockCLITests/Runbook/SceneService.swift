@@ -22,13 +22,15 @@ struct SceneSettings {
     }
 }
 
-/// One copy of the service in a ``Scene``. It always wants two locks, and takes part in one job.
+/// One copy of the service in a ``Scene``. It always wants two locks, and takes part in two jobs.
 struct SceneService {
     /// The lock that one copy keeps for as long as it can, while the other waits.
     static let keptLock = "kept"
     /// The lock at which the copies take turns, so that every step of a procedure meets new fencing tokens.
     static let busyLock = "busy"
     static let job = "report"
+    /// A job that would be due again at once if it were not retired.
+    static let retiredJob = "purge"
 
     private let redlock: Redlock
     private let tasks: [Task<Void, any Error>]
@@ -41,6 +43,7 @@ struct SceneService {
             Task { try await Self.contend(for: Self.keptLock, holding: .seconds(3600), redlock, ledger) },
             Task { try await Self.contend(for: Self.busyLock, holding: .milliseconds(300), redlock, ledger) },
             Task { try await redlock.every(.seconds(86_400), Self.job, offset: jobOffset) { _ in ledger.recordRun(of: Self.job) } },
+            Task { try await redlock.every(.seconds(2), Self.retiredJob) { _ in ledger.recordRun(of: Self.retiredJob) } },
         ]
     }
 

@@ -53,18 +53,6 @@ enum SceneSite {
         }
     }
 
-    /// Where clients with these settings have their keys.
-    func places(_ settings: SceneSettings) async throws -> [SavedJobs.Place] {
-        guard case .cluster = self else {
-            var primaries: [RedisServer] = []
-            for server in servers where try await server.hasPrimaryRole() { primaries.append(server) }
-            return primaries.map { SavedJobs.Place(server: $0, prefix: settings.prefix) }
-        }
-        let hasVoters = settings.nodes[0].hasSuffix("voters=3")
-        let tags = try hasVoters ? SavedJobs.voterTags() : [settings.prefix.isEmpty ? "{redlock}" : ""]
-        return tags.map { SavedJobs.Place(server: servers[0], prefix: $0 + settings.prefix) }
-    }
-
     /// Makes the first server's node lose what is written during `writes`: by a failover, or by a restart if it has no replica.
     ///
     /// In a Cluster, the first server has both the default prefix and the first voter.
