@@ -9,14 +9,14 @@ extension EndToEnd {
     struct RunbookSettingsTests {
         /// Follows "Change a shared setting" up to the start of the clients.
         ///
-        /// - Parameter whileStopping: what happens when only one of the services has stopped.
+        /// - Parameter whileStopping: a mishap that comes before the orderly stop.
         private func follow(in scene: Scene, to new: SceneSettings, whileStopping: () async throws -> Void = {}) async throws {
             let steps = try PrintedSteps("Change a shared setting")
             try steps.read("1. [Export the jobs]")
             try await scene.exportJobs()
             try steps.read("2. Stop all clients")
             try await whileStopping()
-            await scene.killServices()
+            await scene.stopServices()
             try steps.read("and export again")
             try await scene.exportJobs()
 
@@ -39,6 +39,7 @@ extension EndToEnd {
                         await scene.stopOldestService()
                         try await scene.waitForLocks()
                     }
+                    await scene.killServices()
                 }
                 try scene.startServices()
             }
