@@ -51,12 +51,13 @@ private struct Walk {
         func pick<T>(_ choices: [T]) -> T { choices[Int(random.next() % UInt64(choices.count))] }
         let ttl = pick([Nanoseconds.milliseconds(30), .milliseconds(500), .seconds(10)])
         let giveUpAt = pick([nil, .ms(1_000_000) + ttl, .ms(1_000_000) + ttl * 5])
-        let parameters = LeaseParameters.usual(
+        var parameters = LeaseParameters.usual(
             nodes: pick([1, 2, 3, 3, 4, 5, 5, 7]), ttl: ttl, timeout: pick([ttl / 20, ttl / 4, ttl / 2, ttl * 2]),
             giveUpAt: giveUpAt, queues: giveUpAt != nil && pick([false, true]),
             retry: RetrySchedule(base: pick([.zero, ttl / 100, ttl / 10]), cap: ttl / 2),
             margin: pick([.zero, ttl / 10, ttl / 3, ttl * 2]),
             auto: pick([nil, AutoExtension(), AutoExtension(maximumHold: ttl * 3)]), fencing: pick([false, true]), slewed: true)
+        if seed.isMultiple(of: 2) { parameters.reservationTTL = ttl / 4 }
         friendliness = pick([10, 50, 80, 95, 99])
         bench = Bench(parameters)
         ledger = Ledger(parameters: parameters)

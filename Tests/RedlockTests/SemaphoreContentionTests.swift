@@ -72,7 +72,8 @@ import Testing
             #expect(Double(observed.grants) >= 0.97 * mostGrants)
             #expect(observed.overtakes == 0)
             let answeringNodes = freezesOneNode ? 2 : 3
-            #expect(commands <= 12 * answeringNodes * observed.grants)
+            // The window may end in the middle of a turn.
+            #expect(commands <= 12 * answeringNodes * (observed.grants + 1))
         }
     }
 }

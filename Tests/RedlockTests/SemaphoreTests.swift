@@ -75,8 +75,8 @@ struct SemaphoreTests {
     @Test("a thousand permits that are all taken cost a waiting process a few commands a second")
     func quietWaiting() async throws {
         try await withTwoVirtualClients(seeds: 0..<2) { fleet, one, _ in
-            for slot in 0..<1_000 { await fleet.take("reports#\(slot)") }
-            let semaphore = one.semaphore("reports", permits: 1_000)
+            for slot in 0..<1_024 { await fleet.take("reports#\(slot)") }
+            let semaphore = one.semaphore("reports", permits: 1_024)
             let before = await fleet.commands()
             let errors = await withTaskGroup(of: RedlockError?.self) { group in
                 for _ in 0..<100 {
@@ -88,9 +88,9 @@ struct SemaphoreTests {
                 return await group.reduce(into: []) { $0.append($1) }
             }
             #expect(errors.allSatisfy { $0?.code == .contended && $0?.resource == "reports" })
-            #expect(errors[0]?.message == "all 1000 permits of \"reports\" are taken; try again later")
-            // The first survey of 1000 keys on three nodes, and then some 20 commands a second for each.
-            #expect(await fleet.commands() - before < 3 * (1_000 + 200))
+            #expect(errors[0]?.message == "all 1024 permits of \"reports\" are taken; try again later")
+            // The first survey of 1024 keys on three nodes, and then some 20 commands a second for each.
+            #expect(await fleet.commands() - before < 3 * (1_024 + 200))
         }
     }
 

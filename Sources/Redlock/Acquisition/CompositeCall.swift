@@ -5,9 +5,24 @@ import Synchronization
 ///
 /// The time limits apply to the call and not to each request, so all of its requests share one `CallBudget`. They are
 /// also queued at the nodes by the call's start, and the call reports their outcome to the metrics, once.
+///
+/// The call's steps run in its caller's task, which may not get a thread for a long time. The coordinators run on, so they
+/// limit what the client keeps for the call meanwhile.
 final class CompositeCall: Sendable {
+    /// How long after an answer a call's task usually has made its next step.
+    private static let timeToResume = Nanoseconds.milliseconds(250)
+
+    private struct Progress {
+        var requestsUnderWay = 0
+        var nextStepBy = Instant.distantPast
+        /// Whether the call's concurrent requests are alternatives, of which it wants only the first that is granted.
+        var isRacing = false
+        var winner: ObjectIdentifier?
+    }
+
     let startedAt: Instant
     private let sharedBudget: Mutex<CallBudget>
+    private let progress = Mutex(Progress())
 
     init(startedAt: Instant, budget: CallBudget) {
         self.startedAt = startedAt
@@ -42,5 +57,39 @@ final class CompositeCall: Sendable {
         request.call = self
         request.waiting = waiting.duration
         return request
+    }
+
+    // MARK: Stalls
+
+    /// Whether the call is *stalled*: all of its lock requests are answered, and its next step is overdue.
+    func isStalled(at now: Instant) -> Bool { progress.withLock { $0.requestsUnderWay == 0 && now > $0.nextStepBy } }
+
+    /// Records that the call's task has nothing to do until `instant`.
+    func expectNextStep(after instant: Instant) { progress.withLock { $0.nextStepBy = max($0.nextStepBy, instant + Self.timeToResume) } }
+
+    func beginRequest() { progress.withLock { $0.requestsUnderWay += 1 } }
+
+    func endRequest(at now: Instant) {
+        expectNextStep(after: now)
+        progress.withLock { $0.requestsUnderWay -= 1 }
+    }
+
+    // MARK: Races
+
+    /// Begins or ends a *race*, in which the coordinators release every lock of the call but the first that is granted.
+    func setRacing(_ isRacing: Bool) {
+        progress.withLock { progress in
+            progress.isRacing = isRacing
+            progress.winner = nil
+        }
+    }
+
+    /// Whether a granted lease has lost a race. The first lease that this is asked of wins.
+    func isSurplus(_ record: LeaseRecord) -> Bool {
+        progress.withLock { progress in
+            guard progress.isRacing else { return false }
+            progress.winner = progress.winner ?? ObjectIdentifier(record)
+            return progress.winner != ObjectIdentifier(record)
+        }
     }
 }

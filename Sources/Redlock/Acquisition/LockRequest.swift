@@ -17,8 +17,8 @@ struct LockRequest: Sendable {
         case lock
         /// The call counts itself as waiting, because it has any number of requests, and often none.
         case permit
-        /// The lock only keeps a waiting call's place. No work runs under it, so the log and the metrics leave it out.
-        case placeholder
+        /// A semaphore's `Turnstile`. No work runs under it, so the metrics leave it out.
+        case turnstile
     }
 
     /// What the coordinator does together with a request's first command. Indirect, because few leases have one.
@@ -44,7 +44,7 @@ struct LockRequest: Sendable {
     /// The call of which this request is a part; nil if the request is the whole call.
     var call: CompositeCall?
     /// Whether the caller does not get the lock at its grant, because it is only a step of the call. Until `Lease.beginHold`,
-    /// its loss is not reported, and `maximumHold` and `atLeast` do not count.
+    /// its loss is not reported, `maximumHold` and `atLeast` do not count, and it is not extended while the call is stalled.
     var isProvisional = false
     /// Whether the lock is one of so many that their holder's requests must wait until the nodes have capacity.
     var isPaced = false

@@ -15,11 +15,13 @@ struct DelayedGrant {
 /// back. If the other nodes decide the round first, the grant is dropped.
 extension CoordinatorState {
     /// Passes a node's grant to its lease: at once, or as a `DelayedGrant`.
+    ///
+    /// The grant of a reservation is never delayed. It gives nobody the lock, and would expire before its claim.
     mutating func deliver(grant event: LeaseEvent, of node: NodeID, to record: LeaseRecord, at now: Instant) {
         let delay = nodeGroup.nodes[node.index].grantDelay(at: now)
-        guard delay > .zero, !record.loopState.status.isHeld, let round = record.loopState.status.openRound else {
-            return step(record, event, at: now)
-        }
+        guard delay > .zero, !record.loopState.status.isHeld, !record.loopState.machine.asksForReservation,
+            let round = record.loopState.status.openRound
+        else { return step(record, event, at: now) }
         record.loopState.delayedGrants.append(DelayedGrant(event: event, round: round, dueAt: now + delay))
         leases.reschedule(record)
     }

@@ -25,8 +25,11 @@ extension CoordinatorState {
     }
 
     /// Answers the calls that still wait for a lease that has ended.
-    private func finish(_ record: LeaseRecord, at now: Instant) {
-        if let since = record.loopState.heldSince { metrics(for: record)?.ended(since: since, at: now) }
+    private mutating func finish(_ record: LeaseRecord, at now: Instant) {
+        if let since = record.loopState.heldSince {
+            metrics(for: record)?.ended(since: since, at: now)
+            handoverPolicy.recordHold(of: record.key, lasting: now - since, roundTrip: record.loopState.machine.queueRoundTrip)
+        }
         if record.loopState.releases.isEmpty { record.loopState.resumeReleaseCall() }
         while !record.loopState.changeRequests.isEmpty {
             record.loopState.resumeChangeCall(with: .failure(error(.notHeld, record, at: now)))
@@ -47,11 +50,12 @@ extension CoordinatorState {
             leases.markHeld(record, since: now)
             if !record.loopState.isProvisional { record.cooldown?.recordGrant(at: now, nodeTimeMs: nodeTimeMs(of: now, at: now)) }
             metrics(for: record)?.acquired(record, at: now)
-            record.answerAcquireCall(with: .success(()))
+            if record.call?.isSurplus(record) == true { coordinator.submit(.release(record, isUnused: true, nil)) }
+            record.answerAcquireCall(with: .success(()), at: now)
         case .failed(let failure):
             let error = error(failure, record, at: now)
             metrics(for: record)?.acquired(record, failure: error.code, at: now)
-            record.answerAcquireCall(with: .failure(error))
+            record.answerAcquireCall(with: .failure(error), at: now)
         case .extended(let requested):
             updateStatistics(for: record) { $0.extended += 1 }
             metrics(for: record)?.note(.extended(left: record.validUntil - now))
@@ -112,22 +116,22 @@ extension CoordinatorState {
         guard record.claimReport(of: .loss) else { return }
         updateStatistics(for: record) { $0.lost += 1 }
         metrics(for: record)?.note(.lost(loss))
-        guard record.role != .placeholder, record.isValid(at: now), !record.wasRefusedExtension else { return }
+        guard record.isValid(at: now), !record.wasRefusedExtension else { return }
         logger.log(.warning, "a holder was told to stop before its lease ends", resource: record.resource, reason: "\(loss)")
     }
 
     private func warnOfOverrun(of record: LeaseRecord) {
-        guard record.phase != .released, record.role != .placeholder, record.claimReport(of: .overrun) else { return }
+        guard record.phase != .released, record.claimReport(of: .overrun) else { return }
         logger.log(
             .warning, "a lease ended before its holder released it; another client may work at the same time",
             resource: record.resource, reason: "\(record.loss ?? .notExtended)")
     }
 
-    /// Where a lease's events are counted; nil for a placeholder.
-    func metrics(for record: LeaseRecord) -> MetricsCollector? { record.role == .placeholder ? nil : metrics }
+    /// Where a lease's events are counted; nil for a turnstile.
+    func metrics(for record: LeaseRecord) -> MetricsCollector? { record.role == .turnstile ? nil : metrics }
 
     private func updateStatistics(for record: LeaseRecord, _ change: (inout RedlockStatistics) -> Void) {
-        if record.role != .placeholder { coordinator.statistics.withLock { change(&$0) } }
+        if record.role != .turnstile { coordinator.statistics.withLock { change(&$0) } }
     }
 
     // MARK: Errors

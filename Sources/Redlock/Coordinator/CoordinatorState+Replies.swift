@@ -151,9 +151,8 @@ extension CoordinatorState {
     mutating func renewQueueEntries() {
         tick { state in
             for record in state.leases.all {
-                guard case .queuedAtNodes(let entry) = record.loopState.machine.state else { continue }
-                let renewal = LeaseEvent.handoverSuspected(token: entry.attempt.token, fresh: state.tokens.next())
-                state.step(record, renewal, at: state.environment.now())
+                guard case .queuedAtNodes = record.loopState.machine.state else { continue }
+                state.step(record, .subscribed(fresh: state.tokens.next()), at: state.environment.now())
             }
         }
     }

@@ -74,7 +74,7 @@ extension CoordinatorState {
             // The next task of the event loop runs after this tick's flush.
             eventLoop.execute { call.resume() }
         case .poll(let poll):
-            nodeGroup.polls.append(poll)
+            nodeGroup.enqueue(poll, at: now)
         case .note(let event):
             metrics?.note(event)
         case .countWaiting(let change):
@@ -91,13 +91,14 @@ extension CoordinatorState {
             return call.resume(returning: .failure(nodeGroup.errors.error(.cancelled, record, at: now)))
         }
         record.loopState.acquireCall = call
+        record.call?.beginRequest()
         leases.insert(record)
         metrics(for: record)?.asked(record)
         let turn = record.loopState.machine.parameters.queues ? leases.waitQueues.join(record) : .attempt
         switch record.loopState.followUp.take() {
         case nil:
-            // A placeholder expects a holder, so it saves the round trip of a plain attempt.
-            take(record.role == .placeholder && canEnqueue(record, at: now) ? .queue : turn, of: record, at: now)
+            // A turnstile is expected to have a holder, so its request saves the round trip of a plain attempt.
+            take(record.role == .turnstile && canEnqueue(record, at: now) ? .queue : turn, of: record, at: now)
         case .notify(let notify):
             take(turn, of: record, at: now)
             notify()
@@ -144,6 +145,7 @@ extension CoordinatorState {
             let reason = shutdown.hasBegun ? record.shutDownError : nodeGroup.errors.error(.lost, record, at: now)
             return call.resume(returning: .failure(reason))
         }
+        record.call?.expectNextStep(after: now)
         record.loopState.changeRequests.append((event, call))
         beginNextChange(of: record, at: now)
     }

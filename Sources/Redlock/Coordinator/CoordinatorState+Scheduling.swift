@@ -65,6 +65,7 @@ extension CoordinatorState {
         } else if mustAskBeforeGivingUp(record, at: now) {
             promoteToHead(record, at: now)
         } else {
+            record.loopState.machine.isCallStalled = record.loopState.isProvisional && record.call?.isStalled(at: now) == true
             let token = tokens.next()
             let availability: NodeAvailability? = isBehindRejectedHead(record, at: now) ? .nobody : nil
             step(record, .woke(fresh: token), at: now, availability: availability)
@@ -106,8 +107,8 @@ extension CoordinatorState {
         }
     }
 
-    /// Resumes the leases that no longer have to wait: calls that were held back, new heads of wait queues, and leases
-    /// whose holder has requested another extension.
+    /// Resumes the leases that no longer have to wait: calls that were held back, new heads of wait queues, leases
+    /// with a reservation to claim, and leases whose holder has requested another extension.
     mutating func resumeUnblockedLeases() {
         while let record = leases.nextUnblocked() { resume(record, at: environment.now()) }
     }
@@ -117,6 +118,8 @@ extension CoordinatorState {
             take(leases.waitQueues.turn(of: record), of: record, at: now)
         } else if record.loopState.status.isQueuedLocally {
             promoteToHead(record, at: now)
+        } else if record.loopState.status.mustClaim {
+            step(record, .woke(fresh: tokens.next()), at: now)
         } else {
             beginNextChange(of: record, at: now)
         }
@@ -128,6 +131,7 @@ extension CoordinatorState {
         nodeGroup.handovers.open(on: coordinator)
         // All clients order the queue by the nodes' clocks.
         record.loopState.waitsSince = nodeTimeMs(of: record.startedAt, at: now)
+        if handoverPolicy.usesReservation(record) { record.loopState.machine.useReservations(of: HandoverPolicy.reservationTTL) }
         step(record, .promotedToHead(fresh: tokens.next()), at: now)
     }
 

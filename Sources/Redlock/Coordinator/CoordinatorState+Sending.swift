@@ -15,14 +15,15 @@ extension CoordinatorState {
         nodeGroup.capacity -= 1
         nodeGroup.shortenReplacementTimeout(to: record.loopState.machine.parameters.attemptTimeout / 4)
         if case .enqueue(_, let ttl, let previousToken, _) = request {
-            // One node is asked for the holder's name, which the error needs if the wait is in vain.
-            if record.role != .placeholder {
+            // One node is asked for the holder's name, which the error needs if the wait is in vain. A claim would find its own.
+            let isClaim = ttl > record.loopState.machine.parameters.reservationTTL
+            if record.role != .turnstile, !isClaim {
                 let probe = NodeTicket(.probeHolder, lease: id, round: record.loopState.machine.allocateRoundID().number)
                 addToBatch(.probeHolder, of: record, to: NodeSet(nodes.prefix(1)), probe, at: now)
             }
             if let previousToken {
                 // The enqueue request itself releases the previous token. It is tracked in case that request is lost.
-                let until = record.loopState.machine.releaseDeadline(ttl: ttl, at: now)
+                let until = record.loopState.machine.releaseDeadline(ttl: record.ttl, at: now)
                 var release = PendingRelease(
                     token: previousToken, number: round, to: nodes, confirmedBy: until, until: until, quorum: configuration.quorum)
                 release.footprint = record.loopState.footprint

@@ -24,6 +24,7 @@ struct CoordinatorState {
     var nodeGroup: NodeGroup
     var leases: LeaseSchedule
     var requests = RequestQueue()
+    var handoverPolicy: HandoverPolicy
     /// Collects events for the metrics backend; nil without a backend, and after the shutdown.
     var metrics: MetricsCollector?
     var tokens: TokenSource
@@ -42,6 +43,7 @@ struct CoordinatorState {
         logger = coordinator.logger
         mailbox = coordinator.mailbox
         jitter = coordinator.jitter
+        handoverPolicy = HandoverPolicy(coordinator.configuration)
         nodeGroup = NodeGroup(coordinator, isFirst: isFirst)
         tokens = TokenSource(coordinator.environment.entropy)
         leases = LeaseSchedule(startingAt: coordinator.environment.now())

@@ -125,9 +125,10 @@ struct LeaseLoopState {
 // one. Only the coordinator may use them.
 extension LeaseRecord {
     /// Resumes the caller that waits for the lock. A `CompositeCall` first gets its budget back.
-    func answerAcquireCall(with result: Result<Void, RedlockError>) {
+    func answerAcquireCall(with result: Result<Void, RedlockError>, at now: Instant) {
         coordinator.eventLoop.assertInEventLoop()
         if let call, let loan = loopState.machine.parameters.budget { call.updateBudget { $0.takeBack(loan) } }
+        call?.endRequest(at: now)
         loopState.acquireCall.take()?.resume(returning: result)
     }
 

@@ -66,7 +66,7 @@ struct LeaseSchedule {
         if record.loopState.status.isEnded {
             openCount -= 1
             if record.loopState.heldSince != nil { heldCount -= 1 }
-        } else if !record.loopState.changeRequests.isEmpty {
+        } else if record.loopState.status.mustClaim || !record.loopState.changeRequests.isEmpty {
             unblocked.append(record)
         }
         reschedule(record)

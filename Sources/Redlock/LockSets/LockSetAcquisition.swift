@@ -299,7 +299,9 @@ struct LockSetAcquisition {
         precondition(lease.parts.count == requests.count, "a set was granted without all of its locks")
         // If this process dies, only a whole ttl keeps a lock taken for `atLeast`. The extension has the time of one retry.
         let hasAged = hasWaited || runtime.now - call.startedAt > runtime.configuration.attemptTimeout
-        let needsWholeTTL = hasAged && lease.record.cooldown != nil
+        // The locks were not extended while the call was stalled.
+        let isNearlyOver = lease.parts.contains { $0.record.stopAt - runtime.now < $0.record.ttl / 8 }
+        let needsWholeTTL = hasAged && (lease.record.cooldown != nil || isNearlyOver)
         if needsWholeTTL { try await lease.extend() }
         try await lease.agreeOnFencingToken(retries: needsWholeTTL ? 1 : 2)
         await lease.beginHold(limitedTo: requests[0].options.maximumHold)

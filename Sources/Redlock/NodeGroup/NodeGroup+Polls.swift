@@ -1,4 +1,5 @@
 import DequeModule
+import NIOCore
 import RedlockCore
 import RedlockNode
 import Synchronization
@@ -31,6 +32,13 @@ final class PendingPoll: Sendable {
 /// Flow control for polls. Like attempts, they wait in the client until a quorum would answer them promptly. Written all at
 /// once, they would time out behind each other, and leave no room for the extensions of leases.
 extension NodeGroup {
+    mutating func enqueue(_ pending: PendingPoll, at now: Instant) {
+        if pending.poll.isUrgent, !polls.isEmpty || !hasRoomForPoll(at: now) {
+            coordinator.eventLoop.scheduleTask(in: .nanoseconds(pending.poll.timeout.count)) { pending.arrivals.finish() }
+        }
+        polls.append(pending)
+    }
+
     /// Writes the waiting polls, oldest first, for as long as the nodes have room, or for a few milliseconds.
     ///
     /// A poll that finds no room within the client's `waiting` ends without answers.

@@ -31,7 +31,7 @@ final class LeaseTracer: Sendable {
         switch result {
         case .success(let lease):
             span.attributes["redlock.outcome"] = "granted"
-            guard record.role != .placeholder else { break }
+            guard record.role != .turnstile else { break }
             let holdSpan = tracer.startAnySpan("redlock.hold")
             holdSpan.attributes["redlock.resource"] = record.resource
             if lease.fencingToken > 0 { holdSpan.attributes["redlock.fencing_token"] = Int64(clamping: lease.fencingToken) }

@@ -15,12 +15,15 @@ final class NodePoll: Sendable {
     private let coordinator: QuorumCoordinator
     /// How long each node has to answer one poll.
     let timeout: Nanoseconds
+    /// Whether `timeout` includes the wait for room, because the polls are steps of a call that has a deadline.
+    let isUrgent: Bool
     /// The number of unanswered polls, by the index of the node.
     private let backlog: Mutex<[Int]>
 
-    init(on coordinator: QuorumCoordinator, timeout: Nanoseconds) {
+    init(on coordinator: QuorumCoordinator, timeout: Nanoseconds, isUrgent: Bool = false) {
         self.coordinator = coordinator
         self.timeout = timeout
+        self.isUrgent = isUrgent
         backlog = Mutex(Array(repeating: 0, count: coordinator.nodes.count))
     }
 

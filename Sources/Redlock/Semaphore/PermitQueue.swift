@@ -15,7 +15,7 @@ final class PermitQueue: Sendable {
     /// instant.
     typealias LogicalTime = UInt64
 
-    /// A call's local reservation of the permit that it is about to request, so that other calls choose different ones.
+    /// A call's choice of the permit that it is about to request, so that the client's other calls choose different ones.
     struct Claim {
         let slot: Int
         let startedAt: LogicalTime

@@ -3,18 +3,16 @@ import RedlockCore
 /// Looking: how the call whose turn it is finds the next permit that is released.
 ///
 /// Surveys find any free permit. But a permit is never free while clients that ignore the turnstile queue for it, so the
-/// call also joins the permits' own wait queues, a few at a time. What it asks for there is a *reservation*: the permit's
-/// lock with a short ttl, which it then exchanges for the real lease. Otherwise, a frozen client would be handed permits
-/// for their whole ttl.
+/// call also joins the permits' own wait queues, a few at a time.
 extension PermitSearch {
     /// How many permits' wait queues the turnstile's holder is in. Each entry costs the nodes a few commands per second.
-    private static let reservationsAtOnce = 4
+    private static let queuesOfTurnHolder = 4
     /// How many wait queues a call is in if there is no turnstile, so that every client looks.
-    private static let requestsAtOnce = 2
+    private static let queuesWithoutTurnstile = 2
     /// How long a call stays in the same wait queues before it moves on to the next permits.
     private static let nodeQueueTimeout = Nanoseconds.seconds(2)
-    /// How long a call only surveys. On a busy semaphore, that costs less than reservations.
-    private static let reservationDelay = Nanoseconds.milliseconds(10)
+    /// How long a call only surveys. On a busy semaphore, that costs less than queue entries.
+    private static let queueingDelay = Nanoseconds.milliseconds(10)
     private static let shortestSurveyInterval = Nanoseconds(250_000)
     private static let longestSurveyInterval = Nanoseconds.milliseconds(200)
 
@@ -23,7 +21,7 @@ extension PermitSearch {
     var endsTurnEarly: Bool {
         let order = turnstile.order
         guard order.isHeld, order.finding == .othersWait, refusals == 0 else { return false }
-        return lookingSince.map { runtime.now < $0 + Self.reservationDelay } ?? true
+        return lookingSince.map { runtime.now < $0 + Self.queueingDelay } ?? true
     }
 
     /// Waits until a permit is handed over or seems free, but for at most `nodeQueueTimeout`.
@@ -32,61 +30,43 @@ extension PermitSearch {
     mutating func look() async throws(RedlockError) -> Permit? {
         beginWaiting()
         let order = turnstile.order
-        if order.isHeld { turnstile.beginTurn(of: waiter) }
         let now = runtime.now
         let since = lookingSince ?? now
         lookingSince = since
         let deadline = now + min(call.budget.waiting(at: now), Self.nodeQueueTimeout)
-        if order.isUsable, mayRace, now < since + Self.reservationDelay {
-            await watch(since: since, until: min(deadline, since + Self.reservationDelay), order)
+        if order.isHeld { turnstile.continueTurn(of: waiter, until: deadline) }
+        if order.isUsable, mayRace, now < since + Self.queueingDelay {
+            await watch(since: since, until: min(deadline, since + Self.queueingDelay), order)
             return nil
         }
 
-        let count = order.isUsable ? Self.reservationsAtOnce : Self.requestsAtOnce
+        let count = order.isUsable ? Self.queuesOfTurnHolder : Self.queuesWithoutTurnstile
         var branches: [Branch] = []
         for slot in queue.nextSlotsToWaitFor(count: count, firstAt: randomSlot()) {
-            branches.append { [self] in await waitInNodeQueue(for: slot, waiting: deadline - now, reserving: order.isUsable) }
+            branches.append { [self] in await waitInNodeQueue(for: slot, waiting: deadline - now) }
         }
         branches.append { [self] in await requestFreePermits(since: since, until: deadline, order) }
         refusals = 0
-        guard let granted = try await race(branches) else { return nil }
-        if granted.lease.record.role == .placeholder { return try await exchange(granted) }
-        return await keep(granted, after: order.finding == nil ? turnstile.beginCheck() : nil)
+        do {
+            guard let granted = try await race(branches) else { return nil }
+            return await keep(granted, after: order.finding == nil ? turnstile.beginCheck() : nil)
+        } catch {
+            turnstile.stepAside()
+            throw error
+        }
     }
 
     /// Waits for the lock of one permit, as `Redlock.acquire` does for any lock.
-    private func waitInNodeQueue(for slot: Int, waiting: Nanoseconds, reserving: Bool) async -> BranchResult {
+    private func waitInNodeQueue(for slot: Int, waiting: Nanoseconds) async -> BranchResult {
         do throws(RedlockError) {
-            let request =
-                if reserving {
-                    try placeholderRequest(semaphore.lockName(of: slot), waiting: waiting)
-                } else {
-                    call.part(try lockRequest(for: slot), waiting: waiting)
-                }
+            let request = call.part(try lockRequest(for: slot), waiting: waiting)
             return .granted(Permit(slot: slot, lease: try await acquirer.acquire(request)))
         } catch {
             // An enclosing call holds this permit, but another permit may become free.
             if error.code == .nested { return .refused }
-            guard call.isEnded(by: error) else { return .refused }
-            return .failed(error.naming(semaphore.name))
-        }
-    }
-
-    /// Queues the real request behind the reservation, whose release then hands the permit over.
-    private func exchange(_ reservation: Permit) async throws(RedlockError) -> Permit? {
-        defer { if reservation.lease.record.phase != .released { reservation.lease.releaseUnusedInBackground() } }
-        var request = call.part(try lockRequest(for: reservation.slot), waiting: min(call.budget.waiting(at: runtime.now), attemptTimeout))
-        request.followUp = .release(reservation.lease.record)
-        let claim = queue.claim(reservation.slot, for: waiter)
-        if turnstile.order.finding == .othersWait { semaphore.endTurn() }
-        do {
-            return track(Permit(slot: claim.slot, lease: try await acquirer.acquire(request)))
-        } catch {
-            queue.recordNotGranted(claim, to: waiter, wasRefused: false)
-            // The cause may be this call's own, such as too short a ttl, which must not keep others from free permits.
-            turnstile.stepAside()
-            try await backOff(after: error)
-            return nil
+            if call.isEnded(by: error) { return .failed(error.naming(semaphore.name)) }
+            if error.code != .contended, error.cause != .tie { turnstile.stepAside() }
+            return .refused
         }
     }
 

@@ -97,10 +97,12 @@ extension PermitSearch {
 
     /// Runs `branches` concurrently, and cancels the rest as soon as one gets a permit, returns `stop` or fails.
     ///
-    /// - Returns: the first permit that was granted, which the caller must `track`, or nil. Any further permits are released.
+    /// - Returns: the first permit that was granted, which the caller must `track`, or nil. The coordinators release any others.
     func race(_ branches: [Branch]) async throws(RedlockError) -> Permit? {
         var winner: Permit?
         var failure: RedlockError?
+        call.setRacing(true)
+        defer { call.setRacing(false) }
         await withTaskGroup(of: BranchResult.self) { group in
             for branch in branches { group.addTask { await branch() } }
             for await result in group {
@@ -109,11 +111,8 @@ extension PermitSearch {
                     continue
                 case .stop:
                     break
-                case .granted(let permit) where winner == nil:
-                    winner = permit
-                case .granted(let surplus):
-                    // Awaiting this release would use up the winner's validity.
-                    surplus.lease.releaseUnusedInBackground()
+                case .granted(let permit):
+                    if !call.isSurplus(permit.lease.record) { winner = permit }
                 case .failed(let error):
                     // After `cancelAll`, an error only reports that cancellation.
                     if !group.isCancelled { failure = error }

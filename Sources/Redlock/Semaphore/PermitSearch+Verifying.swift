@@ -23,7 +23,7 @@ extension PermitSearch {
         let isOverdue = runtime.now >= deadline
         let start = deadline - attemptTimeout
         let yielding = start..<start + min(Self.longestYield, attemptTimeout / 2)
-        let keepsOrder = runtime.now < yielding.upperBound && !turnstile.order.isHeld && !TurnOrder.isSpare(oneOf: queue.freeCount)
+        let keepsOrder = runtime.now < yielding.upperBound && !turnstile.order.isHeld
         let standing = keepsOrder ? standing : .mayTake
         if queue.isVerifiedFull(for: waiter, isBehindOthers: standing == .behindOthers) {
             // The evidence may predate an outage. A lock request then decides between `contended` and `unreachable`.

@@ -5,11 +5,19 @@ import RedlockCore
 /// Only the head of the client's queue waits for the `Turnstile`. That keeps the client's calls in order, and makes the
 /// load on the nodes independent of their number.
 extension PermitSearch {
-    /// The ttl of the turnstile and of reservations. A frozen client's queue entry lasts for 2 s, a lock that is handed to
-    /// it for this long, and the next client notices within 0.5 s. Together, that is the 5 s for which it delays others.
-    private static let placeholderTTL = Nanoseconds.seconds(2)
+    /// Only a new survey shows spare permits. A client that takes its own permit back again and again is never refused, and so
+    /// would not learn that the others have been taken.
+    var standing: TurnOrder.Standing {
+        let freePermits = queue.hasSurvey(since: waiter.joinedAt) ? queue.freeCount : 0
+        return turnstile.order.standing(of: waiter, freePermits: freePermits, at: runtime.now)
+    }
 
-    var standing: TurnOrder.Standing { turnstile.order.standing(of: waiter, freePermits: queue.freeCount, at: runtime.now) }
+    /// Whether other clients wait, and a survey from before this call has found spare permits.
+    private var mayFindSparePermit: Bool {
+        let order = turnstile.order
+        guard order.finding == .othersWait, order.isSpare(oneOf: queue.freeCount) else { return false }
+        return !isOutageReported && !queue.hasSurvey(since: waiter.joinedAt)
+    }
 
     /// Performs a waiting call's next action: it requests a free permit, sleeps behind older calls, surveys, waits for
     /// the turnstile, or looks for a permit.
@@ -21,6 +29,10 @@ extension PermitSearch {
             return nil
         }
         let standing = standing
+        if mayRace, standing != .mayTake, mayFindSparePermit {
+            await surveyOrAwaitSurvey()
+            return nil
+        }
         if mayRace, standing != .behindOthers {
             if let claim = queue.claimFreePermit(for: waiter) { return try await request(claim, checkingOrder: standing == .unchecked) }
             // A call that has waited behind another one relies on that call's surveys.
@@ -56,7 +68,7 @@ extension PermitSearch {
     /// Waits until the call holds the turnstile, or its time is over.
     private mutating func waitForTurnstile() async throws(RedlockError) {
         beginWaiting()
-        var request = try placeholderRequest(turnstile.name, waiting: call.budget.waiting(at: runtime.now))
+        var request = try turnstileRequest()
         let (isAllowed, previous) = turnstile.beginWaiting()
         guard isAllowed else { return }
         request.followUp = previous.map { .release($0.record) }
@@ -79,18 +91,20 @@ extension PermitSearch {
 
     /// Rethrows the error of a request that has waited, if it ends the call. Otherwise sleeps briefly, because a request
     /// that has no time for a backoff of its own can fail at once.
-    func backOff(after error: RedlockError) async throws(RedlockError) {
+    private func backOff(after error: RedlockError) async throws(RedlockError) {
         if call.isEnded(by: error) { throw error.naming(semaphore.name) }
         await runtime.sleep(until: runtime.now + min(call.budget.waiting(at: runtime.now), runtime.configuration.retry.base))
     }
 
-    /// The request for the turnstile or for a reservation.
-    func placeholderRequest(_ name: String, waiting: Nanoseconds) throws(RedlockError) -> LockRequest {
+    /// The request for the turnstile. That is a reservation for its whole life, so a frozen or stalled holder soon loses it.
+    private func turnstileRequest() throws(RedlockError) -> LockRequest {
         // On a very slow network, such a short lease would expire before it is granted.
-        let ttl = min(max(Self.placeholderTTL, min(attemptTimeout * 2, queue.lastSurveyDuration * 8)), runtime.configuration.maxTTL)
-        var request = try acquirer.request(name, ttl: ttl.duration, LeaseOptions(extendsItself: true, fencing: false))
-        request.role = .placeholder
-        return call.part(request, waiting: waiting)
+        let ttlForNetwork = min(attemptTimeout * 2, queue.lastSurveyDuration * 8)
+        let ttl = min(max(HandoverPolicy.reservationTTL, ttlForNetwork), runtime.configuration.maxTTL)
+        var request = try acquirer.request(turnstile.name, ttl: ttl.duration, LeaseOptions(extendsItself: true, fencing: false))
+        request.role = .turnstile
+        request.isProvisional = true
+        return call.part(request, waiting: call.budget.waiting(at: runtime.now))
     }
 }
 

@@ -13,7 +13,7 @@ import RedlockNode
 /// depends on it. A call repeats one of three steps until it has a permit or an error:
 ///
 /// * **Waiting** (`PermitSearch+Waiting.swift`). The head of the queue requests a permit that a survey or a local
-///   release has shown to be free. If there is none, or other clients wait, it queues for the `Turnstile`, and then looks
+///   release has shown to be free. If there is none, or other clients wait for it, it queues for the `Turnstile`, and then looks
 ///   for the next released permit (`PermitSearch+Looking.swift`). The calls behind it sleep.
 /// * **Verifying** (`PermitSearch+Verifying.swift`). A call that does not wait, or whose deadline has passed, takes a
 ///   free permit or proves that every permit has had a holder since the call began.
@@ -79,11 +79,6 @@ struct PermitSearch {
         try semaphore.validatePermits()
         let waiter = semaphore.queue.join(at: call.startedAt)
         semaphore.runtime.report(.countWaiting(1))
-        defer {
-            semaphore.queue.leave(waiter)
-            semaphore.turnstile.releaseIfUnwanted(by: semaphore.queue)
-            semaphore.runtime.report(.countWaiting(-1))
-        }
         var search = PermitSearch(
             semaphore: semaphore, ttl: ttl, options: options, waitsForHolders: waitsForHolders, waiter: waiter, call: call)
         return try await search.run()
@@ -91,7 +86,14 @@ struct PermitSearch {
 
     /// Acquires a permit, and reports the outcome to the metrics. Throws `nested` if the call would wait for
     /// permits that its own enclosing `withPermit` calls all hold.
-    private mutating func run() async throws(RedlockError) -> Permit {
+    ///
+    /// The search leaves the caller's actor, because later calls would wait behind it for as long as that is busy.
+    @concurrent private mutating func run() async throws(RedlockError) -> Permit {
+        defer {
+            queue.leave(waiter)
+            turnstile.releaseIfUnwanted(by: queue)
+            runtime.report(.countWaiting(-1))
+        }
         if waitsForHolders, try enclosingCallsHoldAllPermits(where: \.isSurelyWaiting) {
             throw error(
                 .nested,

@@ -46,7 +46,7 @@ public final class RedlockSemaphore: Sendable {
         self.acquirer = acquirer
         self.cache = cache
         queue = PermitQueue(permits: permits)
-        poll = NodePoll(on: acquirer.runtime.coordinators[0], timeout: acquirer.runtime.configuration.attemptTimeout)
+        poll = NodePoll(on: acquirer.runtime.coordinators[0], timeout: acquirer.runtime.configuration.attemptTimeout, isUrgent: true)
         turnstile = Turnstile(of: name, permits: permits, in: acquirer.runtime, poll: poll)
     }
 
@@ -59,7 +59,7 @@ public final class RedlockSemaphore: Sendable {
 
     func validatePermits() throws(RedlockError) {
         guard SemaphoreNames.permitCounts.contains(permits) else {
-            throw RedlockError(.invalidConfiguration, "a semaphore cannot have \(permits) permits; use 1 to 1000", resource: name)
+            throw RedlockError(.invalidConfiguration, "a semaphore cannot have \(permits) permits; use 1 to 1024", resource: name)
         }
     }
 
@@ -116,7 +116,7 @@ public final class RedlockSemaphore: Sendable {
     /// Waits for a permit and acquires it. The caller must release it with ``Permit/release()``.
     ///
     /// While a permit is free and nobody waits, this takes one or two round trips. Otherwise, calls get permits in the
-    /// order in which they were made, across all processes.
+    /// order in which they were made, across all processes, unless that would leave permits idle.
     ///
     /// - Parameters:
     ///   - ttl: how long the nodes keep the permit if nobody extends or releases it: 10 ms to `maxTTL`. By default 30 s,
@@ -156,11 +156,11 @@ extension Redlock {
     /// Returns the distributed semaphore with this name and number of permits.
     ///
     /// No command is sent until a permit is requested. Keep the semaphore for later calls: it remembers which permits were
-    /// free, which can save a round trip.
+    /// free, so that a call need not read them all.
     ///
     /// - Parameters:
     ///   - name: the name of the semaphore.
-    ///   - permits: the maximum number of simultaneous holders: 1 to 1000. With any other number, acquiring a permit throws
+    ///   - permits: the maximum number of simultaneous holders: 1 to 1024. With any other number, acquiring a permit throws
     ///     `invalidConfiguration`.
     public func semaphore(_ name: String, permits: Int) -> RedlockSemaphore {
         semaphores.semaphore(name, permits: permits, acquirer: acquirer)

@@ -1,7 +1,7 @@
 /// The names of the locks behind a semaphore. They are a stored format.
 package enum SemaphoreNames {
     /// The valid values of ``RedlockSemaphore/permits``.
-    package static let permitCounts = 1...1_000
+    package static let permitCounts = 1...1_024
 
     package static func permit(_ slot: Int, of semaphore: String) -> String { "\(semaphore)#\(slot)" }
 

@@ -1,6 +1,10 @@
 import RedlockCore
 
 /// Decides which of a client's calls may take a free permit, from what the client knows of the `Turnstile`. Pure.
+///
+/// The turnstile passes only one call in two round trips. If every call needed a turn, a backlog could grow for ever while
+/// most permits are free. So use comes before order: a few free permits are left to the next turns, and any call may take
+/// the others, which are *spare*. The calls at the turnstile lose no time by that, and so cannot starve.
 struct TurnOrder {
     /// What a *check*, which is a read of the turnstile's keys, has found.
     enum Finding {
@@ -22,17 +26,17 @@ struct TurnOrder {
     /// A check also speaks for calls that begin this much later, so that a loop over free permits rarely needs one.
     private static let checkReach = Nanoseconds.milliseconds(5)
     private static let findingLifetime = Nanoseconds.milliseconds(100)
-    /// How much later than the call whose turn it is another call may have begun, and still share that turn.
-    private static let turnReach = Nanoseconds.milliseconds(50)
-    /// How many free permits are left to the next turns. Only permits beyond these are *spare*.
-    private static let permitsForNextTurns = 3
+    /// How many free permits are left to the next turns, while the turnstile keeps up and while it is congested.
+    private static let permitsForNextTurns = (usually: 3, ifCongested: 1)
+    /// The turnstile counts as congested if the client's latest turn came later than this.
+    private static let longestUsualWait = Nanoseconds.milliseconds(100)
 
     /// The result of the latest check that a quorum has answered.
     private(set) var finding: Finding?
     private var lastCheck = (startedAt: Instant.distantPast, expiresAt: Instant.distantPast)
     /// The calls that joined the `PermitQueue` up to this time have *passed*: their turn has come.
     private var passedThrough: PermitQueue.LogicalTime = 0
-    private var turnReachesUntil = Instant.distantPast
+    private var isCongested = false
     /// Whether the call whose turn it is has requested a permit, so that the turnstile can go to the next one.
     var isTurnOver = false
     /// Whether one of the client's calls waits for the turnstile.
@@ -42,7 +46,9 @@ struct TurnOrder {
 
     var isUsable: Bool { finding == .nobodyWaits || finding == .othersWait }
 
-    static func isSpare(oneOf freePermits: Int) -> Bool { freePermits > permitsForNextTurns }
+    func isSpare(oneOf freePermits: Int) -> Bool {
+        freePermits > (isCongested ? Self.permitsForNextTurns.ifCongested : Self.permitsForNextTurns.usually)
+    }
 
     /// - Parameter result: nil if no quorum has answered. Calls then go ahead, because order must not cost them a permit.
     mutating func record(_ result: Finding?, ofCheckAt startedAt: Instant, now: Instant) {
@@ -51,19 +57,18 @@ struct TurnOrder {
         finding = result ?? (isUsable ? .nobodyWaits : finding)
     }
 
-    mutating func beginTurn(of waiter: PermitWaiter) {
+    mutating func beginTurn(of waiter: PermitWaiter, at now: Instant) {
         passedThrough = max(passedThrough, waiter.joinedAt)
-        turnReachesUntil = waiter.startedAt + Self.turnReach
+        isCongested = now - waiter.startedAt > Self.longestUsualWait
         isTurnOver = false
     }
 
+    /// - Parameter freePermits: how many permits are free by a survey that is younger than the call.
     func standing(of waiter: PermitWaiter, freePermits: Int, at now: Instant) -> Standing {
-        if finding == .denied || hasPassed(waiter) { return .mayTake }
+        if finding == .denied || hasPassed(waiter) || isSpare(oneOf: freePermits) { return .mayTake }
         if isEnqueued { return .behindOthers }
         guard finding == .othersWait else { return isAheadOfOthers(waiter, at: now) ? .mayTake : .unchecked }
-        guard isHeld else { return now < lastCheck.expiresAt ? .behindOthers : .unchecked }
-        let sharesTurn = waiter.startedAt <= turnReachesUntil && Self.isSpare(oneOf: freePermits)
-        return sharesTurn ? .mayTake : .behindOthers
+        return isHeld || now < lastCheck.expiresAt ? .behindOthers : .unchecked
     }
 
     /// - Parameter isOldest: false while an older call's request is in flight. That call may yet be refused, and must not

@@ -8,8 +8,9 @@ import Synchronization
 /// that releases one knows of it first, and would take it back for ever.
 ///
 /// **Idea.** Waiting calls queue for one ordinary lock, the *turnstile*, and only its holder looks for a permit. A call
-/// skips the turnstile if a check shows that nobody is there. A client keeps the turnstile from call to call while no
-/// other client wants it. Exclusion never depends on any of this, so losing the turnstile costs only order.
+/// skips the turnstile if a check shows that nobody is there, or if permits are spare (`TurnOrder`). A client keeps
+/// the turnstile from call to call while no other client wants it. Exclusion never depends on any of this, so losing the
+/// turnstile costs only order.
 ///
 /// **Example.** A holds all permits, and B holds the turnstile. A releases a permit, and its next call requests that one
 /// again, with a check in the same round trip. The check finds B, so A gives the permit back and queues behind B.
@@ -61,12 +62,18 @@ final class Turnstile: Sendable {
         state.withLock { state in
             state.order.isEnqueued = false
             state.lease = lease
-            if lease != nil { state.order.beginTurn(of: waiter) }
+            if lease != nil { state.order.beginTurn(of: waiter, at: runtime.now) }
         }
     }
 
-    /// Gives the turn to a call of the client that already holds the turnstile.
-    func beginTurn(of waiter: PermitWaiter) { state.withLock { $0.order.beginTurn(of: waiter) } }
+    /// Gives the turn to a call of the client that already holds the turnstile, and keeps that lock extended until `deadline`.
+    func continueTurn(of waiter: PermitWaiter, until deadline: Instant) {
+        state.withLock { state in
+            state.order.beginTurn(of: waiter, at: runtime.now)
+            // The lease goes by the call that has acquired it, which stands for its successors.
+            state.lease?.record.call?.expectNextStep(after: deadline)
+        }
+    }
 
     func endTurn() { state.withLock { $0.order.isTurnOver = true } }
 
@@ -76,7 +83,8 @@ final class Turnstile: Sendable {
         unwanted?.releaseUnusedInBackground()
     }
 
-    /// Releases the turnstile if the client has it, although its calls go on waiting.
+    /// Releases the turnstile if the client has it, although its calls go on waiting. A call does that after an error, whose
+    /// cause may be its own, such as too short a ttl, and must not keep others from free permits.
     func stepAside() { state.withLock { $0.lease.take() }?.releaseUnusedInBackground() }
 
     // MARK: Checks

@@ -10,11 +10,11 @@ package enum LeaseEvent: Hashable, Sendable {
     case voted(NodeID, Vote, RoundID)
     /// A node has handed the lock over to a token in its wait queue.
     case handedOver(NodeID, token: LockToken, Vote)
-    /// A node may have handed the lock to `token`, so the lease requests the lock again with the new token `fresh`.
-    ///
-    /// Either a node that fails over has announced that, in a message that does not count as a vote, or the client has
-    /// only just subscribed to such messages.
+    /// A node that fails over has announced a handover to `token`. Its message does not count as a vote, so the lease claims
+    /// the lock with the new token `fresh`.
     case handoverSuspected(token: LockToken, fresh: LockToken)
+    /// The client can now be notified of handovers, so a lease in the nodes' queues renews its entry with the token `fresh`.
+    case subscribed(fresh: LockToken)
     /// `LeaseMachine.wakeAt` has come. The token `fresh` is used only if the lease requests the lock again.
     case woke(fresh: LockToken)
     /// A node has reconnected, and may have lost the key. A held lease restores its key there at `restoreAt`.

@@ -22,7 +22,8 @@ extension LeaseMachine {
         let deadline = min(fullTime, latestEnd)
         let votingNodes = step.availability.canAttempt.intersection(step.availability.votingNodes)
         let round = openRound(asking: parameters.quorum.everyone.intersection(votingNodes), fenced: parameters.fencing)
-        var attempt = Attempt(token: token, validUntil: validUntil, deadline: deadline, isCutShort: deadline < fullTime, round: round)
+        var attempt = Attempt(
+            token: token, ttl: parameters.ttl, validUntil: validUntil, deadline: deadline, isCutShort: deadline < fullTime, round: round)
         guard round.outcome == .pending else { return fail(attempt, because: .unreachable, &step) }
         if !reachableVotingNodes(step).isSubset(of: round.asked) { leaveTimeToAskBusyNodes(after: &attempt, at: step.now) }
         state = .voting(attempt)
@@ -153,7 +154,7 @@ extension LeaseMachine {
     // MARK: The validity window
 
     /// When the requests of an attempt were sent.
-    func start(of attempt: Attempt) -> Instant { attempt.validUntil - parameters.drift.validity(of: parameters.ttl) }
+    func start(of attempt: Attempt) -> Instant { attempt.validUntil - parameters.drift.validity(of: attempt.ttl) }
 
     /// The instant by which a quorum must have granted an attempt: one safety margin before its validity ends. A
     /// later grant is useless, because the holder would be told to stop at once.

@@ -193,14 +193,15 @@ extension LeaseMachine {
         }
         guard holding.pending == nil, step.now >= holding.nextRoundAt else { return }
         // Checked again, because the timer may have been late.
-        if let plan = parameters.autoExtension, mayExtend(holding, at: step.now, under: plan) {
+        if !isCallStalled, let plan = parameters.autoExtension, mayExtend(holding, at: step.now, under: plan) {
             extend(holding, to: parameters.ttl, requested: false, &step)
         } else if step.now >= holding.restoreAt {
             // A ttl of zero restores lost keys without prolonging the lease.
             extend(holding, to: .zero, requested: false, &step)
         } else {
             var holding = holding
-            holding.extendAt = nil
+            // A stalled call may go on in time to need its lease.
+            holding.extendAt = isCallStalled ? step.now + max(parameters.ttl / 32, AutoExtension.shortestInterval) : nil
             state = .held(holding)
         }
     }

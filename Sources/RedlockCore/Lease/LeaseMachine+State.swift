@@ -43,6 +43,8 @@ extension LeaseMachine {
     /// One attempt to get a quorum for the lock. Each attempt has a token of its own (C2).
     package struct Attempt: Hashable, Sendable {
         package let token: LockToken
+        /// The ttl that the attempt asks for. Only that of a reservation is shorter than the lease's.
+        let ttl: Nanoseconds
         /// The end of the lease's validity if this attempt succeeds. Fixed before the first request is sent (C1).
         package let validUntil: Instant
         /// When the attempt stops waiting for votes.
@@ -134,6 +136,8 @@ extension LeaseMachine {
         package var isBackingOff = false
         /// Whether the lease waits to be promoted to the head of its client's queue.
         package var isQueuedLocally = false
+        /// Whether a quorum has granted the lease a reservation, which it claims as soon as it is woken.
+        package var mustClaim = false
         package var isHeld = false
         /// Whether the lease looks for its lock's holder, or a node has refused its open attempt.
         package var mayBeTied = false
@@ -147,7 +151,8 @@ extension LeaseMachine {
         case .probingHolders(let probe): Status(wakeAt: probe.deadline, openRound: probe.round, mayBeTied: true)
         case .backingOff(let until): Status(wakeAt: until, isBackingOff: true)
         case .queuedLocally: Status(wakeAt: wakeAtInLocalQueue, isQueuedLocally: true)
-        case .queuedAtNodes(let entry): Status(wakeAt: entry.attempt.deadline, openRound: entry.attempt.round.id)
+        case .queuedAtNodes(let entry):
+            Status(wakeAt: entry.attempt.deadline, openRound: entry.attempt.round.id, mustClaim: mustClaim(entry))
         case .held(let holding):
             Status(wakeAt: holding.wakeAt, openRound: holding.pending?.round.id, isExtending: holding.pending != nil, isHeld: true)
         case .ended: Status(isEnded: true)

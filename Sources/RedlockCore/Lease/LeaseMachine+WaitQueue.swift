@@ -9,9 +9,14 @@
 /// A queue entry is an attempt whose votes arrive late, so its validity runs from the request and not from the handover
 /// (L2). The entry is therefore renewed about once a second with a new token, which also proves that the client is alive.
 ///
-/// For example, A holds the lock and B enqueues at nodes 1 to 3. A releases, nodes 1 and 2 hand the lock over, and B
-/// holds it without sending anything. If only node 1 had chosen B, B would renew its entry after two round trips. That
-/// returns node 1's vote, and every node then serves its head again.
+/// A node cannot tell a frozen client from a live one, and would hand it the lock for a whole ttl. So the entry asks only
+/// for a *reservation*: the lock with a short ttl. Once a quorum has granted that, the lease *claims* the lock, by renewing
+/// its entry at once with the full ttl. Each node releases the reservation and serves the head of its queue, which is
+/// still this lease. No caller ever gets a reservation, so safety rests on the claim's votes alone.
+///
+/// For example, A holds the lock and B enqueues at nodes 1 to 3. A releases, nodes 1 and 2 hand the lock over, and B claims
+/// it. If only node 1 had chosen B, B would renew its entry after two round trips. That returns node 1's vote, and every
+/// node then serves its head again.
 extension LeaseMachine {
     /// How soon a client that polls first renews its entry. A client polls while it is subscribed at too few nodes.
     private static let firstPollingInterval = Nanoseconds.milliseconds(10)
@@ -65,31 +70,50 @@ extension LeaseMachine {
 
     /// Enqueues `token` at every node whose votes count.
     ///
-    /// - Parameter previous: the entry that this one renews. The same request releases its token.
-    private mutating func enqueue(_ token: LockToken, splits: Int = 0, replacing previous: Attempt? = nil, _ step: inout Step) {
+    /// - Parameters:
+    ///   - previous: the entry that this one renews. The same request releases its token.
+    ///   - isClaim: whether to ask for the full ttl, instead of a reservation.
+    private mutating func enqueue(
+        _ token: LockToken, splits: Int = 0, replacing previous: Attempt? = nil, isClaim: Bool = false, _ step: inout Step
+    ) {
         let round = openRound(asking: reachableVotingNodes(step), fenced: parameters.fencing, isInWaitQueue: true)
-        let validUntil = parameters.drift.validUntil(start: step.now, ttl: parameters.ttl)
+        let ttl = isClaim ? parameters.ttl : min(parameters.ttl, parameters.reservationTTL)
+        let validUntil = parameters.drift.validUntil(start: step.now, ttl: ttl)
         if previous == nil {
             attempts += 1
             lastContactAt = step.now
         }
         guard round.outcome == .pending else {
-            let unsent = Attempt(token: token, validUntil: validUntil, deadline: step.now, isCutShort: false, round: round)
+            let unsent = Attempt(token: token, ttl: ttl, validUntil: validUntil, deadline: step.now, isCutShort: false, round: round)
             return fail(previous ?? unsent, because: .unreachable, &step)
         }
         let isSubscribed = step.availability.subscribed.intersection(round.asked).count >= parameters.quorum.needed
         let renewAt = step.now + renewalInterval(isSubscribed: isSubscribed, isFirstEntry: previous == nil)
-        let deadline = min(renewAt, parameters.giveUpAt ?? .distantFuture)
-        let attempt = Attempt(token: token, validUntil: validUntil, deadline: deadline, isCutShort: false, round: round)
-        state = .queuedAtNodes(QueueEntry(attempt: attempt, previousToken: previous?.token, splits: splits))
-        let request = enqueueRequest(token: token, replacing: previous?.token)
-        step.effects.append(.send(request, to: round.asked, round: round.id))
+        let giveUpAt = parameters.giveUpAt ?? .distantFuture
+        var deadline = min(renewAt, giveUpAt)
+        if ttl > parameters.reservationTTL {
+            // Neither a renewal nor the call's deadline may void a claim's grants. Under overload, every handover goes to a
+            // call near its deadline, so nobody would get the lock.
+            deadline = min(max(renewAt, step.now + parameters.attemptTimeout), giveUpAt + parameters.attemptTimeout / 4)
+        }
+        let attempt = Attempt(token: token, ttl: ttl, validUntil: validUntil, deadline: deadline, isCutShort: false, round: round)
+        let entry = QueueEntry(attempt: attempt, previousToken: previous?.token, splits: splits)
+        state = .queuedAtNodes(entry)
+        step.effects.append(.send(enqueueRequest(for: entry), to: round.asked, round: round.id))
         // Nodes that do not get the new token must not keep the previous one.
         if let previous { rollBack(previous, from: previous.round.mayHold.subtracting(round.asked), &step) }
     }
 
-    func enqueueRequest(token: LockToken, replacing previous: LockToken?) -> NodeRequest {
-        .enqueue(token: token, ttl: parameters.ttl, insteadOf: previous, fencing: parameters.fencing)
+    func enqueueRequest(for entry: QueueEntry) -> NodeRequest {
+        .enqueue(token: entry.attempt.token, ttl: entry.attempt.ttl, insteadOf: entry.previousToken, fencing: parameters.fencing)
+    }
+
+    /// Whether a quorum has granted a queue entry that is only a reservation.
+    func mustClaim(_ entry: QueueEntry) -> Bool { entry.attempt.ttl < parameters.ttl && entry.attempt.round.outcome == .won }
+
+    /// Whether the lease's open round asks for a reservation, so that its grants give nobody the lock.
+    package var asksForReservation: Bool {
+        if case .queuedAtNodes(let entry) = state { entry.attempt.ttl < parameters.ttl } else { false }
     }
 
     /// The nodes that can be asked now, and whose votes for a new lock count.
@@ -113,12 +137,17 @@ extension LeaseMachine {
         }
     }
 
-    /// Renews the queue entry at once, so that a node that has handed the lock over grants it in a reply.
+    /// Claims the lock at once, so that a node that has handed it over grants it in a reply.
     ///
     /// A node that fails over always needs this. Its queue entries and Pub/Sub messages are replicated, so an
     /// announcement may come from a former primary, or from before a restart (F4).
     mutating func claimHandover(to token: LockToken, with fresh: LockToken, _ step: inout Step) {
         guard case .queuedAtNodes(let entry) = state, entry.attempt.token == token else { return }
+        renew(entry, fresh, isHandoverSuspected: true, &step)
+    }
+
+    mutating func renewIfQueued(_ fresh: LockToken, _ step: inout Step) {
+        guard case .queuedAtNodes(let entry) = state else { return }
         renew(entry, fresh, &step)
     }
 
@@ -128,14 +157,16 @@ extension LeaseMachine {
         let round = entry.attempt.round
         switch round.outcome {
         case .pending:
-            if !round.granted.isEmpty {
+            // An older waiter has come before this claim, whose full ttl must not stay in the queues.
+            let isLostClaim = entry.attempt.ttl > parameters.reservationTTL && round.isRefusedByQuorum
+            if !round.granted.isEmpty || isLostClaim {
                 entry.attempt.deadline = min(entry.attempt.deadline, step.now + splitTimeout(of: entry))
             }
             state = .queuedAtNodes(entry)
         case .lost:
             fail(entry.attempt, because: failure(ofLostEnqueue: round, step), &step)
-        case .won where step.now >= usableUntil(entry.attempt):
-            // The handover came too late to be of use (L6), so the entry is renewed at once.
+        case .won where mustClaim(entry), .won where step.now >= usableUntil(entry.attempt):
+            // The handover is a reservation, or came too late to be of use (L6), so the entry is renewed at once.
             entry.attempt.deadline = step.now
             state = .queuedAtNodes(entry)
         case .won where parameters.fencing && round.fenceHolders.count < parameters.quorum.needed:
@@ -157,8 +188,9 @@ extension LeaseMachine {
         return lastFailure ?? .contended
     }
 
-    /// Renews a queue entry with a new token, or withdraws it if the call's deadline has come.
-    mutating func renew(_ entry: QueueEntry, _ token: LockToken, _ step: inout Step) {
+    /// Renews a queue entry with a new token, or withdraws it if the call's deadline has come. After a handover, the
+    /// renewal is a claim.
+    mutating func renew(_ entry: QueueEntry, _ token: LockToken, isHandoverSuspected: Bool = false, _ step: inout Step) {
         var round = entry.attempt.round
         if round.isAnswered {
             lastContactAt = step.now
@@ -176,7 +208,7 @@ extension LeaseMachine {
             return endWait(lastFailure ?? .contended, &step)
         }
         let splits = entry.attempt.round.granted.isEmpty ? 0 : entry.splits + 1
-        enqueue(token, splits: splits, replacing: entry.attempt, &step)
+        enqueue(token, splits: splits, replacing: entry.attempt, isClaim: isHandoverSuspected || mustClaim(entry), &step)
     }
 
     /// Whether the lease's latest round reached too few nodes to learn who has the lock.
@@ -209,7 +241,7 @@ extension LeaseMachine {
     /// The longest time between two renewals of a subscribed client's queue entry.
     ///
     /// Each renewal costs every node work, and a thousand clients may wait. On the other hand, the entry's age is
-    /// lost from the lease's validity, and nodes drop an entry after two seconds.
+    /// lost from the validity of a direct handover, and nodes drop an entry after two seconds.
     private var longestRenewalInterval: Nanoseconds {
         max(min(parameters.renewal * 3, parameters.ttl / 20), longestPollingInterval * 2)
     }

@@ -9,7 +9,7 @@
 /// - `+Acquire`: votes, validity and the fencing round
 /// - `+Rollback`: undoing a failed or cancelled attempt
 /// - `+Retry`, `+Ties`, `+Outage`: what follows a failed attempt
-/// - `+WaitQueue`: waiting at the nodes for a handover
+/// - `+WaitQueue`: waiting at the nodes for a handover, and claiming it
 /// - `+Pacing`: not repeating a request that is only slow
 /// - `+Extend`, `+LostKeys`, `+Release`: the life of a held lease
 package struct LeaseMachine: Hashable, Sendable {
@@ -20,6 +20,11 @@ package struct LeaseMachine: Hashable, Sendable {
     package internal(set) var lastTally: VotingRound?
     /// Why the last complete attempt failed.
     package internal(set) var lastFailure: AcquireFailure?
+
+    /// How long a quorum took to answer the lease's latest queue entry; zero if it has had none.
+    package private(set) var queueRoundTrip = Nanoseconds.zero
+    /// Whether automatic extensions are put off, because the call for which the lease is kept does not go on.
+    package var isCallStalled = false
 
     /// Whether the lease is the head of its client's local queue. Only the head enqueues at the nodes.
     var isHeadOfLocalQueue = false
@@ -54,6 +59,9 @@ package struct LeaseMachine: Hashable, Sendable {
         nextRoundID = firstRound
     }
 
+    /// Makes the lease ask for reservations of this ttl when it waits in the nodes' queues.
+    package mutating func useReservations(of ttl: Nanoseconds) { parameters.reservationTTL = ttl }
+
     // MARK: Events
 
     /// The inputs of one event, and the effects that it has produced so far.
@@ -85,6 +93,7 @@ package struct LeaseMachine: Hashable, Sendable {
         case .promotedToHead(let fresh): promoteToHead(fresh, &step)
         case .handedOver(let node, let token, let vote): receiveHandover(from: node, token, vote, &step)
         case .handoverSuspected(let token, let fresh): claimHandover(to: token, with: fresh, &step)
+        case .subscribed(let fresh): renewIfQueued(fresh, &step)
         case .voted(let node, let vote, let round): count(vote, of: node, in: round, &step)
         case .woke(let fresh): wake(fresh, &step)
         case .nodeReturned(let restoreAt): planRestore(at: restoreAt)
@@ -108,7 +117,9 @@ package struct LeaseMachine: Hashable, Sendable {
             decide(attempt, &step)
         case .queuedAtNodes(var entry) where entry.attempt.round.id == id:
             noteForTieBreak(vote, of: node)
-            if entry.roundTrip == nil { entry.roundTrip = step.now - start(of: entry.attempt) }
+            let age = step.now - start(of: entry.attempt)
+            if entry.roundTrip == nil { entry.roundTrip = age }
+            if !entry.attempt.round.isAnswered { queueRoundTrip = age }
             entry.attempt.round.record(vote, from: node)
             decide(entry, &step)
         case .raising(let attempt, var round) where round.id == id:
@@ -173,7 +184,7 @@ package struct LeaseMachine: Hashable, Sendable {
         guard isOpen(round) else { return nil }
         switch state {
         case .voting(let attempt): return acquireRequest(token: attempt.token)
-        case .queuedAtNodes(let entry): return enqueueRequest(token: entry.attempt.token, replacing: entry.previousToken)
+        case .queuedAtNodes(let entry): return enqueueRequest(for: entry)
         case .raising(let attempt, _): return .raise(token: attempt.token, fence: attempt.round.fence)
         case .held(let holding): return holding.pending?.request(with: holding.token)
         case .probingHolders: return .probeHolder

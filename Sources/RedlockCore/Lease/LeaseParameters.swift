@@ -2,6 +2,9 @@
 package struct LeaseParameters: Hashable, Sendable {
     /// The time to live of the lease's keys, in whole milliseconds as Redis counts it.
     package var ttl: Nanoseconds
+    /// The longest ttl that the lease asks for while it waits in the nodes' queues. If that is shorter than `ttl`, a handover
+    /// is only a reservation (`LeaseMachine+WaitQueue.swift`).
+    package var reservationTTL = Nanoseconds(.max)
     package var drift = DriftBound()
     package var quorum: Quorum
     /// How long one round may wait for its votes. It also ends with the validity that it asks for.

@@ -15,7 +15,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case missingScriptIgnored, missingScriptCounted
     case acquireOverwrites, acquireWithoutExpiry, raiseWithoutKeyCheck, extendShortens, extendOverwrites, releaseWithoutCompare
     case counterNotStored, counterLogical, counterUnclamped
-    case formerTokenCounts, validFromHandover, handoverNotQuarantined
+    case formerTokenCounts, validFromHandover, handoverNotQuarantined, claimKeepsShortTTL
     case lastReaderNotWaitedFor, firstReaderEndsAll, writesWhileDowngrading
     case keptLockDeleted, removalForgotten
     case lookupNeverExpires, pauseOfFormerTerm, pauseWithoutQuarantine, failbackUnnoticed, extensionsCountTooEarly, nameOutlastsDelay
@@ -69,6 +69,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .formerTokenCounts: ("L1: the lock that a node hands to a former token counts", nil)
         case .validFromHandover: ("L2: validity counts from later than the request for the place", nil)
         case .handoverNotQuarantined: ("L5: a restarted node hands the lock over", nil)
+        case .claimKeepsShortTTL: ("reservations: the key of a claimed lock lasts no longer than its reservation", nil)
         case .lastReaderNotWaitedFor: ("R1: the first reader that leaves frees the lock", 300)
         case .firstReaderEndsAll: ("R2: a shared lock expires with its first reader", 1_500)
         case .writesWhileDowngrading: ("C14: a writer goes on writing until the nodes let others share the lock", nil)

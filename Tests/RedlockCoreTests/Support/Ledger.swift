@@ -49,7 +49,7 @@ final class Ledger {
         case .started(let token, _):
             given.insert(token)
             if whileIdle { started += 1 }
-        case .woke(let token), .handoverSuspected(_, let token): given.insert(token)
+        case .woke(let token), .handoverSuspected(_, let token), .subscribed(let token): given.insert(token)
         case .queuedLocally: if whileIdle { started += 1 }
         case .promotedToHead(let token): given.insert(token)
         case .voted(let node, let vote, let id):
@@ -168,7 +168,8 @@ final class Ledger {
             demand(
                 nodes.isSubset(of: parameters.quorum.everyone.intersection(availability.reachable).intersection(availability.votingNodes))
                     && nodes.count >= majority
-                    && ttl == parameters.ttl && fencing == parameters.fencing, "\(request.text) to \(nodes.text)")
+                    && [parameters.ttl, parameters.reservationTTL].contains(ttl) && fencing == parameters.fencing,
+                "\(request.text) to \(nodes.text)")
             demand(grants == 0 && validUntil == nil, "enqueues after the grant")
             if let old { noteRelease(old, at: nodes.intersection(keys[old]?.asked ?? .empty)) }
             newest["acquire"] = round
@@ -224,6 +225,9 @@ final class Ledger {
     private func checkGrant(_ machine: LeaseMachine, at now: Instant) {
         let acquire = acquired
         let end = acquire.startedAt + (parameters.ttl - Self.drift(parameters.ttl))
+        if case .enqueue(_, let ttl, _, _)? = newest["acquire"].flatMap({ rounds[$0] })?.request {
+            demand(ttl == parameters.ttl, "granted a reservation")
+        }
         demand(started == 1 && grants == 1, "granted \(grants) times to \(started)")
         demand(acquire.granted.count >= majority, "granted by \(acquire.granted.text) of \(parameters.quorum.nodes)")
         demand(now < end, "granted at \(now.text), valid until \(end.text)")

@@ -176,9 +176,10 @@ extension ExplorerMessage {
         switch request {
         case .acquire(let token, _, _):
             self.init(kind: .acquire, node: node, round: round.number, attempt: token.low, fence: hint)
-        case .enqueue(let token, _, let old, _):
+        case .enqueue(let token, let ttl, let old, _):
             self.init(kind: .enqueue, node: node, round: round.number, attempt: token.low, fence: hint)
             former = old?.low
+            self.ttl = ttl
         case .raise(let token, let fence):
             self.init(kind: .raise, node: node, round: round.number, attempt: token.low, fence: fence)
         case .extend(let token, _):

@@ -15,6 +15,8 @@ struct ExplorerMessage: Hashable {
     var fence: UInt64 = 0
     /// For an enqueue request, the previous attempt, whose queue entry this request replaces.
     var former: UInt64?
+    /// For an enqueue request, the TTL that it asks for.
+    var ttl = Nanoseconds.zero
 
     /// Whether the message concerns a shared lock.
     var isShared = false
@@ -52,8 +54,9 @@ struct ExplorerMessage: Hashable {
         case .raise: return .raise(Explorer.key, token: token, fence: fence, fenceTTL: fenceTTL)
         case .extend: return .extend(Explorer.key, token: token, ttl: Int64(scope.extensionTTL ?? scope.ttl) * 1_000)
         case .enqueue:
+            let shortTTL = scope.mutant == .claimKeepsShortTTL ? scope.reservationTTL.map { Nanoseconds.seconds(Int64($0)) } : nil
             let turn = QueuedRequest(
-                member: member, since: 0, listens: true, token: token, ttl: Int64(scope.ttl) * 1_000,
+                member: member, since: 0, listens: true, token: token, ttl: (shortTTL ?? ttl).wholeMilliseconds,
                 hint: scope.fencing ? max(Int64(fence), 1) : 0, clamp: Int64(scope.hintClamp) * 1_000_000, fenceTTL: fenceTTL,
                 isShared: isShared)
             return .enqueue(Explorer.key, turn, insteadOf: former.map { token(of: $0) })

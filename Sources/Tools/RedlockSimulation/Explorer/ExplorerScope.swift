@@ -25,6 +25,8 @@ package struct ExplorerScope: Hashable, Sendable {
     package var ttl = 3
     /// The TTL of an extension in ticks, or nil to use `ttl`.
     package var extensionTTL: Int?
+    /// The TTL in ticks that waiting clients ask for until they claim the lock, or nil for direct handovers.
+    package var reservationTTL: Int?
     package var drift = 0
     /// How many ticks early the nodes expire keys. The drift allowance, `drift`, must cover this.
     package var early = 0
@@ -207,6 +209,14 @@ extension ExplorerScope {
         $0.quarantine = 2
     }
 
+    /// A handover is a reservation, which may expire before its claim. The third attempt is for the claim.
+    static let reservation = line.with {
+        $0.name = "reservation"
+        $0.reservationTTL = 1
+        $0.attempts = 3
+        $0.horizon = 1
+    }
+
     /// Two consecutive leases of one process compete with another client in the wait queue.
     static let lineInside = line.with {
         $0.name = "line inside"
@@ -248,7 +258,7 @@ extension ExplorerScope {
     package static let all: [ExplorerScope] = [
         .basic, .drift, .retry, .extension, .crash, .crashWhileExtending, .lostKeys, .admission, .fencing,
         .fencingExtension, .fencingCrash, .fencingHints, .line, .lineFencing, .lineExtension, .lineCrash, .lineInside,
-        .readers, .downgrade, .readersCrash, .readersLine,
+        .reservation, .readers, .downgrade, .readersCrash, .readersLine,
     ]
 
     /// Scopes that each leave out one safety rule. The explorer must find a counterexample in every one.
@@ -278,6 +288,7 @@ extension ExplorerScope {
         }.without(.formerTokenCounts),
         line.without(.validFromHandover),
         line.without(.tokenReused),
+        reservation.without(.claimKeepsShortTTL),
         lineExtension.with {
             $0.hearsAtOnce = false
             $0.horizon = 3

@@ -35,7 +35,7 @@ extension ExplorerTables {
         let holder: UInt64? = if case .token(let token)? = lock?.value { renamed(token) } else { nil }
         // A set, because readers with the same expiry have no order.
         let readers = Set(node.readers(of: Explorer.key).map { [renamed($0.token), UInt64($0.expiresAt)] })
-        let queue = node.waitQueue(of: Explorer.key).map { [renamed($0.token), UInt64($0.aliveUntil), $0.listens ? 1 : 0] }
+        let queue = node.waitQueue(of: Explorer.key).map { [renamed($0.token), UInt64($0.aliveUntil), $0.listens ? 1 : 0, UInt64($0.ttl)] }
         return [
             holder, lock?.expiresAt, node.keys[.fence(Explorer.key)]?.value, node.startedAt, isAdmitted(node), readers, queue,
             node.waitQueueExpiries[Explorer.key],

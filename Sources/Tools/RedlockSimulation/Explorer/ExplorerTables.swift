@@ -91,6 +91,7 @@ struct ExplorerTables {
         parameters.drift = drift
         parameters.budget = scope.queues ? CallBudget(giveUpAt: Explorer.instant(1_000)) : nil
         parameters.queues = scope.queues
+        if let ticks = scope.reservationTTL { parameters.reservationTTL = .seconds(Int64(ticks)) }
         parameters.fencing = scope.fencing
         // Allow a client to renew its queue entry at any time.
         parameters.renewal = .zero
