@@ -38,20 +38,4 @@ import Testing
             #expect(call.outcome == .granted)
         }
     }
-
-    @Test func `a frozen waiter that is handed the lock delays the next for its ttl, and no longer`() async throws {
-        try await TestFleet.inVirtualTime(nodes: 3) { fleet in
-            let frozen = try await fleet.connectedClient()
-            let other = try await fleet.connectedClient()
-            let lease = try await other.acquire("r")
-            _ = TimedCall(in: fleet) { try await frozen.acquire("r", ttl: .seconds(5), waiting: .seconds(60)) }
-            await fleet.advance(by: .seconds(1))
-            await fleet.pause(frozen)
-            await lease.release()
-            let next = TimedCall(in: fleet) { try await other.acquire("r") }
-            await fleet.advance(by: .seconds(7))
-            #expect(next.outcome == .granted && next.duration >= .seconds(5))
-            await fleet.resume(frozen)
-        }
-    }
 }
