@@ -53,6 +53,27 @@ import Testing
         }
     }
 
+    @Test func `reads that get no turn end after the client's waiting, or with its shutdown`() async throws {
+        let configure = { @Sendable (configuration: inout RedlockConfiguration) in
+            configuration.connection.requestLimit = 1
+            configuration.waiting = .seconds(1)
+            configuration.attemptTimeout = .milliseconds(500)
+        }
+        try await withVirtualClient(nodes: 1, seeds: 0..<1, configure) { fleet, redlock in
+            try await redlock.withLock("warm") {}
+            await fleet.delay(node: 1, by: .milliseconds(100))
+            for shutsDown in [false, true] {
+                let start = fleet.elapsed
+                let reads = (0..<50).map { _ in Task { try await redlock.status(of: "x") } }
+                await fleet.settle()
+                if shutsDown { await redlock.shutdown() }
+                var codes: Set<RedlockError.Code?> = []
+                for read in reads { if case .failure(let error) = await read.result { codes.insert((error as? RedlockError)?.code) } }
+                #expect(codes == [shutsDown ? .shutDown : .unreachable] && fleet.elapsed - start < .seconds(2))
+            }
+        }
+    }
+
     enum Doubt: CaseIterable { case dead, silent, quarantined, holderMayHaveDeadNode }
 
     @Test(arguments: Doubt.allCases)

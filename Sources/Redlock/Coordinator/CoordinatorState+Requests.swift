@@ -6,7 +6,7 @@ import RedlockNode
 
 /// Handles the requests that callers post to the mailbox.
 extension CoordinatorState {
-    static let timeForReads = TimeAmount.microseconds(100)
+    private static let timeForReads = TimeAmount.microseconds(100)
 
     /// Handles the mailbox's requests in one tick, or in several if `RequestQueue` says that replies must be read in
     /// between.

@@ -43,12 +43,11 @@ extension NodeGroup {
     ///
     /// A poll that finds no room within the client's `waiting` ends without answers.
     mutating func writePolls() {
-        guard !polls.isEmpty else { return }
+        guard !polls.isEmpty, !arePollsYielding else { return }
         var now = coordinator.environment.now()
         let end = now + RequestQueue.longestTick
         while let next = polls.first {
-            // In an outage, no reply would bring another tick.
-            guard now < end else { return coordinator.onLoop(in: CoordinatorState.timeForReads) { $0.tick() } }
+            guard now < end else { return yieldToReplies() }
             let isWanted = !next.isAbandoned.load(ordering: .relaxed)
             if hasRoomForPoll(at: now) {
                 write(next, at: now)
@@ -60,6 +59,13 @@ extension NodeGroup {
             polls.removeFirst()
             now = coordinator.environment.now()
         }
+    }
+
+    /// Suspends the polls for a moment, because the event loop reads sockets only when no task is due. Other ticks must not go on
+    /// with them meanwhile, or one would always be due.
+    private mutating func yieldToReplies() {
+        arePollsYielding = true
+        coordinator.onLoop(in: .milliseconds(1)) { $0.tick { $0.nodeGroup.arePollsYielding = false } }
     }
 
     /// Whether the next poll should be written. Silent nodes are an outage and not an overload, so nothing waits for them.
