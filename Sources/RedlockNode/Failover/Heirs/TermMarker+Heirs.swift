@@ -22,7 +22,9 @@ extension TermMarker {
     }
 
     private static func command(setting origin: Origin, of term: Term, prefix: String) -> [String] {
-        let keys = [key(prefix: prefix), leadKey(prefix: prefix)]
+        // Only an heir needs the lead key. A migrating slot, which Valkey's new primary inherits, rejects a script if one of its
+        // keys is missing. So the other commands name the marker twice.
+        let keys = [key(prefix: prefix), origin == .heir ? leadKey(prefix: prefix) : key(prefix: prefix)]
         return ["EVAL", successionSource, "2"] + keys + ["\(term.runID) \(term.replicationID) \(term.epoch)", origin.word]
     }
 
