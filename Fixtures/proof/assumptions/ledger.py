@@ -10,7 +10,7 @@ ASSUMPTIONS = [
     Assumption(
         'Clocks run forward, within the bounds for drift and slewing.',
         ['time passes', 'time_passes', 'quorum.time_passes', 'details.py', 'clocks.py'],
-        [Stated('A2', 'never stepped'), Stated('A2', 'No hypervisor pauses')]),
+        [Stated('A2', 'never stepped'), Stated('A2', 'No hypervisor freezes')]),
     Assumption(
         'A client times leases by a clock that is not slewed and counts a suspension. driftFactor is at most 0.5.',
         ['details.py', 'clocks.py'],
@@ -34,7 +34,7 @@ ASSUMPTIONS = [
         'All clients follow the rules, on the same keys and with the same Q.',
         ['redlock.py', 'node.py'],
         [Stated('A3', '`keyPrefix`, `maxTTL` and `driftFactor`'), Stated('A3', 'quarantine on'),
-         Stated('A3', 'another library'), Stated('A3', 'upgraded')]),
+         Stated('A3', 'another library'), Stated('A3', 'version 0.2.0')]),
     Assumption(
         'No lease is longer than Q.',
         ['a client asks', 'an extension begins', 'send'],

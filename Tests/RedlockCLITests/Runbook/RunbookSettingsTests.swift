@@ -9,8 +9,12 @@ extension EndToEnd {
     struct RunbookSettingsTests {
         /// Follows "Change a shared setting" up to the start of the clients.
         ///
-        /// - Parameter whileStopping: a mishap that comes before the orderly stop.
-        private func follow(in scene: Scene, to new: SceneSettings, whileStopping: () async throws -> Void = {}) async throws {
+        /// - Parameters:
+        ///   - losesServer: whether the old settings lead to no primary after the mishap.
+        ///   - whileStopping: a mishap that comes before the orderly stop.
+        private func follow(
+            in scene: Scene, to new: SceneSettings, losesServer: Bool = false, whileStopping: () async throws -> Void = {}
+        ) async throws {
             let steps = try PrintedSteps("Change a shared setting")
             try steps.read("1. [Export the jobs]")
             try await scene.exportJobs()
@@ -18,7 +22,12 @@ extension EndToEnd {
             try await whileStopping()
             await scene.stopServices()
             try steps.read("and export again")
-            try await scene.exportJobs()
+            if losesServer {
+                try await scene.tryToExportJobs()
+                try steps.read("go on with the first file")
+            } else {
+                try await scene.exportJobs()
+            }
 
             try steps.read("3. Wait for the length of [a pause](Pauses.md) with the *old* settings, and at least 5 s")
             // Every pause is longer than `maxTTL`.
@@ -32,9 +41,9 @@ extension EndToEnd {
         }
 
         /// Changes the settings in a scene in which a node loses writes.
-        private func change(_ old: SceneSettings, to new: SceneSettings, on site: SceneSite) async throws {
+        private func change(_ old: SceneSettings, to new: SceneSettings, on site: SceneSite, losesServer: Bool = false) async throws {
             try await Scene.play(old) { scene in
-                try await follow(in: scene, to: new) {
+                try await follow(in: scene, to: new, losesServer: losesServer) {
                     try await site.lose {
                         await scene.stopOldestService()
                         try await scene.waitForLocks()
@@ -88,7 +97,7 @@ extension EndToEnd {
 
         @Test func `move from a plain URL to one that fails over`() async throws {
             try await SceneSite.with(.sentinel) { site, new in
-                try await change(SceneSettings(nodes: [site.servers[0].url]), to: new, on: site)
+                try await change(SceneSettings(nodes: [site.servers[0].url]), to: new, on: site, losesServer: true)
             }
         }
 

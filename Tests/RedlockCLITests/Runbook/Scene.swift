@@ -80,6 +80,9 @@ final class Scene {
 
     func exportJobs() async throws { try await run(copyCommand("--export")) }
 
+    /// Makes one export, which leaves the previous file if it fails.
+    func tryToExportJobs() async throws { _ = try await settings.terminal.shell(copyCommand("--export")) }
+
     /// Repeats the import until it is complete on all nodes.
     ///
     /// - Parameter nodes: the new list of nodes, if the clients do not have it yet.
