@@ -133,6 +133,7 @@ extension Simulator {
             return Array("-NOPERM this user has no permissions to run the 'zadd' command\r\n".utf8)
         }
         if index < options.failoverNodes, let reply = replyAboutTerm(to: arguments, on: server, at: wall) { return reply }
+        noteExtensionDespiteRefusal(arguments, on: server, at: wall)
         let reply = server.server.reply(to: arguments, at: wall) { command, node in
             self.watch(command, process: connection.process.index)
             guard let (key, givenBack) = command.subject else { return node.apply(command, at: wall) }
@@ -160,6 +161,21 @@ extension Simulator {
             return regions.favoringOwnNode(reply, of: index, to: connection.process.index)
         }
         return mutant?.alter(reply, to: arguments) ?? reply
+    }
+
+    /// Records the step of an extension that a refusing server grants, because its key already lasts long enough. The model
+    /// answers that without executing a command.
+    private func noteExtensionDespiteRefusal(_ arguments: [[UInt8]], on server: SimulatedServer, at wall: Instant) {
+        guard steps != nil, let refusal = server.server.writeRefusal else { return }
+        var copy = server.server
+        copy.writeRefusal = nil
+        _ = copy.reply(to: arguments, at: wall) { command, node in
+            if case .extend(let key, _, _, _) = command, refusal.effect(on: command, of: node, at: wall) == .swallowed(.integer(1)) {
+                let state = StepTrace.state(of: key, at: wall, on: node, server.clock)
+                self.steps?.execute(command, of: key, from: state, to: state, on: server.number, at: self.now)
+            }
+            return .integer(0)
+        }
     }
 
     /// Records the expiry of a key whose release was delayed by `atLeast`, because no command deletes it.
