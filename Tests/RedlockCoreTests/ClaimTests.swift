@@ -44,6 +44,21 @@ import Testing
         #expect(bench.wakeOnTime(.c).requests == [.enqueue(token: .c, ttl: .seconds(2), insteadOf: .b, fencing: false)])
     }
 
+    @Test mutating func `a near node's grant does not end a claim before the far nodes have answered`() {
+        claim()
+        bench.vote(0, at: .ms(101))
+        #expect(bench.wake(at: .ms(179)).isEmpty)
+        #expect(bench.vote(1, at: .ms(180)) == [.granted])
+    }
+
+    @Test mutating func `a claim whose votes are split soon gives its grant back`() throws {
+        claim()
+        bench.vote(0, at: .ms(101))
+        bench.vote(1, .refused, at: .ms(101))
+        #expect(try #require(bench.machine.wakeAt) < .ms(110))
+        #expect(bench.wakeOnTime(.c).requests == [.enqueue(token: .c, ttl: .seconds(2), insteadOf: .b, fencing: false)])
+    }
+
     @Test mutating func `a claim has time for its votes, even at the end of the wait`() {
         bench.handle(.handoverSuspected(token: .a, fresh: .b), at: .ms(8_999))
         #expect(bench.wake(at: .ms(9_000)).isEmpty)

@@ -157,9 +157,11 @@ extension LeaseMachine {
         let round = entry.attempt.round
         switch round.outcome {
         case .pending:
-            // An older waiter has come before this claim, whose full ttl must not stay in the queues.
-            let isLostClaim = entry.attempt.ttl > parameters.reservationTTL && round.isRefusedByQuorum
-            if !round.granted.isEmpty || isLostClaim {
+            // A claim waits for a quorum of answers, because the first may come from a much nearer node. If those do not
+            // win it, an older waiter has come first, and the full ttl must not stay in the queues.
+            let isClaim = entry.attempt.ttl > parameters.reservationTTL
+            let mustRenewSoon = isClaim ? round.isAnswered : !round.granted.isEmpty
+            if mustRenewSoon {
                 entry.attempt.deadline = min(entry.attempt.deadline, step.now + splitTimeout(of: entry))
             }
             state = .queuedAtNodes(entry)
