@@ -9,7 +9,7 @@ import Testing
 /// Numeric options accept both ends of their range. Outside the range, the error names the option and the range.
 @Suite(.takesTurns) struct LimitTests {
     @Test(arguments: [
-        ("redlock run x --permits", "1", "1000"), ("redlock run x --on-held", "0", "255"), ("redlock inspect x --permits", "1", "1000"),
+        ("redlock run x --permits", "1", "1024"), ("redlock run x --on-held", "0", "255"), ("redlock inspect x --permits", "1", "1024"),
         ("redlock watch --count", "1", "1000000000"), ("redlock watch --limit", "1", "10000"), ("redlock bench --workers", "1", "256"),
         ("redlock-chaos run --nodes", "1", "9"), ("redlock-chaos run --clients", "1", "64"), ("redlock-chaos run --resources", "1", "100"),
         ("redlock-chaos run --duration", "1ms", "86400s"), ("redlock-chaos run --max-ttl 1h --ttl", "100ms", "3600s"),

@@ -57,7 +57,7 @@ struct InspectCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The locks to look at.", valueName: "resource"))
     var resources: [String]
 
-    @Option("Look at each permit of a semaphore that has this many", 1...1_000)
+    @Option("Look at each permit of a semaphore that has this many", SemaphoreNames.permitCounts)
     var permits: Int?
 
     @Flag(help: "Print JSON.") var json = false

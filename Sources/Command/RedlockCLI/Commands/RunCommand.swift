@@ -81,7 +81,7 @@ struct RunCommand: ParsableCommand, Sendable {
         name: .shortAndLong, help: "Share the lock with other commands that use --shared. For commands that only read.")
     var shared = false
 
-    @Option("Let this many commands run at the same time", 1...1_000)
+    @Option("Let this many commands run at the same time", SemaphoreNames.permitCounts)
     var permits: Int?
 
     @Flag(name: [.customShort("n"), .customLong("try")], help: "Do not wait if the lock is taken. Nodes are still waited for.")
