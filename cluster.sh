@@ -104,7 +104,7 @@ package_of() {
         apt-get:hiredis) echo libhiredis-dev ;;
         apt-get:sqlite) echo libsqlite3-dev ;;
         apt-get:redis-cli) echo redis-tools ;;
-        apt-get:ps) echo procps ;;
+        apt-get:ps | brew:ps) echo procps ;;
         apt-get:z3 | dnf:z3 | dnf:flake8 | dnf:mypy) echo "python3-$2" ;;
         dnf:hiredis | dnf:sqlite) echo "$2-devel" ;;
         dnf:redis-*) echo valkey ;;

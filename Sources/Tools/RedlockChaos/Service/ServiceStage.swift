@@ -43,6 +43,7 @@ struct ServiceStage: Sendable {
 
         // The user's own settings are for other servers.
         var shared = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("REDLOCK_") }
+        shared["PATH"] = Program.searchPath
         shared["CHAOS_FOLDER"] = files.absoluteURL.path
         shared["CHAOS_STORAGE"] = storage.url.text
         let environments = (0..<plan.clients).map { copy in
