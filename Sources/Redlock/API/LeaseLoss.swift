@@ -46,7 +46,7 @@ extension LeaseLoss {
     public static let refused = LeaseLoss(.refused)
     /// Too few nodes confirmed an extension before the holder had to stop.
     public static let unreachable = LeaseLoss(.unreachable)
-    /// The process was paused, or its machine was suspended, until it was too late to extend the lease.
+    /// The process was frozen, or its machine was suspended, until it was too late to extend the lease.
     public static let paused = LeaseLoss(.paused)
     /// The lease stopped extending itself because it had reached ``LeaseOptions/maximumHold``.
     public static let maximumHold = LeaseLoss(.maximumHold)

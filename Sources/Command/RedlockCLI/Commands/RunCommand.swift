@@ -26,7 +26,7 @@ struct RunCommand: ParsableCommand, Sendable {
             COMMAND keeps standard input, output and error, and finds REDLOCK_RESOURCE and \
             REDLOCK_FENCING_TOKEN in its environment. The token is a number that is larger for \
             every new holder. Send it with every write, and let the storage reject a token that is \
-            smaller than the largest it has seen. Nothing else stops a process that was paused. The \
+            smaller than the largest it has seen. Nothing else stops a process that was frozen. The \
             nodes and passwords are not in the environment, unless you give --pass-nodes.
 
             With several RESOURCEs, all locks are held together, and REDLOCK_RESOURCE has one name \
