@@ -47,6 +47,19 @@ extension EndToEnd {
             }
         }
 
+        @Test("an entry in a wait queue, and the marker of a forced release")
+        func queues() async throws {
+            try await withRedisServer { server in
+                try await store("queues", on: [server])
+                let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
+                #expect(try await server.cli("EVAL", LockScripts.release.source, "1", "busy", token) == "1")
+                #expect(try await server.cli("GET", "busy") == "07d2c6aa10934f5b8e22b1a09f8e7d6c export@web-1:42")
+                // An extension restores a missing key, unless that was released by force.
+                #expect(try await server.cli("EVAL", LockScripts.extend.source, "1", "lost", token, "60000") == "2")
+                #expect(try await server.cli("EVAL", LockScripts.extend.source, "1", "forced", token, "60000") == "0")
+            }
+        }
+
         @Test("cooldowns, and the records of jobs")
         func jobs() async throws {
             try await withRedisServer { server in
@@ -73,6 +86,7 @@ extension EndToEnd {
                     let status = try await Program(nodes: [server.url + "?failover=20s"])("status", "--json", "--prefix", prefix)
                     #expect(status["nodes.state"] == [state], "\(prefix) \(status)")
                 }
+                #expect(try await server.cli("GET", TermMarker.leadKey(prefix: "heir:")) == "1500")
             }
         }
 
