@@ -62,7 +62,6 @@ final class InProcessNode: @unchecked Sendable {
     func listen() async throws {
         let listener = try await ServerBootstrap(group: eventLoop)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(ServerSocketHandler(to: self)) }
             }

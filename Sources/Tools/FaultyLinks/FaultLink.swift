@@ -32,7 +32,6 @@ package final class FaultLink: @unchecked Sendable {
         node = ("127.0.0.1", nodePort)
         self.eventLoop = eventLoop
         let listener = try await ServerBootstrap(group: eventLoop)
-            .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
             .childChannelOption(.allowRemoteHalfClosure, value: forwardsHalfClosure)
             .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.accept(channel) } }
             .bind(host: "127.0.0.1", port: 0).get()
@@ -105,7 +104,6 @@ package final class FaultLink: @unchecked Sendable {
         try client.pipeline.syncOperations.addHandler(requests)
         let bound = NIOLoopBound(replies, eventLoop: eventLoop)
         ClientBootstrap(group: eventLoop)
-            .channelOption(.socketOption(.tcp_nodelay), value: 1)
             .channelInitializer { node in
                 node.eventLoop.makeCompletedFuture { try node.pipeline.syncOperations.addHandler(bound.value) }
             }
