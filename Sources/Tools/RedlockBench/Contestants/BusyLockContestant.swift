@@ -35,14 +35,16 @@ final class BusyLock: Sendable {
     typealias Call = @Sendable (_ client: Int, _ body: @escaping @Sendable () async throws -> Instant) async throws -> Instant
 
     private let clientCount: Int
+    private let holdTime: Duration
     private let call: Call
     private let holders = Atomic(0)
     private let failures = Atomic(0)
     /// The holds that began during another, at any time: an overlap outside a turn is just as wrong.
     private let overlaps = Atomic(0)
 
-    init(clientCount: Int, call: @escaping Call) {
+    init(clientCount: Int, hold: Duration = Bench.hold, call: @escaping Call) {
         self.clientCount = clientCount
+        self.holdTime = hold
         self.call = call
     }
 
@@ -81,7 +83,7 @@ final class BusyLock: Sendable {
         let others = holders.add(1, ordering: .sequentiallyConsistent).oldValue
         defer { holders.subtract(1, ordering: .sequentiallyConsistent) }
         if others > 0 { overlaps.add(1, ordering: .relaxed) }
-        try await Task.sleep(for: Bench.hold)
+        try await Task.sleep(for: holdTime)
         return held
     }
 }

@@ -5,7 +5,7 @@ import RedlockNode
 
 extension Bench {
     /// One node of the comparison, and the server that has its locks.
-    private struct Deployment {
+    struct Deployment {
         let name: String
         let url: String
         let primary: RedisServer
@@ -96,7 +96,8 @@ extension Bench {
         }
     }
 
-    private func client(of urls: [String]) throws -> Redlock {
+    /// Makes a client with the default settings, and the key prefix for which ``admitTerm(of:tag:)`` ends the pause.
+    func client(of urls: [String]) throws -> Redlock {
         var configuration = RedlockConfiguration(nodes: urls)
         configuration.keyPrefix = Self.keyPrefix
         return try client(configuration)
@@ -105,7 +106,7 @@ extension Bench {
     /// Has a client record the node's first term, and ends that term's pause. New servers cannot have lost a lock.
     ///
     /// - Parameter tag: the tag of the voter whose term that is.
-    private func admitTerm(of deployment: Deployment, tag: String = "") async throws {
+    func admitTerm(of deployment: Deployment, tag: String = "") async throws {
         let prefix = tag + Self.keyPrefix
         _ = try client(of: [deployment.url])
         let deadline = ContinuousClock.now + .seconds(30)

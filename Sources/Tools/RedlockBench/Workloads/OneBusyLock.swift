@@ -29,8 +29,11 @@ extension Bench {
     }
 
     /// Reports a contestant's figures. An overlap in any turn fails the run, because a median would hide it.
-    func reportBusyLock(_ circumstances: String, of trials: [Trial], to others: [Trial] = [], named reference: String? = nil) {
-        report(circumstances, [.rate, .acquireP50, .acquireP99, .acquireMax, .served], of: trials, to: others, named: reference)
+    func reportBusyLock(
+        _ circumstances: String, _ metrics: [Metric] = [.rate, .acquireP50, .acquireP99, .acquireMax, .served], of trials: [Trial],
+        to others: [Trial] = [], named reference: String? = nil
+    ) {
+        report(circumstances, metrics, of: trials, to: others, named: reference)
         report(circumstances, [.failures, .overlaps], of: trials)
         guard trials.contains(where: { $0.overlaps != 0 }) else { return }
         note("\(circumstances): holds overlapped or were not checked, so these figures are void.")

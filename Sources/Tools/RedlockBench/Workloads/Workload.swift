@@ -32,6 +32,8 @@ struct Workload: Sendable {
         Workload(name: "W13", title: "the first wait of 16 and 64 new clients that want one lock") { try await $0.firstWait(on: $1) },
         Workload(name: "W14", title: "redlock list of 200,000 locks") { bench, _ in try await bench.listing() },
         Workload(name: "W15", title: "one busy lock: 16 to 1,000 clients, beside each --peer") { try await $0.oneBusyLock(on: $1) },
+        Workload(name: "W16", title: "one overloaded lock, whose callers give up") { try await $0.overload(on: $1) },
+        Workload(name: "W17", title: "one node with and without an append-only file") { bench, _ in try await bench.persistence() },
         Workload(name: "PEERS", title: "redlock-py, pottery, redis-py's lock, and each --peer") { try await $0.peers(on: $1) },
     ]
 }
