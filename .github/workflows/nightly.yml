@@ -25,12 +25,12 @@ jobs:
   compatibility:
     runs-on: ubuntu-latest
     container: swift:6.3-bookworm
-    timeout-minutes: 180
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: {init-shell: none}
-      - run: ./cluster.sh setup && apt-get install -y --no-install-recommends python3-venv
+      - run: ./cluster.sh setup --long && apt-get install -y --no-install-recommends python3-venv
       - run: .ci/other-libraries
       - run: Fixtures/servers/run
   # Debian 12 has hiredis 0.14. Ubuntu 24.04 has 1.2, whose reader also parses RESP3.
@@ -40,7 +40,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-      - run: ./cluster.sh test --filter '^RedlockNodeTests\.'
+      - run: ./cluster.sh test --long --filter '^RedlockNodeTests\.'
   thread-sanitizer:
     runs-on: ubuntu-latest
     container:
@@ -60,7 +60,7 @@ jobs:
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       - run: ./cluster.sh setup
-      - run: swift test -c release -Xswiftc -enable-testing --disable-xctest --filter '^Redlock(|Core|Node|Integration)Tests\.'
+      - run: REDLOCK_LONG_CHECKS=1 swift test -c release -Xswiftc -enable-testing --disable-xctest --filter '^Redlock(|Core|Node|Integration)Tests\.'
   traits:
     runs-on: ubuntu-latest
     container: swift:6.3-bookworm

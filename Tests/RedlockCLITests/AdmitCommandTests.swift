@@ -69,7 +69,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("waits for a client that knows that a restarted node is not new, and then refuses even with --yes")
+        @Test("waits for a client that knows that a restarted node is not new, and then refuses even with --yes", .long)
         func returningClient() async throws {
             try await withRedisServer { server in
                 let program = Program(nodes: ["\(server.url)?failover=1s"])

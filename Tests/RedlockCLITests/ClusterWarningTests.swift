@@ -13,7 +13,7 @@ extension EndToEnd {
             return program
         }
 
-        @Test("a forgotten voters is named from either side, although the two clients share no shard")
+        @Test("a forgotten voters is named from either side, although the two clients share no shard", .long)
         func forgottenVoters() async throws {
             try await withRedisCluster(.init(nodeTimeoutMilliseconds: 60_000)) { cluster in
                 let plainShard = try await cluster.owner(ofSlot: cluster.slot(ofKey: "{redlock}"))

@@ -38,7 +38,8 @@ extension EndToEnd {
             }
         }
 
-        @Test("names the cause of a failure despite --quiet, however short the wait for nodes is", arguments: ["0s", "2s"])
+        @Test(
+            "names the cause of a failure despite --quiet, however short the wait for nodes is", arguments: LongChecks.cases(["0s", "2s"]))
         func causes(wait: String) async throws {
             try await withRedisServer { server in
                 server.pause()
@@ -50,7 +51,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("warns of a release that the server keeps refusing, unless it is quiet", arguments: ["-n", "-nq"])
+        @Test("warns of a release that the server keeps refusing, unless it is quiet", arguments: LongChecks.cases(["-n", "-nq"]))
         func refusedRelease(options: String) async throws {
             try await withRedisServer { server in
                 var program = Program(trusting: [server.url])
@@ -222,7 +223,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("calls eviction the likely cause of a loss only if the node has evicted keys", arguments: [true, false])
+        @Test("calls eviction the likely cause of a loss only if the node has evicted keys", arguments: LongChecks.cases([true, false]))
         func loss(isEvicted: Bool) async throws {
             try await withRedisServer(Self.hosted) { server in
                 let holder = try await Holder(Program(trusting: [server.url]), "-nq", "--ttl", "6s", script: Holder.started("sleep 60"))

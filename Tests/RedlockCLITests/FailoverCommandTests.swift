@@ -63,7 +63,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("in a Cluster with voters, also with two on one shard, and with a shard down")
+        @Test("in a Cluster with voters, also with two on one shard, and with a shard down", .long)
         func voters() async throws {
             try await withRedisCluster(.init(nodeTimeoutMilliseconds: 60_000)) { cluster in
                 let program = Program(nodes: [cluster.url + "?voters=3"], variables: ["REDLOCK_PREFIX": "app:"])
@@ -114,7 +114,7 @@ extension EndToEnd {
             #expect(await holder.process.end.status == 70)
         }
 
-        @Test("behind one address, whose pause after a failover run waits through, and admit --yes does not end")
+        @Test("behind one address, whose pause after a failover run waits through, and admit --yes does not end", .long)
         func address() async throws {
             try await withTemporaryFolder { folder in
                 try await withReplicatedServers { group in

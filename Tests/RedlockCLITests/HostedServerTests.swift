@@ -84,7 +84,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `the Unix time as uptime does not void the quarantine, and cron jobs still run`() async throws {
+        @Test(.long) func `the Unix time as uptime does not void the quarantine, and cron jobs still run`() async throws {
             let edit = { @Sendable (line: String) -> String? in
                 line.hasPrefix("uptime_in_seconds:") ? "uptime_in_seconds:\(Int(Date().timeIntervalSince1970))" : line
             }

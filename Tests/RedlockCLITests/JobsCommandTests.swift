@@ -171,7 +171,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("has the cooldown and the outcome of a job of cron whose lock was lost after its command had ended")
+        @Test("has the cooldown and the outcome of a job of cron whose lock was lost after its command had ended", .long)
         func lateLoss() async throws {
             try await withRedisServer { server in
                 var program = cron([server.url])

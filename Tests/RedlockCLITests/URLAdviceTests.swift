@@ -60,7 +60,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("TLS on the servers only", arguments: [true, false])
+        @Test("TLS on the servers only", arguments: LongChecks.cases([true, false]))
         func plainSentinels(beginsWithTLS: Bool) async throws {
             let certificate = try await CertificateAuthority().certificate()
             try await withGroup(server: .init(tls: certificate)) { hosts in
@@ -74,7 +74,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("TLS on the Sentinels only")
+        @Test("TLS on the Sentinels only", .long)
         func plainServers() async throws {
             let certificate = try await CertificateAuthority().certificate()
             let authority = certificate.authorityPath
@@ -89,7 +89,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a certificate for each host, while the Sentinels name the primary by its address")
+        @Test("a certificate for each host, while the Sentinels name the primary by its address", .long)
         func certificateForEachHost() async throws {
             let authority = try await CertificateAuthority()
             let server = try await authority.certificate(hosts: ["redis-0.example", "redis.example", "localhost"])
@@ -139,7 +139,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a Cluster with TLS")
+        @Test("a Cluster with TLS", .long)
         func cluster() async throws {
             let authority = try await CertificateAuthority()
             try await withRedisCluster(.init(authority: authority, nodeTimeoutMilliseconds: 60_000)) { cluster in

@@ -98,7 +98,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a Sentinel with a copied id, and one whose user lacks a permission")
+        @Test("a Sentinel with a copied id, and one whose user lacks a permission", .long)
         func misconfiguredSentinels() async throws {
             try await withSentinelGroup(Self.steadySentinels) { group in
                 let program = try await admitted(group.url)
@@ -148,7 +148,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a Cluster node that came back empty, a missing permission, and an owner that announces a wrong address")
+        @Test("a Cluster node that came back empty, a missing permission, and an owner that announces a wrong address", .long)
         func clusterNodes() async throws {
             try await withRedisCluster(Self.steadyCluster) { cluster in
                 let owner = try await cluster.owner(ofSlot: cluster.slot(ofKey: "{redlock}"))
@@ -187,7 +187,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a Cluster that requires full coverage, and loses another shard")
+        @Test("a Cluster that requires full coverage, and loses another shard", .long)
         func coverage() async throws {
             try await withRedisCluster(Self.steadyCluster) { cluster in
                 let owner = try await cluster.owner(ofSlot: cluster.slot(ofKey: "{redlock}"))

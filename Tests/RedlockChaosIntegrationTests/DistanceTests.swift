@@ -28,7 +28,7 @@ struct DistanceTests {
         }
     }
 
-    @Test("All commands agree without an option", arguments: [[150, 150, 150], [0, 300, 0]] as [[Int64]])
+    @Test("All commands agree without an option", .long, arguments: [[150, 150, 150], [0, 300, 0]] as [[Int64]])
     func agreement(delays: [Int64]) async throws {
         try await away(delays) { redlock in
             let run = try await redlock(["run", "x", "--", "true"])

@@ -46,7 +46,7 @@ struct FailoverRunTests {
         #expect(report.checkers["no orphan key"] == "holds" && report.checkers["calls keep their time"] == "holds")
     }
 
-    @Test("If an address leads to the former primary for longer than the stated delay, the run finds two holders")
+    @Test("If an address leads to the former primary for longer than the stated delay, the run finds two holders", .long)
     func staleAddress() async throws {
         let (status, report) = try await run("stale-address", on: "address")
         #expect(status == 1, "\(report.reason)")

@@ -69,7 +69,7 @@ struct RunTests {
     /// Four clients that all want a hundred locks in the same order need seconds to settle.
     @Test(
         "A run that is interrupted, even at the very end, ends with a report and without a verdict",
-        arguments: [("pause: stopped: node", "60s"), ("— settling", "1ms")])
+        arguments: LongChecks.cases([("pause: stopped: node", "60s"), ("— settling", "1ms")]))
     func interrupted(at words: String, duration: String) async throws {
         let run = try await start(
             "run", "--nodes", "3", "--clients", "4", "--resources", "100", "--duration", duration, "--nemesis", "pause")
@@ -96,7 +96,7 @@ struct RunTests {
         try await expectNothingLeft(of: children)
     }
 
-    @Test("A terminal that is closed during the second run of a suite ends it, with the table so far")
+    @Test("A terminal that is closed during the second run of a suite ends it, with the table so far", .long)
     func interruptedSuite() async throws {
         // With a shorter ttl, clients that get no CPU cannot take a lock in time, and the first run fails.
         let suite = try await start("suite", ttl: "1s", "quick", "--duration", "1s")

@@ -183,14 +183,14 @@ struct ServiceRunTests {
         #expect(status == 3 && output.contains("add --max-ttl 30s"), "\(output)")
     }
 
-    @Test func `a holder that hangs and keeps extending does not count as locks that resume`() async throws {
+    @Test(.long) func `a holder that hangs and keeps extending does not count as locks that resume`() async throws {
         let commands = #"MULTI\nSET a x NX PX 100\nPEXPIRE a 600000\nEXEC\n"#
         let script = #"while :; do printf '\#(commands)' | redis-cli -u "$REDLOCK_NODES"; sleep 0.5; done"#
         let (status, output) = try await run(Self.calm + " --max-ttl 100ms --timeout 8s", "sh", "-c", script)
         #expect(status == 1 && output.contains("broken: no copy took a lock within"), "\(output)")
     }
 
-    @Test func `a check that hangs is killed`() async throws {
+    @Test(.long) func `a check that hangs is killed`() async throws {
         let check = "echo pid $$; exec sleep 600"
         let (status, output) = try await run(Self.calm + " --max-ttl 100ms --timeout 8s", check: check, "sh", "-c", Self.locker)
         #expect(status == 2 && output.contains("the check did not end within 8s"), "\(output)")

@@ -159,7 +159,8 @@ struct ClockStepTests {
         }
     }
 
-    @Test func `a client that has watched servers for a whole quarantine vouches for them, if their clocks went back`() async throws {
+    @Test(.long) func `a client that has watched servers for a whole quarantine vouches for them, if their clocks went back`() async throws
+    {
         let clock = try await NodeClocks(nodes: 1)
         let configure: (inout RedlockConfiguration) -> Void = { ($0.quarantinesRestartedNodes, $0.maxTTL) = (true, .seconds(3)) }
         try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in

@@ -8,7 +8,7 @@ import Testing
 
 /// Locks on real servers behind one address, Sentinels or a Cluster (Protocol.md#nodes-that-fail-over).
 @Suite(.takesTurns, .timeLimit(.minutes(3))) struct FailoverNodeTests: FailoverSuite {
-    @Test(arguments: FailoverDeployment.Kind.allCases)
+    @Test(arguments: LongChecks.cases(FailoverDeployment.Kind.allCases, plain: [.sentinel, .cluster]))
     func `every kind of lock works, and a holder keeps its lock through a failover`(kind: FailoverDeployment.Kind) async throws {
         try await FailoverDeployment.with(kind, isSecured: true) { node in
             let log = RecordedLog(from: .notice)
@@ -56,7 +56,7 @@ import Testing
         }
     }
 
-    @Test(arguments: FailoverDeployment.Kind.allCases)
+    @Test(arguments: LongChecks.cases(FailoverDeployment.Kind.allCases))
     func `after a crash that loses the lock, nobody gets it before the lease is over`(kind: FailoverDeployment.Kind) async throws {
         try await FailoverDeployment.with(kind) { node in
             try await withClients([node.url], maxTTL: .seconds(5)) { mine, theirs in

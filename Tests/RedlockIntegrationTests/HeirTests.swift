@@ -81,7 +81,7 @@ import Testing
         }
     }
 
-    @Test(arguments: Mishap.allCases)
+    @Test(arguments: LongChecks.cases(Mishap.allCases))
     func `a failover that only looks lossless pauses, and the marker says why`(mishap: Mishap) async throws {
         try await withHolder { group, link, theirs, _ in
             if mishap == .lostWrite { try await group[1].fallBehind(group[0]) } else { try await catchUp(group) }
@@ -98,7 +98,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(arguments: LongChecks.cases([false, true]))
     func `a primary that was demoted first, and so rewound to its lagging replica, has no heir`(resetsStatistics: Bool) async throws {
         try await withHolder { group, link, theirs, _ in
             await group[2].kill()
@@ -151,7 +151,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(arguments: LongChecks.cases([false, true]))
     func `in a Cluster, a planned failover yields an heir unless the locks are migrating`(isMigrating: Bool) async throws {
         try await withRedisCluster(.init(nodeTimeoutMilliseconds: 30_000)) { cluster in
             let node = FailoverDeployment(cluster)
@@ -171,7 +171,7 @@ import Testing
         }
     }
 
-    @Test func `a release while the Cluster is down frees the lock when it is up again`() async throws {
+    @Test(.long) func `a release while the Cluster is down frees the lock when it is up again`() async throws {
         try await withRedisCluster(.init(nodeTimeoutMilliseconds: 30_000)) { cluster in
             let node = FailoverDeployment(cluster)
             let slot = ClusterSlots.slot(of: node.prefix.utf8)

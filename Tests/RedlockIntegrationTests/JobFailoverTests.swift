@@ -35,7 +35,7 @@ import Testing
 
     private static let offset = Duration.nanoseconds(System.wallClock())
 
-    @Test(arguments: [FailoverDeployment.Kind.address, .sentinel], [false, true])
+    @Test(arguments: LongChecks.cases([FailoverDeployment.Kind.address, .sentinel]), LongChecks.cases([false, true]))
     func `a crash that loses the record repeats no run`(kind: FailoverDeployment.Kind, crashesDuringRun: Bool) async throws {
         try await FailoverDeployment.with(kind) { node in
             try await withClients([node.url], maxTTL: Self.maxTTL) { mine, theirs in
@@ -89,7 +89,7 @@ import Testing
         }
     }
 
-    @Test func `a job says that an application's key is in its way, and then runs without the permission for EVAL`() async throws {
+    @Test(.long) func `a job says that an application's key is in its way, and then runs without the permission for EVAL`() async throws {
         try await withRedisFleet(1) { fleet in
             let server = fleet.servers[0]
             _ = try await server.cli("SET", "report", "data")

@@ -24,7 +24,7 @@ import Testing
         try await eventually("the outage") { redlock.outage?.message.contains("user") == true }
     }
 
-    @Test(arguments: ["-@scripting", "-@write", "-evalsha", "-get", "-time", "-info", "resetkeys"])
+    @Test(arguments: LongChecks.cases(["-@scripting", "-@write", "-evalsha", "-get", "-time", "-info", "resetkeys"]))
     func `the loss of a permission that all locks need is an outage, which ends without a call`(rule: String) async throws {
         try await withUser { server, redlock in
             _ = try await server.cli("ACL", "SETUSER", "locks", rule)
@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["~*", "~a ~redlock.fence:a"])
+    @Test(arguments: LongChecks.cases(["~*", "~a ~redlock.fence:a"]))
     func `a forbidden name is no outage, but the loss of the last allowed one is`(keys: String) async throws {
         try await withUser(keys: keys) { server, redlock in
             let onlyA = ["ACL", "SETUSER", "locks", "resetkeys", "~a", "~redlock.fence:a"]

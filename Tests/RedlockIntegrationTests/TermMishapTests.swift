@@ -62,7 +62,7 @@ import Testing
         }
     }
 
-    @Test func `a holder survives a failover to a server that is full and lacks its key`() async throws {
+    @Test(.long) func `a holder survives a failover to a server that is full and lacks its key`() async throws {
         try await withAddress { fleet, link, mine, _ in
             let lease = try await mine.acquire("r", ttl: .seconds(60))
             _ = try await fleet[1].cli("CONFIG", "SET", "maxmemory", "1")
@@ -75,7 +75,7 @@ import Testing
         }
     }
 
-    @Test func `a holder outlasts a released key that the new primary still has`() async throws {
+    @Test(.long) func `a holder outlasts a released key that the new primary still has`() async throws {
         try await withAddress { fleet, link, mine, _ in
             let lease = try await mine.acquire("r", ttl: .seconds(60))
             let probe = try await mine.acquire("probe", ttl: .seconds(60))
@@ -102,7 +102,7 @@ import Testing
         }
     }
 
-    @Test func `a marker from before the clock was set back costs one pause`() async throws {
+    @Test(.long) func `a marker from before the clock was set back costs one pause`() async throws {
         try await withRedisServer { server in
             let url = server.url + "?failover=100ms"
             try await withClients([url]) { _, _ in _ = try await marker(on: server) }

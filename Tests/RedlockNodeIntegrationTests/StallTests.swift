@@ -102,7 +102,7 @@ struct StallTests {
             server.pause()
             var written: [LockToken] = []
             // Acts like a coordinator that has far more requests than may be in flight.
-            for _ in 0..<10_000 where try await node.onLoop({ $0.capacity }) > 0 {
+            while written.count < 10_000, try await node.onLoop({ $0.capacity }) > 0 {
                 let token = LockToken.random()
                 written.append(token)
                 try await node.write([.acquire("k\(written.count)", token)])

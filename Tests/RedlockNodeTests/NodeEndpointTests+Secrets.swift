@@ -1,5 +1,6 @@
 import RedlockCore
 import RedlockNode
+import TestSupport
 import Testing
 
 /// Credentials are never shown.
@@ -40,7 +41,9 @@ extension NodeEndpointTests {
         #expect(Mirror(reflecting: credentials).children.isEmpty)
     }
 
-    @Test("does not show the secret after one byte of the URL is deleted, replaced or inserted", arguments: secretURLs + failoverURLs)
+    @Test(
+        "does not show the secret after one byte of the URL is deleted, replaced or inserted",
+        arguments: LongChecks.cases(secretURLs + failoverURLs))
     func hidesSecretAfterOneMutation(url: String) {
         var seen = (good: 0, bad: 0)
         for mutant in Self.mutants(of: Array(url.utf8)) {

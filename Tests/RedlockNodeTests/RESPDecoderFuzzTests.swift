@@ -33,7 +33,7 @@ struct RESPDecoderFuzzTests {
         #expect(whole.values.reduce(0) { $0 + $1.tokens } * 3 <= bytes.count, "seed \(seed)")
     }
 
-    @Test("random bytes never trap and are read the same in any pieces", arguments: 0..<8 as Range<UInt64>)
+    @Test("random bytes never trap and are read the same in any pieces", arguments: LongChecks.cases(0..<8 as Range<UInt64>))
     func bytes(seed: UInt64) {
         var random = Jitter(seed: seed)
         for _ in 0..<1_500 {

@@ -12,7 +12,7 @@ import Testing
         return configuration
     }
 
-    @Test(arguments: [35, 70, 125, 400])
+    @Test(arguments: LongChecks.cases([35, 70, 125, 400]))
     func `a run that completes while the only node is frozen is not repeated`(frozenSeconds: Int) async throws {
         try await inEachOrder(nodes: 1, seeds: 0..<3) { fleet in
             let deployment = JobDeployment(fleet, period: .seconds(3600)) { _ in try await fleet.clock.sleep(for: .seconds(10)) }
@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [10, 50, 200])
+    @Test(arguments: LongChecks.cases([10, 50, 200]))
     func `a run that completes while the primary is dead is not repeated after the failover`(deadSeconds: Int) async throws {
         try await inEachOrder(nodes: 1, seeds: 0..<3) { fleet in
             let deployment = JobDeployment(fleet, period: .seconds(3600), configuration: Self.failingOver(fleet)) { _ in
@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [4, 60])
+    @Test(arguments: LongChecks.cases([4, 60]))
     func `a completion that a failover loses is stored again during the pause`(maxTTL: Int) async throws {
         try await inEachOrder(nodes: 1, seeds: 0..<3) { fleet in
             let configuration = Self.failingOver(fleet, maxTTL: .seconds(maxTTL))

@@ -11,7 +11,7 @@ import Testing
     private static func names(_ count: Int) -> [String] { (0..<count).map { "items/\(1_000_000 + $0)" } }
 
     /// With this `requestLimit`, 600 requests at once leave no room for extensions, as 20,000 do by default.
-    @Test(arguments: [true, false])
+    @Test(arguments: LongChecks.cases([true, false]))
     func `a large set leaves room for other leases from its grant to its release`(waitsForRelease: Bool) async throws {
         try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
             let redlock = try await fleet.connectedClient {

@@ -7,8 +7,8 @@ import Testing
 enum Seed {
     @TaskLocal static var current: Int?
 
-    /// The order in which tasks become ready, and a shuffled one. The long checks add three more.
-    static let usual = 0..<(LongChecks.areEnabled ? 5 : 2)
+    /// The order in which tasks become ready, and four shuffled ones.
+    static let usual = 0..<5
 
     struct Failure: Error {
         let seed: Int
@@ -27,14 +27,14 @@ extension Trait where Self == IssueHandlingTrait {
     }
 }
 
-/// Runs `body` once for each seed, in virtual time that skips ahead whenever all tasks wait.
+/// Runs `body` once for each seed, in virtual time that skips ahead whenever all tasks wait. Plain tests try only the first seed.
 ///
 /// - Parameter realTimeLimit: after how long a run whose clock does not move counts as stuck.
 func inEachOrder(
     nodes: Int = 3, seeds: Range<Int> = Seed.usual, realTimeLimit: Duration = .seconds(30),
     _ body: @escaping @Sendable (TestFleet) async throws -> Void
 ) async throws {
-    for seed in seeds {
+    for seed in LongChecks.cases(seeds) {
         do {
             try await Seed.$current.withValue(seed) {
                 try await TestFleet.inVirtualTime(nodes: nodes, skipsIdleTime: true, seed: seed, waiting: realTimeLimit, body)

@@ -14,7 +14,7 @@ import Testing
     }
 
     /// The runs of a test that computes for seconds. Each is a test case, and so has its own time limit.
-    private static let slowRuns = 1...(LongChecks.areEnabled ? 10 : 2)
+    private static let slowRuns = LongChecks.cases(1...10)
 
     /// Runs `body` in virtual time `times` times, and requires the same `expected` log from each run.
     private func always(

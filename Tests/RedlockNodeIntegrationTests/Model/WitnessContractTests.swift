@@ -109,7 +109,7 @@ struct WitnessContractTests {
     }
 
     @Test(
-        "A Cluster node that returns at a new address keeps the old one in its own replies, as the model does",
+        "A Cluster node that returns at a new address keeps the old one in its own replies, as the model does", .long,
         .enabled(if: RedisServer.hasSecondHost, "needs a second loopback address"))
     func movedClusterNode() async throws {
         try await withRedisCluster(Self.clusterOptions) { cluster in

@@ -85,7 +85,9 @@ struct ClusterScriptTests {
         #expect(await demo()?.hasSuffix("building") == true)
     }
 
-    @Test("the verbs start, pause, wipe and kill nodes that have a password, with and without TLS", arguments: ["redis", "rediss"])
+    @Test(
+        "the verbs start, pause, wipe and kill nodes that have a password, with and without TLS",
+        arguments: LongChecks.cases(["redis", "rediss"], plain: ["rediss"]))
     func life(scheme: String) async throws {
         let bash = try Program("bash")
         let directory = FileManager.default.temporaryDirectory.appendingPathComponent("redlock cluster \(UUID().uuidString)").path

@@ -10,7 +10,7 @@ struct PromiseCell: Sendable {
         case atOnce, afterWait, afterFrozenNodes, afterFrozenCaller
 
         /// Most rows meet the freezes only in the long checks.
-        static let usual = LongChecks.areEnabled ? allCases : [.atOnce, .afterWait]
+        static let usual = LongChecks.cases(allCases, plain: [.atOnce, .afterWait])
     }
 
     static let ttl = Duration.seconds(3)

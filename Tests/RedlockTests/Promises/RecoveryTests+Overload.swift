@@ -18,7 +18,7 @@ extension RecoveryTests {
         }
     }
 
-    @Test(arguments: quickOverloads)
+    @Test(arguments: LongChecks.cases(quickOverloads))
     func `a lock keeps its rate at 20 times the load that fits`(load: Case) async throws { try await Self.checkRate(of: load, times: [20]) }
 
     @Test(.long, arguments: allOverloads)

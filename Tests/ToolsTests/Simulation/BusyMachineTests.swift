@@ -26,7 +26,9 @@ import Testing
         return Simulation(seed: seed, options: options, faults: faults)
     }
 
-    @Test("a busy machine makes clients slow, but does not let them connect again and again", arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(
+        "a busy machine makes clients slow, but does not let them connect again and again",
+        arguments: LongChecks.cases(1...3 as ClosedRange<UInt64>))
     func connections(seed: UInt64) async {
         let result = await Self.simulation(seed: seed).runAside()
         #expect(result.judgement.conclusion == .clean, "\(result.judgement.evidence)")
