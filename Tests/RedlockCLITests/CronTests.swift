@@ -223,7 +223,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("calls eviction the likely cause of a loss only if the node has evicted keys", arguments: LongChecks.cases([true, false]))
+        @Test("calls eviction the likely cause of a loss only if the node has evicted keys", arguments: [true, false])
         func loss(isEvicted: Bool) async throws {
             try await withRedisServer(Self.hosted) { server in
                 let holder = try await Holder(Program(trusting: [server.url]), "-nq", "--ttl", "6s", script: Holder.started("sleep 60"))

@@ -24,7 +24,7 @@ extension EndToEnd {
             return found.sorted { $0.at < $1.at }.map(\.step)
         }
 
-        @Test(arguments: LongChecks.cases([true, false]))
+        @Test(arguments: LongChecks.cases([true, false], plain: [false]))
         func `following the advice never gives the lock to a second holder`(quarantine: Bool) async throws {
             try await withTemporaryFolder { folder in
                 try await withRedisFleet(2) { fleet in

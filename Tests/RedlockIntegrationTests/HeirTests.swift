@@ -151,7 +151,7 @@ import Testing
         }
     }
 
-    @Test(arguments: LongChecks.cases([false, true]))
+    @Test(arguments: [false, true])
     func `in a Cluster, a planned failover yields an heir unless the locks are migrating`(isMigrating: Bool) async throws {
         try await withRedisCluster(.init(nodeTimeoutMilliseconds: 30_000)) { cluster in
             let node = FailoverDeployment(cluster)

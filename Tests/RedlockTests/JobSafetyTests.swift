@@ -28,7 +28,7 @@ import Testing
         }
     }
 
-    @Test(arguments: LongChecks.cases([10, 50, 200]))
+    @Test(arguments: LongChecks.cases([10, 50, 200], plain: [200]))
     func `a run that completes while the primary is dead is not repeated after the failover`(deadSeconds: Int) async throws {
         try await inEachOrder(nodes: 1, seeds: 0..<3) { fleet in
             let deployment = JobDeployment(fleet, period: .seconds(3600), configuration: Self.failingOver(fleet)) { _ in

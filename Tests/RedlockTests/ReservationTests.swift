@@ -95,7 +95,8 @@ import Testing
     }
 
     /// At best, a lock changes hands in one round trip on plain nodes, and in two on a node that fails over.
-    @Test(arguments: LongChecks.cases([1, 10, 100]), [(clients: 1, failsOver: false), (16, false), (1, true), (16, true)])
+    @Test(
+        arguments: LongChecks.cases([1, 10, 100], plain: [1, 100]), [(clients: 1, failsOver: false), (16, false), (1, true), (16, true)])
     func `a busy lock keeps 85 percent of the best rate`(holdInRoundTrips: Int, setup: (clients: Int, failsOver: Bool)) async throws {
         let nodes = setup.failsOver ? 1 : 3
         try await inEachOrder(nodes: nodes, seeds: 0..<1) { fleet in

@@ -89,7 +89,7 @@ import Testing
         Case(permits: 5, clients: 16, callsPerSecond: 30, meanHoldMs: 40),
     ]
 
-    @Test(arguments: LongChecks.cases(quickCases))
+    @Test(arguments: quickCases)
     func `the backlog is gone 20 s after a disturbance, and no call fails`(load: Case) async throws { try await Self.check(load) }
 
     @Test(.long, arguments: busySemaphores)
