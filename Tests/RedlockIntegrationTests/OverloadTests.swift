@@ -40,28 +40,6 @@ import Testing
         }
     }
 
-    @Test func `a call that gets no turn in time says that there are too many requests`() async throws {
-        try await withRedisFleet(3) { fleet in
-            try await withRedlock(fleet.urls, { $0.waiting = .milliseconds(1) }) { redlock in
-                await (try await redlock.acquire("first", ttl: .seconds(20), waiting: .seconds(60))).release()
-                let messages = await withTaskGroup(of: String?.self) { group in
-                    for number in 0..<5_000 {
-                        group.addTask {
-                            do throws(RedlockError) {
-                                _ = try await redlock.tryAcquire("r\(number)", ttl: .seconds(60))
-                                return nil
-                            } catch {
-                                return error.message
-                            }
-                        }
-                    }
-                    return await group.reduce(into: Set<String>()) { messages, message in if let message { messages.insert(message) } }
-                }
-                #expect(messages.contains { $0.contains("too many requests wait for the nodes' answers") }, "\(messages.first ?? "-")")
-            }
-        }
-    }
-
     @Test func `many that wait for the nodes to connect can be cancelled at once`() async throws {
         try await withRedisFleet(3) { fleet in
             for server in fleet.servers { server.pause() }

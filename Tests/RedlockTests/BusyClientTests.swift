@@ -25,6 +25,31 @@ import Testing
         }
     }
 
+    @Test func `a call that gets no turn in time says that there are too many requests`() async throws {
+        try await inEachOrder { fleet in
+            let redlock = try await fleet.connectedClient {
+                $0.connection.requestLimit = 64
+                $0.waiting = .milliseconds(1)
+            }
+            for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(40)) }
+            let messages = await withTaskGroup(of: String?.self) { group in
+                for number in 0..<100 {
+                    group.addTask {
+                        do throws(RedlockError) {
+                            try await redlock.tryAcquire("r\(number)")?.release()
+                            return nil
+                        } catch {
+                            return error.message
+                        }
+                    }
+                }
+                return await group.reduce(into: [String]()) { messages, message in if let message { messages.append(message) } }
+            }
+            #expect(messages.contains { $0.contains("too many requests wait for the nodes' answers") }, "\(messages.first ?? "no error")")
+            await redlock.shutdown()
+        }
+    }
+
     @Test func `a call that does not wait gives up on connections after an attempt's time`() async throws {
         try await inEachOrder { fleet in
             for node in 1...3 { await fleet.pause(node: node) }
