@@ -106,7 +106,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("refuses an empty primary whose Sentinels have failed over before, and locks begin after the wait")
+        @Test("refuses an empty primary whose Sentinels have failed over before, and locks begin after the wait", .long)
         func sentinelEpoch() async throws {
             try await withSentinelGroup(.init(downAfterMilliseconds: 60_000)) { group in
                 try await group.failOver().wipe()

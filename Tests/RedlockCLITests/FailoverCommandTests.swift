@@ -42,7 +42,7 @@ extension EndToEnd {
             _ = try await primary.cli("CONFIG", "SET", "min-replicas-to-write", "0")
         }
 
-        @Test("behind Sentinels")
+        @Test("behind Sentinels", .long)
         func sentinel() async throws {
             try await withSentinelGroup(.init(downAfterMilliseconds: 60_000)) { group in
                 let program = Program(nodes: [group.url])

@@ -42,7 +42,7 @@ extension EndToEnd {
             return checks.indices.filter { checks[$0] == check }.map { "\(levels[$0]): \(details[$0])" }
         }
 
-        @Test func `hidden replication is named by run, status and doctor, and its advice leads to a silent lock`() async throws {
+        @Test(.long) func `hidden replication is named by run, status and doctor, and its advice leads to a silent lock`() async throws {
             try await withEditedServer(Self.hiding(Self.replicationFields)) { _, url in
                 let plain = Program(nodes: [url])
                 #expect(try await plain("admit", "--yes").status == 0)

@@ -22,7 +22,7 @@ extension EndToEnd {
             }
         }
 
-        @Test func `it announces the 88 s that the first pause takes, and not their bound`() async throws {
+        @Test(.long) func `it announces the 88 s that the first pause takes, and not their bound`() async throws {
             try await withRedisServer { server in
                 let end = try await Program(nodes: ["\(server.url)?failover=20s"])("run", "x", "--wait", "5s", "--", "true")
                 let seconds = try #require(end.errors.firstMatch(of: /waiting at most 5s of 1m (\d+)s/), "\(end)").1

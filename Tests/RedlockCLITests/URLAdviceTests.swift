@@ -60,7 +60,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("TLS on the servers only", arguments: LongChecks.cases([true, false]))
+        @Test("TLS on the servers only", .long, arguments: [true, false])
         func plainSentinels(beginsWithTLS: Bool) async throws {
             let certificate = try await CertificateAuthority().certificate()
             try await withGroup(server: .init(tls: certificate)) { hosts in

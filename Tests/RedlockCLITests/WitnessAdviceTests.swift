@@ -74,7 +74,7 @@ extension EndToEnd {
             return remedy
         }
 
-        @Test("a Sentinel that names a dead address, and Sentinels that are down")
+        @Test("a Sentinel that names a dead address, and Sentinels that are down", .long)
         func dissentingSentinel() async throws {
             try await withSentinelGroup(Self.steadySentinels) { group in
                 let program = try await admitted(group.url)

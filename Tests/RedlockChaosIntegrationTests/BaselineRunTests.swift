@@ -6,8 +6,9 @@ import Testing
 /// Runs the whole baseline matrix on real servers. Its hundreds of clients keep the threads that all clients share busy.
 @Suite(.takesTurns(alone: true), .timeLimit(.minutes(3))) struct BaselineRunTests {
     @Test func `every recipe shows its known failures, and redlock none`() async {
-        let matrix = await BaselineMatrix.run(Recipe.all)
-        #expect(matrix.cells.count == Recipe.all.count * BaselineFault.allCases.count)
+        let recipes = LongChecks.cases(Recipe.all)
+        let matrix = await BaselineMatrix.run(recipes)
+        #expect(matrix.cells.count == recipes.count * BaselineFault.allCases.count)
         for cell in matrix.cells {
             #expect(cell.asExpected, "\(cell.recipe), \(cell.fault.rawValue): \(cell.word): \(cell.reason)")
         }

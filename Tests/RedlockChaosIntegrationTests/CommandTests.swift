@@ -27,7 +27,7 @@ import Testing
         #expect(once.status == 1 && once.output == twice.output && once.output.contains("mutual exclusion: VIOLATED"))
     }
 
-    @Test("No progress after healing ends with 3")
+    @Test("No progress after healing ends with 3", .long)
     func notLive() async throws {
         let found = try await ChaosProgram.run("replay", "121", "--mutant", "missingScriptIgnored")
         #expect(found.status == 3 && found.output.contains("notLive") && found.output.contains("liveness: VIOLATED"))

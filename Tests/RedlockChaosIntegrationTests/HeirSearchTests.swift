@@ -25,7 +25,7 @@ import Testing
         #expect(report.accepted.withAllWrites > 0 && report.refused.values.contains { $0.lackingWrites > 0 }, "\(result.output)")
     }
 
-    @Test("Without the condition on snapshots, the search finds a false heir and tells its moves")
+    @Test("Without the condition on snapshots, the search finds a false heir and tells its moves", .long)
     func broken() async throws {
         let result = try await ChaosProgram.run("heirs", "--seeds", "40", "--break")
         #expect(result.status == 1, "\(result.output)")

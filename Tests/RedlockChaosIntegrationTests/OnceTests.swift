@@ -19,7 +19,7 @@ import Testing
         #expect(result.status == 0)
     }
 
-    @Test("Between regions, the job of each round runs exactly once", arguments: LongChecks.cases(["0", "1"]))
+    @Test("Between regions, the job of each round runs exactly once", .long, arguments: ["0", "1"])
     func regions(dead: String) async throws {
         let result = try await ChaosProgram.run(
             "once", "--nodes", "3", "--dead", dead, "--round-trip", "80", "--connected", "--processes", "3", "--rounds", "10", "--json")

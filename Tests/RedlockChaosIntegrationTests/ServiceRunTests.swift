@@ -48,7 +48,7 @@ struct ServiceRunTests {
         #expect(verdict["verdict"] as? String == "valid" && verdict["granted"] as? Int ?? 0 > 1 && verdict["lost"] is NSNull)
     }
 
-    @Test func `a write right after its read is made late, and the broken run keeps its evidence`() async throws {
+    @Test(.long) func `a write right after its read is made late, and the broken run keeps its evidence`() async throws {
         let (status, output) = try await run(
             Self.lateWrites + " --max-ttl 1s", check: "'\(Self.invoiceCheck)'", "env", "RENDER_MS=0", Self.invoices, "--unfenced")
         #expect(status == 1 && output.contains(/broken: the check ended .* was issued twice/), "\(output)")
@@ -148,13 +148,13 @@ struct ServiceRunTests {
         withExtendedLifetime(port) {}
     }
 
-    @Test func `a holder without a login or a lasting connection is found`() async throws {
+    @Test(.long) func `a holder without a login or a lasting connection is found`() async throws {
         let script = Self.locker.replacing("REDLOCK_NODES", with: "CHAOS_NODES").replacing("PX 100", with: "PX 900")
         let (status, output) = try await run("--nodes 1 --nemesis holder-pause --duration 1ms --max-ttl 900ms", "sh", "-c", script)
         #expect(status == 0 && output.contains("stopped while it holds a") && output.contains("fencing was not tested"), "\(output)")
     }
 
-    @Test func `a service that uses only the first node is told so`() async throws {
+    @Test(.long) func `a service that uses only the first node is told so`() async throws {
         let script = Self.locker.replacing("$REDLOCK_NODES", with: "${REDLOCK_NODES%%,*}")
         let (status, output) = try await run("--nodes 3 --processes 1 --timeout 4s", "sh", "-c", script)
         #expect(status == 3 && output.contains("add --nodes 1"), "\(output)")

@@ -89,7 +89,7 @@ struct ClockStepTests {
     }
 
     /// As if chrony corrected them all. The second client has just connected, so it knows nothing of their past.
-    @Test func `a new lock begins after the one before it, although the nodes' clocks run a twelfth too fast`() async throws {
+    @Test(.long) func `a new lock begins after the one before it, although the nodes' clocks run a twelfth too fast`() async throws {
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in
             try clock.set([0], permille: 83)

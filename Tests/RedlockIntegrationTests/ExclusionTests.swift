@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test func `nodes that die and come back one after the other let nobody in twice`() async throws {
+    @Test(.long) func `nodes that die and come back one after the other let nobody in twice`() async throws {
         try await withRedisFleet(5) { fleet in
             let account = Account()
             // Restarted nodes have forgotten everything, so the quarantine is on here.

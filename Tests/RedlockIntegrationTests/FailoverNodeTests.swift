@@ -8,7 +8,7 @@ import Testing
 
 /// Locks on real servers behind one address, Sentinels or a Cluster (Protocol.md#nodes-that-fail-over).
 @Suite(.takesTurns, .timeLimit(.minutes(3))) struct FailoverNodeTests: FailoverSuite {
-    @Test(arguments: LongChecks.cases(FailoverDeployment.Kind.allCases, plain: [.sentinel, .cluster]))
+    @Test(arguments: LongChecks.cases(FailoverDeployment.Kind.allCases, plain: [.sentinel]))
     func `every kind of lock works, and a holder keeps its lock through a failover`(kind: FailoverDeployment.Kind) async throws {
         try await FailoverDeployment.with(kind, isSecured: true) { node in
             let log = RecordedLog(from: .notice)
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `locks stop while their slot moves, and come back on the new owner`() async throws {
+    @Test(.long) func `locks stop while their slot moves, and come back on the new owner`() async throws {
         try await withRedisCluster(.init(nodeTimeoutMilliseconds: 10_000)) { cluster in
             let node = FailoverDeployment(cluster)
             try await withClients([node.url], maxTTL: .seconds(5)) { mine, theirs in

@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func `a client with another URL, which restarts the pause again and again, is named as the cause`() async throws {
+    @Test(.long) func `a client with another URL, which restarts the pause again and again, is named as the cause`() async throws {
         try await withRedisServer { server in
             let log = RecordedLog(from: .warning)
             try await withClients([server.url + "?failover=100ms"], maxTTL: .seconds(4), log: log) { mine, _ in

@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    @Test func `a holder survives the deletion of the marker alone`() async throws {
+    @Test(.long) func `a holder survives the deletion of the marker alone`() async throws {
         try await withAddress { fleet, _, mine, _ in
             let lease = try await mine.acquire("r", ttl: .seconds(60))
             _ = try await fleet[0].cli("DEL", Self.markerKey)

@@ -68,7 +68,7 @@ extension NodeEndpointTests {
 
     /// Two mutations can move the secret out of the credentials: `redis://:s3cr3t@h` can become `redis://xs3cr3t.h`, which is a
     /// host like any other. An error is different: it shows at most the name of a parameter.
-    @Test("does not show the secret in an error after many mutations", arguments: secretURLs)
+    @Test("does not show the secret in an error after many mutations", arguments: LongChecks.cases(secretURLs))
     func hidesSecretInErrors(url: String) {
         var random = Jitter(seed: 1)
         var failures = 0

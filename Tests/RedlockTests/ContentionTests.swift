@@ -155,7 +155,7 @@ import Testing
     }
 
     /// One call's end must not end the next recursively, which could overflow the stack.
-    @Test func `thousands of calls that wait for one lock can give up at the same moment`() async throws {
+    @Test(.long) func `thousands of calls that wait for one lock can give up at the same moment`() async throws {
         // All calls are handled at one virtual instant, which takes long on a busy machine.
         try await withVirtualClient(seeds: 0..<1, realTimeLimit: .seconds(240)) { configuration in
             // Whoever has less time left than this ends without another attempt.

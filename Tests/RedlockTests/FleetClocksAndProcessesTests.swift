@@ -136,7 +136,7 @@ import Testing
         }
     }
 
-    @Test func `a client stays paused for as long as the test makes time pass`() async throws {
+    @Test(.long) func `a client stays paused for as long as the test makes time pass`() async throws {
         try await withTwoVirtualClients(seeds: 0..<2) { fleet, frozen, other in
             let lease = try await frozen.acquire("job")
             await fleet.pause(frozen)

@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true])
+    @Test(arguments: LongChecks.cases([false, true]))
     func `a waiting call keeps its queue position when its client releases a permit`(freezesOneNode: Bool) async throws {
         try await TestFleet.inVirtualTime(nodes: 3, seed: 1) { fleet in
             for node in 1...3 { await fleet.delay(node: node, by: Self.roundTrips[node - 1]) }

@@ -44,7 +44,9 @@ import Testing
         }
     }
 
-    @Test(arguments: Detour.allCases) func `a body comes back to the thread of the test`(after detour: Detour) async throws {
+    @Test(arguments: LongChecks.cases(Detour.allCases)) func `a body comes back to the thread of the test`(after detour: Detour)
+        async throws
+    {
         for _ in 0..<20 {
             try await TestFleet.inVirtualTime(nodes: 3) { fleet in
                 let redlock = try Redlock(configuration: fleet.configuration)
@@ -163,7 +165,8 @@ import Testing
 
     enum Fake: CaseIterable { case returnsAtOnce, yields, takesALock }
 
-    @Test(arguments: Fake.allCases) func `a loop that never waits for time ends the test with a message`(fake: Fake) async {
+    @Test(arguments: LongChecks.cases(Fake.allCases)) func `a loop that never waits for time ends the test with a message`(fake: Fake) async
+    {
         let text = await failure(waiting: .milliseconds(200)) { fleet in
             let redlock = try Redlock(configuration: fleet.configuration)
             async let leader: Void = redlock.lead("scheduler") {

@@ -16,11 +16,11 @@ import Testing
     /// The runs of a test that computes for seconds. Each is a test case, and so has its own time limit.
     private static let slowRuns = LongChecks.cases(1...10)
 
-    /// Runs `body` in virtual time `times` times, and requires the same `expected` log from each run.
+    /// Runs `body` in virtual time `times` times, and requires the same `expected` log from each run. Plain tests run it once.
     private func always(
         _ expected: [String], times: Int = 10, _ body: @escaping @Sendable (TestFleet, EventLog) async throws -> Void
     ) async throws {
-        for _ in 0..<times {
+        for _ in LongChecks.cases(0..<times) {
             let events = try await TestFleet.inVirtualTime(nodes: 3) { fleet in
                 let log = EventLog()
                 try await body(fleet, log)

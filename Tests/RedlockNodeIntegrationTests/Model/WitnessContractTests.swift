@@ -86,7 +86,7 @@ struct WitnessContractTests {
         .init(servers: .init(extra: ["cluster-announce-hostname \(hostname)"]), nodeTimeoutMilliseconds: 15_000)
     }
 
-    @Test("Simulated Cluster nodes answer like real ones, with each preferred endpoint, and after a failover")
+    @Test("Simulated Cluster nodes answer like real ones, with each preferred endpoint, and after a failover", .long)
     func cluster() async throws {
         try await withRedisCluster(Self.clusterOptions) { cluster in
             var views = try await Self.views(of: cluster)

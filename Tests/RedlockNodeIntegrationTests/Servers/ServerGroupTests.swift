@@ -33,7 +33,7 @@ struct ServerGroupTests {
     }
 
     @Test(
-        "Sentinels fail over on request and after a crash, and remember that through a restart", arguments: LongChecks.cases([false, true]))
+        "Sentinels fail over on request and after a crash, and remember that through a restart", .long, arguments: [false, true])
     func sentinels(isSecured: Bool) async throws {
         var options = SentinelGroup.Options()
         if isSecured {
@@ -69,7 +69,7 @@ struct ServerGroupTests {
         #expect(!pids.contains(where: ProcessTable.contains))
     }
 
-    @Test("a Cluster fails a slot over on request and after a crash, and moves it key by key", arguments: LongChecks.cases([false, true]))
+    @Test("a Cluster fails a slot over on request and after a crash, and moves it key by key", .long, arguments: [false, true])
     func cluster(isSecured: Bool) async throws {
         let options = isSecured ? RedisCluster.Options(servers: login, authority: try await CertificateAuthority()) : .init()
         let pids = try await withRedisCluster(options) { cluster in

@@ -7,7 +7,7 @@ import Testing
 
 /// `CommandTests` checks that the digest does not depend on the number of workers.
 @Suite(.takesTurns) struct SeedOutcomeTests {
-    @Test("However many workers share the seeds, the same seed is the first that fails")
+    @Test("However many workers share the seeds, the same seed is the first that fails", .long)
     func firstFailure() async {
         var failures: [[UInt64]] = []
         for workers in [1, 3] {
