@@ -22,7 +22,7 @@ struct Buy: AsyncParsableCommand {
         let redlock = locked ? try Redlock(configuration: Sale.lockConfiguration(nodes)) : nil
 
         Sale.Outcome.ready.report()
-        _ = readLine()  // The conductor opens the shop for all processes at once.
+        _ = StandardInput.nextLine()  // The conductor opens the shop for all processes at once.
         await withDiscardingTaskGroup { group in
             for _ in 0..<Sale.buyersPerProcess {
                 group.addTask {

@@ -14,6 +14,12 @@ import Testing
         #expect(try article("GettingStarted.md").contains("Swift \(version)"))
     }
 
+    /// Debian 12's glibc does not show the hang that `StandardInput` avoids.
+    @Test func `no program reads standard input through stdio`() {
+        let readers = Repository.files.filter { $0.path.hasPrefix("Sources/") && $0.text.contains("readLine(") }
+        #expect(readers.map(\.path) == [])
+    }
+
     @Test func `the products that the manual tells users to add exist`() throws {
         let manifest = try Repository.text("Package.swift")
         let pages = Repository.files.filter { $0.name.hasSuffix(".md") }

@@ -14,7 +14,7 @@ enum Confirmation {
         do { try Terminal.error.write((lines + [""]).joined(separator: "\n") + "type \(shown) to go on: ") } catch {
             return false
         }
-        let typed = readLine()
+        let typed = StandardInput.nextLine()
         return typed == name || typed == shown
     }
 }

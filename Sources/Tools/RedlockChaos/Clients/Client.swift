@@ -54,7 +54,7 @@ final class Client: Sendable {
     /// Reads commands from the harness. When the harness ends, so does this process.
     func listen() {
         Thread.detachNewThread {
-            while let line = readLine() {
+            while let line = StandardInput.nextLine() {
                 if let phase = ClientPhase(rawValue: line) { self.phase.withLock { $0 = phase } }
             }
             exit(0)

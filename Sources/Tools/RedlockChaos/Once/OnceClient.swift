@@ -27,7 +27,7 @@ struct OnceClient: AsyncParsableCommand {
     func run() async throws {
         var redlock: Redlock?
         var lease: Lease?
-        while let line = readLine() {
+        while let line = StandardInput.nextLine() {
             let words = line.split(separator: " ")
             guard words.count == 2, let begin = Int64(words[0]) else {
                 await lease?.release()
