@@ -24,9 +24,12 @@ struct ServiceRunTests {
 
     init() throws { program = try ChaosProgram() }
 
-    private func start(_ options: String, check: String = "true", _ command: [String]) async throws -> GuardedProcess {
+    private func start(
+        _ options: String, check: String = "true", _ command: [String], variables: [String: String] = [:]
+    ) async throws -> GuardedProcess {
         let options = options.split(separator: " ").map(String.init) + ["--report", program.folder.path, "--check", check]
-        return try await program.start(["test"] + options + ["--"] + command, ["REDLOCK_PASSWORD": "not-for-these", "OWN": "inherited"])
+        let variables = variables.merging(["REDLOCK_PASSWORD": "not-for-these", "OWN": "inherited"]) { $1 }
+        return try await program.start(["test"] + options + ["--"] + command, variables)
     }
 
     private func run(_ options: String, check: String = "true", _ command: String...) async throws -> (status: Int32?, output: String) {
@@ -48,7 +51,7 @@ struct ServiceRunTests {
         #expect(verdict["verdict"] as? String == "valid" && verdict["granted"] as? Int ?? 0 > 1 && verdict["lost"] is NSNull)
     }
 
-    @Test(.long) func `a write right after its read is made late, and the broken run keeps its evidence`() async throws {
+    @Test func `a write right after its read is made late, and the broken run keeps its evidence`() async throws {
         let (status, output) = try await run(
             Self.lateWrites + " --max-ttl 1s", check: "'\(Self.invoiceCheck)'", "env", "RENDER_MS=0", Self.invoices, "--unfenced")
         #expect(status == 1 && output.contains(/broken: the check ended .* was issued twice/), "\(output)")
@@ -205,10 +208,21 @@ struct ServiceRunTests {
     }
 
     /// `redlock run` puts its guard and its command into process groups of their own.
-    @Test(arguments: [SIGINT, SIGKILL])
-    func `a script is frozen with all its processes, and a signal leaves none`(signal: Int32) async throws {
+    /// The variables for a `pkill` that refuses its options, as Apple's does with `-s`.
+    private func applesPkill() throws -> [String: String] {
+        let pkill = program.folder.appending(path: "pkill")
+        try Data("#!/bin/sh\nexit 2\n".utf8).write(to: pkill)
+        chmod(pkill.path, 0o700)
+        let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
+        return ["PATH": "\(program.folder.path):\(path)"]
+    }
+
+    @Test(arguments: [(SIGINT, false), (SIGKILL, false), (SIGKILL, true)])
+    func `a script is frozen with all its processes, and a signal leaves none`(signal: Int32, hasApplesPkill: Bool) async throws {
         let script = #"while :; do "$0" run a -- sleep 600; done"#
-        let run = try await start("--nodes 1 --processes 1 --nemesis holder-pause --max-ttl 60s", ["sh", "-c", script, Self.redlock])
+        let run = try await start(
+            "--nodes 1 --processes 1 --nemesis holder-pause --max-ttl 60s", ["sh", "-c", script, Self.redlock],
+            variables: hasApplesPkill ? applesPkill() : [:])
         #expect(try await eventually(within: .seconds(60)) { try program.text().contains("stopped while it holds a") })
         let children = try ProcessTable.descendants(of: run.pid)
         // Only the watchdog, the node and the storage go on.

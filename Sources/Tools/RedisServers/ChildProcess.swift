@@ -64,7 +64,8 @@ package final class ChildProcess: Sendable {
         running.enter()
         // The child is reaped as soon as it ends, because some test runners wait for any child.
         Thread.detachNewThread {
-            self.waitWithoutReaping(for: WEXITED)
+            // macOS also reports a stopped child, for as long as it is stopped.
+            while self.waitWithoutReaping(for: WEXITED) == CLD_STOPPED { usleep(10_000) }
             willReap(self.pid)
             self.reap()
         }
@@ -110,9 +111,11 @@ package final class ChildProcess: Sendable {
         }
     }
 
-    private func waitWithoutReaping(for stateChanges: Int32) {
+    /// Returns what has happened to the child, such as `CLD_STOPPED`.
+    @discardableResult private func waitWithoutReaping(for stateChanges: Int32) -> Int32 {
         var info = siginfo_t()
         while waitid(P_PID, id_t(pid), &info, stateChanges | WNOWAIT) != 0 && errno == EINTR {}
+        return info.si_code
     }
 
     private func reap() {

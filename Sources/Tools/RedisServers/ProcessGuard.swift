@@ -18,7 +18,7 @@ final class ProcessGuard: Sendable {
     ///
     /// The script ignores the signals that a test runner may send to all its children. It retries `rm`, because the
     /// last system call of a killed process may still add a file. Each child also leads a session, whose other groups
-    /// `pkill` reaches where it is installed.
+    /// `pkill` reaches. Apple's `pkill` cannot select a session, so there the script kills the child's descendants.
     private static let script = """
         trap '' HUP INT TERM PIPE
         groups=' '
@@ -28,9 +28,14 @@ final class ProcessGuard: Sendable {
                 -) groups="${groups%% $group *} ${groups#* $group }" ;;
             esac
         done
-        for group in $groups; do kill -s KILL -- "-$group"; done
+        kill_tree() {
+            kill -s STOP "$1" || return
+            for child in $(pgrep -P "$1"); do kill_tree "$child"; done
+            kill -s KILL "$1"
+        }
         set -- $groups
-        [ "$#" -eq 0 ] || (IFS=,; pkill -KILL -s "$*")
+        [ "$#" -eq 0 ] || (IFS=,; pkill -KILL -s "$*") || for group; do kill_tree "$group"; done
+        for group; do kill -s KILL -- "-$group"; done
         tries=0
         until rm -rf -- "$0" || [ "$tries" -ge 50 ]; do tries=$((tries + 1)); sleep 0.1; done
         """

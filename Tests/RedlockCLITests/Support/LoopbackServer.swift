@@ -1,10 +1,12 @@
 import Foundation
+import RedisServers
 import Synchronization
 
 /// A minimal TCP server on a free port of 127.0.0.1.
 final class LoopbackServer: Sendable {
-    /// The URL of a node that refuses every connection. This process keeps the port bound, but never listens on it.
-    static let refusing = "redis://127.0.0.1:\((try? bound().port) ?? 0)"
+    /// The URL of a node that refuses every connection.
+    static let refusing = "redis://127.0.0.1:\(refusingPort?.number ?? 0)"
+    private static let refusingPort = try? HeldPort()
 
     let port: UInt16
     private let listener: Int32
