@@ -4,7 +4,7 @@ import TestSupport
 
 /// The built `redlock-chaos`, or another command of this package, run as a user would. Its folders are gone with the last reference.
 final class ChaosProgram {
-    private static func path(of command: String) -> String {
+    static func path(of command: String) -> String {
         builtProgram(command, unless: "\(command.uppercased().replacing("-", with: "_"))_BINARY")
     }
 

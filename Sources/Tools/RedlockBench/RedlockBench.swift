@@ -60,6 +60,7 @@ struct RedlockBench: AsyncParsableCommand {
     private var chosen: [String]? { only?.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces).uppercased() } }
 
     func run() async throws {
+        try OpenFiles.require()
         let bench = Bench(isQuick: quick, peerPrograms: peer)
         let machine = try await withRedisFleet { fleet in
             let machine = try await Machine(server: fleet[0])

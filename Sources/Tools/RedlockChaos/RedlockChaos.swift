@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandOutput
+import RedisServers
 import Redlock
 
 /// Tries to break Redlock, in virtual time and on real servers.
@@ -19,10 +20,13 @@ struct RedlockChaos: AsyncParsableCommand {
 }
 
 extension ProgressLine {
-    /// Runs the work of a command. If the work throws, prints the error as a harness failure and throws exit code 2.
+    /// Runs the work of a command on real servers. If the work throws, prints the error as a harness failure and throws exit code 2.
     func orHarnessFailure<Value>(_ work: () async throws -> Value) async throws(ExitCode) -> Value {
         defer { end() }
-        do { return try await work() } catch {
+        do {
+            try OpenFiles.require()
+            return try await work()
+        } catch {
             end()
             say("redlock-chaos: \(error)")
             throw ExitCode(RunResult.Word.harnessFailure.exitCode)

@@ -13,8 +13,10 @@ extension Bench {
             let circumstances = "\(Quantity.grouped(Double(count))) clients"
             // A client has two connections to each node, and a third while it replaces one.
             let files = count * ports.count * 3 + 50
-            guard files <= getdtablesize() else {
-                note("\(circumstances) skipped, because they need more open files; run ulimit -n \(files).")
+            do {
+                try OpenFiles.require(files)
+            } catch {
+                note("\(circumstances) skipped, because \(error).")
                 continue
             }
             let own = BusyLockContestant(clientCount: count, configuration: configuration)

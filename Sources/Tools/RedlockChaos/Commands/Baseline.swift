@@ -34,10 +34,11 @@ struct Baseline: AsyncParsableCommand {
     func run() async throws {
         let chosen = names.isEmpty ? Recipe.all : Recipe.all.filter { names.contains($0.name) }
         let progress = ProgressLine()
-        let matrix = await BaselineMatrix.run(chosen) { done, total, last in
-            progress.show("\(done) of \(total): \(last.recipe), \(last.fault.rawValue): \(last.word)")
+        let matrix = try await progress.orHarnessFailure {
+            await BaselineMatrix.run(chosen) { done, total, last in
+                progress.show("\(done) of \(total): \(last.recipe), \(last.fault.rawValue): \(last.word)")
+            }
         }
-        progress.end()
         print(json ? matrix.json : matrix.text)
         if matrix.conclusion.exitCode != 0 { throw ExitCode(matrix.conclusion.exitCode) }
     }

@@ -66,7 +66,7 @@ struct CrowdCommand: AsyncParsableCommand {
         if command != nil { throw ValidationError("write --stall or --command, not both") }
         // A client has two connections to each node, and a third while it replaces one.
         let files = clients * nodes * 3 + 100
-        if files > getdtablesize() { throw ValidationError("so many clients need \(files) open files; run ulimit -n \(files)") }
+        do { try OpenFiles.require(max(files, OpenFiles.usualNeed)) } catch { throw ValidationError(error.description) }
     }
 
     func run() async throws {

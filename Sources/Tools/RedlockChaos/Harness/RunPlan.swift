@@ -1,5 +1,6 @@
 import CommandOutput
 import Foundation
+import RedisServers
 
 /// Everything that decides a run, but for the machine.
 struct RunPlan: Sendable {
@@ -57,8 +58,12 @@ struct RunPlan: Sendable {
             + " --nemesis \(faultText) --seed \(seed)" + (quarantine ? "" : " --no-quarantine")
     }
 
+    /// The open files that the harness needs. Its proxy has two for each connection, and a client several connections to each node.
+    var openFiles: Int { max(clients * nodes * 20, OpenFiles.usualNeed) }
+
     /// Runs this plan on real servers, and saves the report.
     func run(screen: RunScreen) async throws -> RunResult {
+        try OpenFiles.require(openFiles)
         if let failover { return try await FailoverRun.run(self, failover, screen: screen) }
         return try await ChaosRun.run(self, screen: screen)
     }

@@ -18,6 +18,7 @@ struct ServiceRun: Sendable {
 
     /// Runs a plan, saves the verdict, and stops all processes.
     static func run(_ plan: RunPlan, _ service: ServicePlan, screen: RunScreen) async throws -> ServiceResult {
+        try OpenFiles.require()
         Interruption.watch()
         let servers = service.failover.map { "the servers (\($0.kind.rawValue))" } ?? "the nodes"
         screen.say("starting \(servers) and \(plan.clients) × \(service.command[0]), seed \(plan.seed)")
