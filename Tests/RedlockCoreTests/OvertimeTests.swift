@@ -8,10 +8,11 @@ import Testing
     private static let seeds: Range<UInt64> = 1..<101
 
     /// A lease whose entry, with the token `a`, was answered shortly before its deadline. The attempt timeout is 1 s.
-    private func queued(seed: UInt64 = 1, roundTripMs: Int64 = 10) -> Bench {
+    private func queued(seed: UInt64 = 1, roundTripMs: Int64 = 10, _ change: (inout LeaseParameters) -> Void = { _ in }) -> Bench {
         var parameters = LeaseParameters.usual(ttl: .seconds(30), giveUpAt: Self.deadline, queues: true)
         parameters.reservationTTL = .seconds(2)
         parameters.overtimeLimit = .milliseconds(500)
+        change(&parameters)
         var bench = Bench(parameters)
         bench.handle(.queuedLocally(seed: seed), at: .ms(0))
         bench.handle(.promotedToHead(fresh: .a), at: .ms(8_900))
@@ -52,6 +53,24 @@ import Testing
         #expect(bench.votes([0, 1], at: .ms(9_900)) == [.granted])
     }
 
+    @Test(arguments: [true, false])
+    func `after connections break in overtime, the answer depends on whether the nodes return`(nodesReturn: Bool) {
+        var bench = queued()
+        bench.wake(at: Self.deadline)
+        bench.availability = .without(nodes(0, 1, 2))
+        bench.handle(.handoverSuspected(token: .a, fresh: .b), at: Self.deadline)
+        #expect(!bench.machine.isEnded, "a broken connection is no outage")
+        if nodesReturn {
+            bench.availability = .everyone
+            bench.wake(.c, at: .ms(9_500))
+            #expect(bench.votes([0, 1], .refused, at: .ms(9_510)).requests == [.probeHolder])
+            #expect(bench.votes([0, 1], .found(7), at: .ms(9_520)).last == .failed(.contended))
+        } else {
+            bench.availability.outageSince = Self.deadline
+            #expect(bench.wake(.c, at: .ms(11_000)).last == .failed(.unreachable))
+        }
+    }
+
     @Test func `a cancelled call leaves at once`() {
         var bench = queued()
         bench.wake(at: Self.deadline)
@@ -84,6 +103,15 @@ import Testing
             }
             #expect(endInSilence(&bench) <= Self.deadline + .seconds(2))
         }
+    }
+
+    @Test func `a call whose turn has used up twice its limit draws no more`() {
+        var bench = queued {
+            $0.overtimeLimit = .milliseconds(50)
+            $0.budget?.allowOvertime(upTo: .milliseconds(100), at: Self.deadline)
+        }
+        #expect(bench.machine.overtimeAfterTurn == .milliseconds(100))
+        #expect(bench.wake(at: .ms(9_100)).requests == [.probeHolder])
     }
 
     @Test func `a call with several requests gets overtime only near its deadline, and no more than the limit in all`() {

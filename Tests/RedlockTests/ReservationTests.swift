@@ -30,6 +30,31 @@ import Testing
         }
     }
 
+    @Test func `after a node has moved away, a hold is brief by the new distance`() async throws {
+        try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
+            let one = try await fleet.connectedClient()
+            let other = try await fleet.connectedClient()
+            let newRoundTrip = Duration.milliseconds(30)
+            await fleet.kill(node: 1)
+            await fleet.delay(node: 1, by: newRoundTrip)
+            try await fleet.restart(node: 1)
+            await fleet.advance(by: .seconds(120))
+            var handovers: [Duration] = []
+            for _ in 1...2 {
+                let held = try await other.acquire("busy")
+                async let waiter = one.acquire("busy")
+                try await fleet.clock.sleep(for: .milliseconds(400))
+                let start = fleet.elapsed
+                await held.release()
+                let lease = try await waiter
+                handovers.append(fleet.elapsed - start)
+                try await fleet.clock.sleep(for: newRoundTrip)
+                await lease.release()
+            }
+            #expect(handovers.last == newRoundTrip)
+        }
+    }
+
     @Test(arguments: [(lastHoldInRoundTrips: 5, roundTrips: 1), (lastHoldInRoundTrips: 20, roundTrips: 2)])
     func `only a client whose last hold was brief takes the lock directly`(lastHoldInRoundTrips: Int, roundTrips: Int) async throws {
         try await withTwoVirtualClients(seeds: 0..<1) { fleet, one, other in

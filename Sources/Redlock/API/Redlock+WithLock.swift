@@ -29,8 +29,8 @@ extension Redlock {
     ///   - mode: Whether to hold the lock exclusively, which is the default, or to share it: see <doc:LockTypes>.
     ///   - ttl: How long the nodes keep the lock if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL`
     ///     if that is less. The ttl does not limit how long the body may run.
-    ///   - waiting: How long to wait for the lock. The default is ``RedlockConfiguration/waiting``. Keep it below your
-    ///     request timeout, with room for the body.
+    ///   - waiting: How long to wait for the lock. The default is ``RedlockConfiguration/waiting``. Keep it plus the
+    ///     body within 80 % of your request timeout.
     ///   - options: How the lease is kept. By default, it extends itself. Use `.reentrant` inside another `withLock` on
     ///     the same resource.
     ///   - body: The work to do under the lock. It receives the lease, and may omit that parameter.
@@ -124,8 +124,8 @@ extension Redlock {
     ///   - mode: Whether to hold the lock exclusively, which is the default, or to share it: see <doc:LockTypes>.
     ///   - ttl: How long the nodes keep the lock if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL`
     ///     if that is less.
-    ///   - waiting: How long to wait for the lock. The default is ``RedlockConfiguration/waiting``. Keep it below your
-    ///     request timeout, with room for the body.
+    ///   - waiting: How long to wait for the lock. The default is ``RedlockConfiguration/waiting``. Keep it plus the
+    ///     body within 80 % of your request timeout.
     ///   - options: How the lease is kept. By default, it extends itself, whether or not you pass a `ttl`.
     ///   - body: The work to do under the lock.
     /// - Returns: The result of `body`.

@@ -131,7 +131,7 @@ struct BodyRunner {
         }
         guard mustWarn else { return }
         runtime.logWarning(
-            "callers keep cancelling bodies just after a long wait for the lock; set `waiting` below their timeout, with room for the body",
+            "callers keep cancelling bodies just after a long wait for the lock; keep `waiting` plus the body within 80 % of their timeout",
             about: record.resource)
     }
 }

@@ -94,7 +94,7 @@ public struct RedlockConfiguration: Sendable {
 
     /// How long `acquire` and `withLock` wait for a lock, unless the call passes its own `waiting`. 10 s by default.
     ///
-    /// Keep it below your request timeout, with room for the body (<doc:TakingLocks#Waiting>). Otherwise an overloaded lock always
+    /// Keep it plus the body within 80 % of your request timeout (<doc:TakingLocks#Waiting>). Otherwise an overloaded lock always
     /// goes to the call that is about to be cancelled, and hardly any body finishes.
     public var waiting: Duration = .seconds(10)
 

@@ -137,9 +137,9 @@ struct ValidatedConfiguration: Sendable {
         parameters.waits = endOfWait != nil
         parameters.queues = endOfWait != nil && settings.usesScripts
         if let endOfWait {
-            // A caller that chooses a short wait has little time to spare.
+            // Overtime comes out of the time that the caller has left for its body.
             let wholeWait = endOfWait - (request.call?.startedAt ?? startedAt) - (parameters.budget?.overtime ?? .zero)
-            parameters.overtimeLimit = min(timeout, wholeWait) / 2
+            parameters.overtimeLimit = wholeWait / 20
         }
         parameters.restores = settings.usesScripts
         parameters.fencing = fencing

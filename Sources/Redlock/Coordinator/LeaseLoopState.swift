@@ -129,7 +129,7 @@ extension LeaseRecord {
         coordinator.eventLoop.assertInEventLoop()
         if let call, let loan = loopState.machine.parameters.budget { call.updateBudget { $0.takeBack(loan) } }
         if let call, loopState.status.isHeld, loopState.hasFoundLockTaken {
-            let overtime = loopState.machine.longestOvertime
+            let overtime = loopState.machine.overtimeAfterTurn
             call.updateBudget { $0.allowOvertime(upTo: overtime, at: now) }
         }
         call?.endRequest(at: now)

@@ -12,8 +12,20 @@
 extension LeaseMachine {
     private static let roundTripsOfOvertime: Int64 = 64
 
-    /// The longest overtime that fits the call's limits, and the time that a handover takes.
-    package var longestOvertime: Nanoseconds { min(fastestQueueRoundTrip * Self.roundTripsOfOvertime, parameters.overtimeLimit) }
+    /// The overtime that is enough for a handover, as far as the attempt timeout allows it.
+    private var usefulOvertime: Nanoseconds { min(fastestQueueRoundTrip * Self.roundTripsOfOvertime, parameters.attemptTimeout / 2) }
+
+    /// The most overtime of a call with several requests, which waits twice: for its turn, and then for the rest.
+    private var limitForWholeCall: Nanoseconds { parameters.overtimeLimit * 2 }
+
+    /// By how much such a call may postpone its deadline when its turn has come.
+    package var overtimeAfterTurn: Nanoseconds { min(usefulOvertime, limitForWholeCall) }
+
+    /// The longest overtime that this request may draw.
+    private var longestOvertime: Nanoseconds {
+        let unused = limitForWholeCall - (parameters.budget?.overtime ?? .zero)
+        return min(usefulOvertime, parameters.overtimeLimit, max(unused, .zero))
+    }
 
     /// Draws the call's overtime if its deadline has just come, and returns whether it has.
     mutating func beginOvertimeIfDue(_ step: Step) -> Bool {
@@ -23,6 +35,12 @@ extension LeaseMachine {
         let bound = longest.randomPart(using: jitter.next())
         overtime = bound.randomPart(using: jitter.next())
         return true
+    }
+
+    /// Whether the lease is in the nodes' queues after its deadline, and is not claiming a handover.
+    func isOnlyWaitingInOvertime(_ step: Step) -> Bool {
+        guard let kind = queueEntryKind, let giveUpAt = parameters.giveUpAt else { return false }
+        return kind != .claim && outage == nil && step.now >= giveUpAt
     }
 
     /// When the lease withdraws its queue entry. The limit for an outage has no overtime, and a prolonged wait has used it up.

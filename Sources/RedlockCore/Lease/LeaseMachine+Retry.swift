@@ -5,6 +5,8 @@ extension LeaseMachine {
     /// - Parameter unanswered: the nodes whose answers were lost; by default, those of the attempt's first round.
     mutating func fail(_ attempt: Attempt, because failure: AcquireFailure, unanswered: NodeSet? = nil, _ step: inout Step) {
         rollBack(attempt, &step)
+        // No time is left to replace a broken connection, so the wait ends as it would have at the deadline, with a probe.
+        if isOnlyWaitingInOvertime(step), lastFailure == .contended { return endWait(.contended, &step) }
         record(failure, of: attempt)
         // A few refusals can decide a round before the failures of the other nodes arrive, which does not end an outage.
         let hasQuorum = attempt.round.isAnswered || !isInOutage(step)

@@ -51,7 +51,7 @@ package final class NodeClient: @unchecked Sendable {
     @exclusivity(unchecked)
     #endif
     private var roundTrip: Nanoseconds?
-    /// The shortest round trip that was ever measured, which shows how far away the node is.
+    /// The shortest round trip of the latest connection, which shows how far away the node is. A failover can change that.
     #if !DEBUG
     @exclusivity(unchecked)
     #endif
@@ -230,6 +230,7 @@ extension NodeClient: NodeLinkOwner {
         eventLoop.assertInEventLoop()
         guard let session = connection.reader as? VotingSession, let server = connection.server else { return linkIsDown() }
         self.session = session
+        shortestRoundTrip = nil
         quarantine.recordHandshake(with: server)
         lastLockError = nil
         rights.roleDenial = nil

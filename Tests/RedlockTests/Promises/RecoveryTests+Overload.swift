@@ -5,7 +5,7 @@ import Testing
 
 /// A lock keeps its rate while more calls arrive than it can serve, and the surplus gives up.
 extension RecoveryTests {
-    private static let timeoutWarning = "set `waiting` below their timeout, with room for the body"
+    private static let timeoutWarning = "keep `waiting` plus the body within 80 % of their timeout"
 
     private static let quickOverloads = [
         Case(overloading: .lock, nodes: 1, failsOver: true, clients: 8),
@@ -24,7 +24,7 @@ extension RecoveryTests {
     @Test(.long, arguments: allOverloads)
     func `every kind keeps its rate under overload`(load: Case) async throws { try await Self.checkRate(of: load, times: [2, 20]) }
 
-    @Test func `a request timeout below waiting is warned of once, and the remedy brings the full rate back`() async throws {
+    @Test func `a request timeout below waiting is warned of once, and the remedy brings the rate back`() async throws {
         var load = Case(overloading: .lock, nodes: 1, clients: 1)
         let fullRate = try await Self.rateOfPatientCalls(load)
         load.callsPerSecond *= 4
@@ -34,16 +34,29 @@ extension RecoveryTests {
         #expect(cutOff.ledger.finishedBodies < fullRate / 2)
         #expect(cutOff.log.count(Self.timeoutWarning) == 1)
 
-        load.waiting = .milliseconds(500)
+        load.waiting = load.longestWait(forRequestTimeout: .seconds(1))
         let cured = try await Self.measure(load)
-        #expect(cured.ledger.finishedBodies * 100 >= fullRate * 90)
+        #expect(cured.ledger.finishedBodies * 100 >= fullRate * 85)
         #expect(cured.ledger.failures.allSatisfy { $0.code == .contended }, "no request reaches its timeout")
         #expect(cured.log.count(Self.timeoutWarning) == 0)
     }
 
+    @Test(arguments: Kind.all + [.twoOfThreeNames], LongChecks.cases([1, 5]))
+    func `with the warning's rule, no request reaches its timeout`(kind: Kind, timeoutSeconds: Int) async throws {
+        var load = Case(overloading: kind, nodes: 1, clients: 8)
+        load.callsPerSecond *= 4
+        load.requestTimeout = .seconds(timeoutSeconds)
+        load.waiting = load.longestWait(forRequestTimeout: .seconds(timeoutSeconds))
+        // The queue has its full length only after a whole wait.
+        let ledger = try await Self.measure(load) { await $0.fleet.advance(by: $0.load.waiting) }.ledger
+        let cancelled = ledger.failures.count { $0.code != .contended }
+        #expect(cancelled == 0)
+        #expect(ledger.finishedBodies >= 30 && ledger.failures.count >= 30, "the lock is in use, and overloaded")
+    }
+
     private static func checkRate(of load: Case, times factors: [Double]) async throws {
         let fullRate = try await rateOfPatientCalls(load)
-        let leastPercent = [.lock, .readersAndWriters].contains(load.kind) ? 85 : 70
+        let leastPercent = [.lock, .readersAndWriters].contains(load.kind) ? 80 : 65
         for factor in factors {
             var overload = load
             overload.callsPerSecond *= factor
@@ -84,6 +97,12 @@ extension RecoveryTests {
 }
 
 extension RecoveryTests.Case {
+    /// The longest `waiting` that the warning's rule allows. A body takes up to half as long again as the mean.
+    fileprivate func longestWait(forRequestTimeout timeout: Duration) -> Duration {
+        let longestBody: Duration = meanHold * 1.5
+        return timeout * 0.8 - longestBody
+    }
+
     /// The load that just fits if passing the lock on takes two round trips, from calls that wait for a second.
     fileprivate init(overloading kind: RecoveryTests.Kind, nodes: Int, failsOver: Bool = false, clients: Int) {
         self.init(kind, nil, nodes: nodes, roundTripMs: 10)

@@ -169,7 +169,7 @@ extension Call {
     /// How long the call may have lasted.
     fileprivate func longestDuration(_ settings: RunSettings, _ view: Availability.View) -> Nanoseconds {
         let turn = view.doubts.overlaps(interval) ? settings.waiting : .zero
-        // Each of the last requests of such a call may run into its own timeout (Protocol.md#several-locks). That takes
+        // Each of the last requests of such a call may run into its own timeout. That takes
         // at most 17 attempt timeouts, and fewer for a permit:
         // * ½ of overtime for the whole call.
         // * 2⅛ for each of four rounds: the one under way, one for all locks, and after a tie, one for a single lock and one for the rest.
