@@ -91,6 +91,7 @@ has_tool() {
         hiredis) has_header hiredis/read.h ;;
         sqlite) has_header sqlite3.h ;;
         redis-server | redis-cli) have "$1" || have "${1/redis/valkey}" ;;
+        ca-certificates) ! have apt-get || [ -s /etc/ssl/certs/ca-certificates.crt ] ;;
         ps) have ps && have pgrep ;;
         strace) have strace || [ "$(uname -s)" != Linux ] ;;
         z3) "$ROOT/Fixtures/proof/run" -c '' 2>/dev/null ;;
@@ -173,7 +174,7 @@ provide() {
     need "$@"
 }
 
-TEST_TOOLS=(hiredis sqlite redis-server redis-cli openssl strace ps python3)
+TEST_TOOLS=(hiredis sqlite redis-server redis-cli openssl ca-certificates strace ps python3)
 LINTERS=(flake8 mypy shellcheck)
 LONG_TOOLS=(postgresql promtool)
 

@@ -11,11 +11,21 @@ jobs:
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       - run: .ci/run
+  # Ubuntu 24.04 has a newer glibc than Debian 12, and hiredis 1.2, whose reader also parses RESP3.
+  ubuntu:
+    strategy:
+      fail-fast: false
+      # The oldest version is that in the first line of Package.swift.
+      matrix: {swift: ["6.2.1", "6.3"]}
+    runs-on: ubuntu-latest
+    container: swift:${{ matrix.swift }}-noble
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - run: ./cluster.sh test
   macos:
     runs-on: macos-26
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-      # The tests that need no servers, and then a smoke test of the local cluster.
-      - run: ./cluster.sh test --long --filter '^(Tools|Redlock|RedlockCore|RedlockNode)Tests\.'
-      - run: ./cluster.sh up && ./cluster.sh status && ./cluster.sh down
+      - run: ./cluster.sh test

@@ -20,6 +20,7 @@ jobs:
       - run: swift run -c release redlock-bench --quick
       - run: git config --global --add safe.directory "$PWD" && Fixtures/promises/run
       - run: Fixtures/mutants/run
+      - run: Fixtures/mutants/run chaos
       - run: swift test --package-path Fixtures/service --disable-xctest
   # Other versions of Redis and Valkey from conda-forge, and the lock libraries of Python.
   compatibility:
@@ -33,14 +34,6 @@ jobs:
       - run: ./cluster.sh setup --long && apt-get install -y --no-install-recommends python3-venv
       - run: .ci/other-libraries
       - run: Fixtures/servers/run
-  # Debian 12 has hiredis 0.14. Ubuntu 24.04 has 1.2, whose reader also parses RESP3.
-  hiredis-1:
-    runs-on: ubuntu-latest
-    container: swift:6.3-noble
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-      - run: ./cluster.sh test --long --filter '^RedlockNodeTests\.'
   thread-sanitizer:
     runs-on: ubuntu-latest
     container:
@@ -69,12 +62,3 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       - run: ./cluster.sh setup
       - run: .ci/traits
-  # The version in the first line of Package.swift.
-  oldest-swift:
-    runs-on: ubuntu-latest
-    container: swift:6.2.1-bookworm
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-      - run: ./cluster.sh setup
-      - run: swift build --build-tests

@@ -2,7 +2,7 @@ import RedlockCore
 import TestSupport
 import Testing
 
-/// Regression tests for bugs in the lease rules, which other tests or a review found.
+/// Regression tests for bugs in the lease rules.
 @Suite(.takesTurns) struct RegressionTests {
     @Test("A wait that nothing shortens ends: with a base of zero, too, attempts stop at the deadline")
     func retryEnds() {

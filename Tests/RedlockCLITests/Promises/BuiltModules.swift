@@ -5,22 +5,24 @@ import TestSupport
 
 /// The modules that were built for these tests.
 enum BuiltModules {
+    private static let products = URL(filePath: Program.path).deletingLastPathComponent().resolvingSymlinksInPath()
+
     /// Runs a Swift compiler tool with the built modules on its import path.
-    ///
-    /// - Returns: the tool's standard error.
-    @discardableResult
-    static func run(_ tool: String, _ arguments: [String]) throws -> String {
-        let built = URL(filePath: Program.path).deletingLastPathComponent().resolvingSymlinksInPath()
-        let checkouts = built.deletingLastPathComponent().deletingLastPathComponent().appending(path: "checkouts")
-        // The module maps of the C modules that ours depend on.
+    static func run(_ command: [String]) throws -> CapturedProcess.Result {
+        // SwiftPM has two build systems, and each puts its module maps and modules in folders of its own.
         let script = """
-            for map in $(find "$1"/*/Sources "$2" "$3"/Sources -name module.modulemap -not -path '*-tool.build/*'); do set -- "$@" -Xcc "-fmodule-map-file=$map"; done
-            modules=$2/Modules tool=$4
-            shift 4
-            exec "$tool" "$@" -I "$modules" -target "$(uname -m)-unknown-linux-gnu"
+            products=$1 root=$2 scratch=$1
+            shift 2
+            until [ -z "$scratch" ] || [ -d "$scratch/checkouts" ]; do scratch=${scratch%/*}; done
+            for map in "$products"/*.build/module.modulemap "$products"/../../Intermediates.noindex/GeneratedModuleMaps*/*.modulemap \\
+                "$scratch"/checkouts/*/Sources/*/include/module.modulemap "$root"/Sources/*/module.modulemap; do
+                case $map in *-tool.build/*) continue ;; esac
+                [ ! -f "$map" ] || set -- "$@" -Xcc "-fmodule-map-file=$map"
+            done
+            target=$(swift -print-target-info | sed -n 's/.*"moduleTriple": "\\(.*\\)".*/\\1/p')
+            exec "$@" -I "$products/Modules" -I "$products" -target "$target"
             """
-        let scriptArguments = [checkouts.path, built.path, Repository.root.path, tool] + arguments
-        return try CapturedProcess.run("/bin/sh", ["-c", script, "sh"] + scriptArguments).errors
+        return try CapturedProcess.run("/bin/sh", ["-c", script, "sh", products.path, Repository.root.path] + command)
     }
 }
 #endif

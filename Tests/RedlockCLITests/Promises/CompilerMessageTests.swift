@@ -1,5 +1,6 @@
 #if os(Linux)
 import Foundation
+import RedisServers
 import TestSupport
 import Testing
 
@@ -69,11 +70,12 @@ struct CompilerMessageTests {
         let file = FileManager.default.temporaryDirectory.appending(path: "redlock-mistakes-\(UUID().uuidString).swift")
         try Data(mistakes.utf8).write(to: file)
         defer { try? FileManager.default.removeItem(at: file) }
-        let output = try BuiltModules.run("swiftc", ["-typecheck", "-swift-version", "6", file.path])
+        let output = try BuiltModules.run(["swiftc", "-typecheck", "-swift-version", "6", file.path]).errors
         var said: [Int: [String]] = [:]
         for match in output.matches(of: /(?m)^\/.*\.swift:(\d+):\d+: (?:error|warning): (.*?)(?: \[#\w+\])?$/) {
             said[Int(match.1) ?? 0, default: []].append(String(match.2))
         }
+        try #require(said.count > 1, "the compiler did not get as far as the mistakes: \(output)")
         for (index, line) in mistakes.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
             let expected = line.firstRange(of: "//: ").map { [String(line[$0.upperBound...])] }
             #expect(said[index + 1] == expected, "line \(index + 1): \(line)")

@@ -1,6 +1,7 @@
 #if os(Linux)
-import TestSupport
 import Foundation
+import RedisServers
+import TestSupport
 import Testing
 
 /// Checks source compatibility with the earlier version, whose public declarations are recorded in Fixtures/promises.
@@ -55,8 +56,12 @@ struct DeclarationTests {
         }
     }
 
-    @Test("are still there", arguments: ["Redlock", "RedlockCalendar", "RedlockTesting"])
-    func areThere(module: String) throws {
+    @Test("are still there")
+    func areThere() throws {
+        for module in ["Redlock", "RedlockCalendar", "RedlockTesting"] { try check(module) }
+    }
+
+    private func check(_ module: String) throws {
         let present = try declarations(of: module)
         let promised = try Promises.lines("\(module).txt").map { $0.replacing(" { get set }", with: "") }
         let functions = present.compactMap(Function.init)
@@ -74,9 +79,9 @@ struct DeclarationTests {
         let output = FileManager.default.temporaryDirectory.appending(path: "redlock-symbols-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: output, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: output) }
-        try BuiltModules.run(
-            "swift-symbolgraph-extract",
-            ["-module-name", module, "-output-dir", output.path, "-minimum-access-level", "public", "-skip-synthesized-members"])
+        let options = ["-module-name", module, "-output-dir", output.path, "-minimum-access-level", "public", "-skip-synthesized-members"]
+        let extraction = try BuiltModules.run(["swift", "symbolgraph-extract"] + options)
+        try #require(extraction.status == 0, "\(extraction.errors)")
         // A module's extensions of another one have a graph of their own.
         let files = try FileManager.default.contentsOfDirectory(at: output, includingPropertiesForKeys: nil)
         let graphs = try files.map { try JSONDecoder().decode(Graph.self, from: Data(contentsOf: $0)) }

@@ -5,22 +5,31 @@ import TestSupport
 import Testing
 
 @Suite(.takesTurns) struct SeedTests {
-    private static let folder = Repository.root.appending(path: "Fixtures/seeds")
-
-    private static func lines(_ name: String) throws -> [[Substring]] {
-        try String(contentsOf: folder.appending(path: name), encoding: .utf8)
-            .split(separator: "\n").filter { !$0.hasPrefix("#") }.map { $0.split(separator: " ") }
+    /// A seed draws another run when the client or the simulator changes, so none of these guards against a particular fault.
+    private static var runs: [Simulation] {
+        let focuses: [Mutant] = [
+            .ageOfDNSQueryIgnored, .lostKeyIgnored, .oldMarkerBelieved, .ownAddressBelieved, .preferredEndpointIgnored,
+            .leaderTakenAtItsWord, .jobRecordDeleted,
+        ]
+        let unfocused = (1...75).map { (seed: UInt64) in Simulation(seed: seed) }
+        return unfocused + focuses.map { Simulation(seed: 2, focus: $0) }
     }
 
-    private static func runs() throws -> [Simulation] {
-        try lines("sample.txt").map { line in
-            Simulation(seed: try #require(UInt64(line[0])), focus: Mutant(rawValue: String(line[1])))
-        } + (1...26).map { Simulation(seed: $0) }
-    }
+    #if compiler(>=6.3) && compiler(<6.4)
+    private static let isCompilerOfDigests = true
+    #else
+    private static let isCompilerOfDigests = false
+    #endif
 
-    @Test("A seed is the same run everywhere, and breaks nothing")
+    /// Set by `.ci/run`, so that a new compiler there fails the test of the digests, instead of skipping it.
+    private static let requiresDigests = ProcessInfo.processInfo.environment["REDLOCK_REQUIRES_DIGESTS"] == "1"
+
+    @Test(
+        "A seed is the same run on every machine, and breaks nothing",
+        .enabled(if: isCompilerOfDigests || requiresDigests, "the digests are those of Swift 6.3, which has its own order of tasks"))
     func digests() async throws {
-        let lines = try Self.lines("digests.txt")
+        let text = try Repository.text("Fixtures/seeds/digests.txt")
+        let lines = text.split(separator: "\n").filter { !$0.hasPrefix("#") }.map { $0.split(separator: " ") }
         #expect(!lines.isEmpty)
         for line in lines {
             let seed = try #require(UInt64(line[0]))
@@ -34,7 +43,7 @@ import Testing
     func clean(part: Int) async throws {
         var total = SimulationStatistics()
         var results: [SimulationResult] = []
-        for (index, simulation) in try Self.runs().enumerated() where index % 5 == part {
+        for (index, simulation) in Self.runs.enumerated() where index % 5 == part {
             let result = await aside { simulation.run(notingSteps: true) }
             results.append(result)
             let seed = simulation.seed
