@@ -44,6 +44,7 @@ static int fails(const char *call) {
 RETURNS(pthread_create, EAGAIN, (pthread_t * thread, const pthread_attr_t *attributes, void *(*start)(void *), void *argument), thread,
         attributes, start, argument)
 SETS_ERRNO(fork, EAGAIN, (void))
+SETS_ERRNO(rename, EBUSY, (const char *from, const char *to), from, to)
 SETS_ERRNO(socket, EMFILE, (int domain, int type, int protocol), domain, type, protocol)
 SETS_ERRNO(pipe, EMFILE, (int ends[2]), ends)
 SETS_ERRNO(pipe2, EMFILE, (int ends[2], int flags), ends, flags)

@@ -132,6 +132,24 @@ extension EndToEnd {
             }
         }
 
+        @Test(.enabled(if: Preload.isPossible, "needs Linux and a C compiler"))
+        func `an export overwrites a mounted file, which cannot be replaced`() async throws {
+            try await Preload.with("failing-call") { library in
+                try await withRedisServer { server in
+                    let (path, log) = (library + ".json", library + ".log")
+                    let sample = try String(contentsOfFile: Self.sample, encoding: .utf8)
+                    try (sample + "a longer file").write(toFile: path, atomically: true, encoding: .utf8)
+                    #expect(try await importSample([server.url]).status == 0)
+
+                    var program = Self.terminal([server.url])
+                    program.variables.merge(["LD_PRELOAD": library, "FAILING_CALL": "rename 1", "FAILING_CALL_LOG": log]) { $1 }
+                    #expect(try await program("jobs", "--export", path).status == 0)
+                    #expect(try String(contentsOfFile: log, encoding: .utf8) == "failed\n")
+                    #expect(try String(contentsOfFile: path, encoding: .utf8) == sample)
+                }
+            }
+        }
+
         @Test func `an export without the prefix names it, and a file keeps its mode`() async throws {
             try await withTemporaryFolder { folder in
                 try await withRedisServer { server in

@@ -162,18 +162,22 @@ enum JobFile {
     }
 
     /// Replaces a file in one step, so that a failure leaves it as it was. The file keeps its mode.
+    ///
+    /// What cannot be replaced is overwritten: a device, a pipe, a file that is mounted into a container, or one in a
+    /// read-only folder.
     static func write(_ text: String, to path: String) throws(Fault) {
         var old = stat()
         let exists = stat(path, &old) == 0
-        // A rename would replace a device or a pipe, instead of writing to it.
-        let isSpecial = exists && old.st_mode & S_IFMT != S_IFREG
+        if exists, old.st_mode & S_IFMT != S_IFREG { return try overwrite(path, with: text) }
+
         let target = URL(filePath: path).resolvingSymlinksInPath()
         let draft = target.deletingLastPathComponent().appending(path: ".redlock-\(UUID().uuidString)").path
-        let descriptor = isSpecial ? open(path, O_WRONLY) : open(draft, O_WRONLY | O_CREAT | O_EXCL, exists ? 0o600 : 0o666)
-        guard descriptor >= 0 else { throw systemFault("written") }
+        let descriptor = open(draft, O_WRONLY | O_CREAT | O_EXCL, exists ? 0o600 : 0o666)
+        guard descriptor >= 0 else {
+            guard exists, errno == EACCES || errno == EROFS else { throw systemFault("written") }
+            return try overwrite(path, with: text)
+        }
         defer { close(descriptor) }
-        if isSpecial { return try write(text, toDescriptor: descriptor) }
-
         defer { unlink(draft) }
         if exists {
             // These may fail: only root can give a file away, and some file systems have no modes.
@@ -182,7 +186,16 @@ enum JobFile {
         }
         try write(text, toDescriptor: descriptor)
         guard fsync(descriptor) == 0 else { throw systemFault("written") }
-        guard rename(draft, target.path) == 0 else { throw systemFault("written") }
+        if rename(draft, target.path) == 0 { return }
+        guard errno == EBUSY else { throw systemFault("written") }
+        try overwrite(path, with: text)
+    }
+
+    private static func overwrite(_ path: String, with text: String) throws(Fault) {
+        let descriptor = open(path, O_WRONLY | O_TRUNC)
+        guard descriptor >= 0 else { throw systemFault("written") }
+        defer { close(descriptor) }
+        try write(text, toDescriptor: descriptor)
     }
 
     private static func write(_ text: String, toDescriptor descriptor: Int32) throws(Fault) {
