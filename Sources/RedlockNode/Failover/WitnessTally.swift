@@ -103,7 +103,7 @@ struct WitnessTally {
             if case .sentinel = failover.discovery {
                 "if they are two Sentinels with a copied configuration, stop one, delete its line `sentinel myid`, and start it again"
             } else {
-                "if they are two nodes with a copied nodes.conf, reset one with `CLUSTER RESET HARD` and add it again"
+                "if they are two nodes with a copied nodes.conf, reset one with `CLUSTER RESET HARD`, which erases a replica, and add it again"
             }
         return NodeFault(.unfit, "has the same id as \(other.text), so it counts once: if they are one host, list it once; \(copy)")
     }

@@ -35,6 +35,8 @@ struct AppendOnlyFile: Sendable {
     mutating func read(_ info: ServerInfo) {
         isWritten = Self.areAll([info["aof_last_write_status"], info["aof_last_bgrewrite_status"]], "ok")
         delayedSyncs = info["aof_delayed_fsync"].flatMap { Int($0) }
+        // Redis 6 checks no rights while it replays, and has no ACL DRYRUN.
+        if info["redis_version"]?.hasPrefix("6.") == true { isReplayed = true }
     }
 
     /// Reads the replies to ``queries(prefix:)``.
@@ -42,7 +44,7 @@ struct AppendOnlyFile: Sendable {
         syncPolicy = replies[0].items?.last?.text
         syncsDuringRewrite = replies[1].items?.last?.text.map { $0 == "no" }
         // ACL DRYRUN reports a missing right as a string. An error, which has no text, means that it has not run.
-        isReplayed = Self.areAll(replies.dropFirst(2).map(\.text), "OK")
+        isReplayed = Self.areAll(replies.dropFirst(2).map(\.text), "OK") ?? isReplayed
     }
 
     /// Whether all answers are `expected`; nil if that depends on a missing one.

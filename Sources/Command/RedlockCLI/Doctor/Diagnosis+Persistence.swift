@@ -47,8 +47,8 @@ extension Diagnosis {
             guard file.isWritten == false else { return nil }
             return .note(
                 .persistence, "has failed to write or rewrite its append-only file",
-                "export the jobs before it restarts, repair what its log names, such as a full disk, and run `BGREWRITEAOF`",
-                why: "A restart loses the jobs that the file lacks.")
+                "before it restarts, export the jobs, repair what its log names, such as a full disk, and run `BGREWRITEAOF`",
+                why: "A restart loses the jobs and other data that the file lacks.")
         }
     }
 
@@ -68,7 +68,7 @@ extension Diagnosis {
             guard let count = file.delayedSyncs, count > 0 else { return nil }
             return .note(
                 .persistence, "has had to wait for its disk (aof_delayed_fsync is \(count))",
-                "give it a faster disk if the count still rises; `CONFIG RESETSTAT` clears it",
+                "give it a faster disk if the count still rises",
                 why: "A server answers nobody while it waits for its disk, so calls can fail.")
         }
     }

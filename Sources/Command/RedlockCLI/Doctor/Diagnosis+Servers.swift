@@ -57,7 +57,7 @@ extension Diagnosis {
                 return Finding(
                     .mode, node.refusal == nil && node.writeFault == nil ? .warning : .error,
                     "is part of a Cluster, and \(slots ?? "does not say which slots it serves")",
-                    "\(spelling.clusterAdvice); or `cluster-enabled no` in redis.conf, and restart")
+                    "\(spelling.clusterAdvice); or, if the Cluster holds no other data, `cluster-enabled no` in redis.conf, and restart")
             default: return nil
             }
         }

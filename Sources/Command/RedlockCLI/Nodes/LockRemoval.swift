@@ -146,7 +146,7 @@ extension RemovalVerdict {
             }
         } else if let foreign, !releasedOwnValue {
             name = .notReleased
-            sentence = "not released: the key is a \(foreign), so it is not a lock; use redis-cli DEL to delete it"
+            sentence = "not released: the key is a \(foreign), so it is not a lock; it may be another program's data, so lock another name"
         } else if unavailable >= quorum {
             name = .unknown
             sentence =
