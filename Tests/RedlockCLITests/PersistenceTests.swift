@@ -73,25 +73,42 @@ extension EndToEnd {
             }
         }
 
-        @Test func `with the manual's lines, a fencing guard keeps its values and fences through a restart`() async throws {
-            let article = try MarkdownArticle("Fencing.md")
-            let lines = try ["appendonly", "appendfsync", "user default"].map(article.code(containing:))
-            try await withRedisServer(.init(extra: lines + ["user shop on >s3cret ~* +@all"])) { server in
-                let url = "redis://shop:s3cret@127.0.0.1:\(server.port)"
-                try await patiently("a write through the guard") {
-                    let write: Void? = try? await RedisFencingGuard(url).set("stock", to: "41", fencingToken: UInt64(34))
-                    return write != nil
+        @Test func `there is no doubt about the default user of Redis 6, which lacks ACL DRYRUN`() async throws {
+            let user = "user admin on >s3cret ~* &* +@all -acl|dryrun"
+            try await withVotingFleet(1, .init(appendonly: true, extra: [user])) { fleet, _ in
+                let proxy = try LoopbackServer.editingInfo(of: fleet[0].port) {
+                    $0.hasPrefix("redis_version:") ? "redis_version:6.2.6" : $0
                 }
-                try await server.restart()
-                try await patiently("the guard's answer") {
-                    do {
-                        try await RedisFencingGuard(url).set("stock", to: "0", fencingToken: UInt64(33))
-                        Issue.record("an earlier holder has written")
-                        return true
-                    } catch { return error is StaleFencingToken }
-                }
-                let stock = try await Program().shell("redis-cli -u \(url) GET stock")
-                #expect(stock.output == "41\n")
+                defer { proxy.stop() }
+                let report = try await doctor(["redis://admin:s3cret@127.0.0.1:\(proxy.port)"])
+                #expect(report.text.contains("ok persistence") && !report.text.contains("DRYRUN"), "\(report)")
+                #expect(try await doctor(["redis://admin:s3cret@127.0.0.1:\(fleet[0].port)"]).text.contains("DRYRUN"))
+            }
+        }
+
+        @Test(arguments: [false, true])
+        func `by the manual's steps, a server whose default user is off keeps old and new fences`(rewritesFile: Bool) async throws {
+            try await withRedisServer(.stock) { server in
+                let login = "shop:s3cret@"
+                try server.edit("user", to: "user default off\nuser shop on >s3cret ~* +@all")
+                try await server.restartFromFile()
+                let old = OtherData(on: server, login: login)
+                try await old.store()
+
+                let steps = try PrintedSteps("In Redis", in: "Fencing.md")
+                try steps.read("[turn on persistence](DeployingNodes.md#persistence)")
+                try await server.turnOnPersistence(login: login)
+                let syncing = try steps.command("CONFIG SET")
+                #expect(try await server.send(syncing, login: login) == "OK")
+                try server.edit("appendfsync", to: steps.line("appendfsync"))
+                // A Sentinel does this in a failover.
+                if rewritesFile { #expect(try await server.send(["CONFIG", "REWRITE"], login: login) == "OK") }
+
+                var new = old
+                new.hashTag = "{new}"
+                try await new.store()
+                try await server.restartFromFile(after: SIGKILL)
+                for data in [old, new] { try await data.expectAfterRestart() }
             }
         }
     }

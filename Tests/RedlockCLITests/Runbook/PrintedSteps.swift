@@ -1,22 +1,22 @@
 import Foundation
 import Testing
 
-/// Reads a section of the runbook from top to bottom, so that a test fails if a step that it takes is gone or has moved.
+/// Reads a section of the manual from top to bottom, so that a test fails if a step that it takes is gone or has moved.
 final class PrintedSteps {
-    private let heading: String
+    private let place: String
     private var unread: String
 
-    init(_ heading: String) throws {
-        let sections = try MarkdownArticle("Runbook.md").text.components(separatedBy: "\n## ")
+    init(_ heading: String, in article: String = "Runbook.md") throws {
+        let sections = try MarkdownArticle(article).text.components(separatedBy: "\n## ")
         let section = sections.first { $0.hasPrefix(heading + "\n") }
-        self.heading = heading
+        place = "\(article), \(heading)"
         unread = try #require(section).split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 
     /// Reads on to the end of `words`.
     func read(_ words: String) throws {
         let found = unread.range(of: words)
-        let end = try #require(found, "Runbook.md, \(heading), does not go on with: \(words)").upperBound
+        let end = try #require(found, "\(place), does not go on with: \(words)").upperBound
         unread = String(unread[end...])
     }
 

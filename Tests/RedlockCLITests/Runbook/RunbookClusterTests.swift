@@ -10,7 +10,7 @@ extension EndToEnd {
         func `restart a Cluster's servers`(hasVoters: Bool) async throws {
             try await SceneSite.withCluster(hasVoters: hasVoters) { cluster, settings in
                 let shards = Array(zip(cluster.servers.prefix(3), cluster.servers.suffix(3)))
-                try await Scene.play(settings) { scene in
+                try await Scene.play(settings, keeping: OtherData(url: cluster.url, servers: cluster.servers)) { scene in
                     let steps = try PrintedSteps("Restart a Cluster's servers")
                     try await scene.run(steps.line("redlock doctor"))
                     try steps.read("restart the replicas one at a time")
@@ -40,13 +40,14 @@ extension EndToEnd {
         func `reshard a Cluster`(hasVoters: Bool) async throws {
             try await SceneSite.withCluster(hasVoters: hasVoters) { cluster, settings in
                 let target = try await addShard(to: cluster)
-                let slot = try await cluster.slot(ofKey: hasVoters ? "{voter1-720}" : "{redlock}")
+                let data = OtherData(url: cluster.url, servers: cluster.servers, hashTag: hasVoters ? "{voter1-720}" : "{redlock}")
+                let slot = try await cluster.slot(ofKey: data.hashTag)
                 let source = try await cluster.owner(ofSlot: slot)
                 let sourceID = try await source.cli("CLUSTER", "MYID")
                 let targetID = try await target.cli("CLUSTER", "MYID")
                 let address = "127.0.0.1:\(source.port)"
                 let values = ["SLOT": "\(slot)", "SOURCE_ID": sourceID, "TARGET_ID": targetID, "HOST:PORT": address]
-                try await Scene.play(settings) { scene in
+                try await Scene.play(settings, keeping: data) { scene in
                     let steps = try PrintedSteps("Reshard a Cluster")
                     try await target.obey(steps.command("CLUSTER SETSLOT", values))
                     try await source.obey(steps.command("CLUSTER SETSLOT", values))

@@ -12,10 +12,12 @@ extension EndToEnd {
         @Test(arguments: [SceneSite.Kind.managedAddress, .sentinel, .cluster])
         func `a node has failed over`(kind: SceneSite.Kind) async throws {
             try await SceneSite.with(kind) { site, settings in
-                try await Scene.play(settings) { scene in
+                try await Scene.play(settings, keeping: OtherData(url: settings.nodes[0], servers: site.servers)) { scene in
                     try await site.lose { try await scene.rollOut(nodes: settings.nodes) }
                     let steps = try PrintedSteps("A node has failed over")
                     try await scene.waitForVotes(steps.line("redlock status"))
+                    try steps.read("back [as a replica](Runbook.md#change-the-primary)")
+                    if kind == .managedAddress { try writeRoles(former: site.servers[0], successor: site.servers[1]) }
                     try await scene.run(steps.line("redlock doctor"))
                 }
             }
@@ -26,7 +28,7 @@ extension EndToEnd {
         func `change the primary`(kind: SceneSite.Kind) async throws {
             try await SceneSite.with(kind) { site, settings in
                 let (former, successor) = (site.servers[0], site.servers[1])
-                try await Scene.play(settings) { scene in
+                try await Scene.play(settings, keeping: OtherData(url: settings.nodes[0], servers: site.servers)) { scene in
                     let steps = try PrintedSteps("Change the primary")
                     try steps.read("Restart the former primary only when")
                     let status = try steps.line("redlock status")
@@ -39,9 +41,34 @@ extension EndToEnd {
                         try await patiently("the replica is promoted") { try await tryToChangePrimary(of: group) }
                         try await group.waitUntilSettled()
                     }
+                    try writeRoles(former: former, successor: successor)
                     try await scene.waitForVotes(status)
-                    try await former.restart()
-                    try await former.replicate(successor)
+                    try await former.restartFromFile(after: SIGKILL)
+                    try await former.waitUntilSynced(with: successor)
+                }
+                #expect(try await successor.hasPrimaryRole())
+            }
+        }
+
+        private func writeRoles(former: RedisServer, successor: RedisServer) throws {
+            let steps = try PrintedSteps("Change the primary")
+            try steps.read("remove `replicaof` from the new primary's `redis.conf`")
+            try successor.edit("replicaof")
+            try former.edit("replicaof", to: steps.line("replicaof", ["HOST": "127.0.0.1", "PORT": "\(successor.port)"]))
+        }
+
+        @Test func `turn on persistence under Sentinel, fail over, and kill both servers`() async throws {
+            try await SceneSite.withSentinels { group, settings in
+                try await Scene.play(settings, keeping: OtherData(url: group.url, servers: group.servers)) { scene in
+                    for server in group.servers { try await server.turnOnPersistence() }
+                    // A running service would restore its jobs by itself.
+                    await scene.stopServices()
+                    try await group.servers[1].waitUntilSynced(with: group.servers[0])
+                    // The Sentinels rewrite both servers' files.
+                    try await group.failOver()
+                    try await group.waitUntilSettled()
+                    for server in group.servers.reversed() { try await server.restartFromFile(after: SIGKILL) }
+                    try scene.startServices()
                 }
             }
         }
@@ -103,7 +130,7 @@ extension EndToEnd {
             try await SceneSite.withSentinels { group, settings in
                 let (former, successor) = (group.servers[0], group.servers[1])
                 let values = placeholders(group, primary: successor)
-                try await Scene.play(settings) { scene in
+                try await Scene.play(settings, keeping: OtherData(url: group.url, servers: group.servers)) { scene in
                     try await successor.waitUntilSynced(with: former)
                     let steps = try PrintedSteps("Replace or re-point Sentinels")
                     try steps.read("To point the Sentinels")
@@ -112,14 +139,17 @@ extension EndToEnd {
                     let remove = try steps.line("SENTINEL REMOVE", values)
                     for sentinel in group.sentinels { #expect(try await send(remove, to: sentinel) == "OK\n") }
                     try await successor.obey(steps.command("REPLICAOF"))
+                    try steps.read("remove `replicaof` from its `redis.conf`")
+                    try successor.edit("replicaof")
                     let monitor = try steps.line("SENTINEL MONITOR", values)
                     for sentinel in group.sentinels { #expect(try await send(monitor, to: sentinel) == "OK\n") }
                     try steps.read("Import the jobs")
                     try await scene.importJobs()
                     try await scene.waitForVotes("redlock status")
-                    try steps.read("4. Restart A as a replica of B")
-                    try await former.restart()
-                    try await former.replicate(successor)
+                    try steps.read("4. Restart A")
+                    try former.edit("replicaof", to: steps.line("replicaof", values))
+                    try await former.restartFromFile(after: SIGKILL)
+                    try await former.waitUntilSynced(with: successor)
                 }
             }
         }

@@ -32,10 +32,13 @@ final class Scene {
     }
 
     /// Sets the scene, runs `procedure`, and judges it.
+    ///
+    /// - Parameter data: what must survive the procedure, and one more restart.
     static func play(
-        _ settings: SceneSettings, expecting violations: Set<SceneLedger.Violation> = [],
+        _ settings: SceneSettings, keeping data: OtherData? = nil, expecting violations: Set<SceneLedger.Violation> = [],
         sourceLocation: SourceLocation = #_sourceLocation, _ procedure: (Scene) async throws -> Void
     ) async throws {
+        try await data?.store()
         try await withTemporaryFolder { folder in
             let scene = Scene(settings, in: folder)
             try await ending(with: { await scene.stopServices() }) {
@@ -45,6 +48,7 @@ final class Scene {
             }
             #expect(scene.ledger.violations == violations, sourceLocation: sourceLocation)
         }
+        try await data?.expectAfterRestart(sourceLocation: sourceLocation)
     }
 
     // MARK: What an operator does

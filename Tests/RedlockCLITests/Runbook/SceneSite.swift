@@ -15,12 +15,13 @@ enum SceneSite {
     static func with(_ kind: Kind, _ body: (SceneSite, SceneSettings) async throws -> Void) async throws {
         switch kind {
         case .oneServer, .threeServers:
-            try await withRedisFleet(kind == .oneServer ? 1 : 3) { fleet in
+            try await withRedisFleet(kind == .oneServer ? 1 : 3, .stock) { fleet in
                 for server in fleet.servers { try await server.admit() }
                 try await body(.independent(fleet), SceneSettings(nodes: fleet.urls))
             }
         case .managedAddress:
-            try await withReplicatedServers { group in
+            try await withReplicatedServers(.stock) { group in
+                try group[1].edit("replicaof", to: "replicaof 127.0.0.1 \(group[0].port)")
                 let proxy = try await FaultProxy(clients: 1, nodePorts: [group[0].port])
                 let link = proxy.links[0][0]
                 let settings = SceneSettings(nodes: ["redis://127.0.0.1:\(link.port)?failover=100ms"])
@@ -34,12 +35,15 @@ enum SceneSite {
     }
 
     static func withSentinels(_ body: (SentinelGroup, SceneSettings) async throws -> Void) async throws {
-        try await withSentinelGroup(.init(downAfterMilliseconds: 600_000)) { try await body($0, SceneSettings(nodes: [$0.url])) }
+        try await withSentinelGroup(.init(servers: .stock, downAfterMilliseconds: 600_000)) { group in
+            try group.servers[1].edit("replicaof", to: "replicaof 127.0.0.1 \(group.servers[0].port)")
+            try await body(group, SceneSettings(nodes: [group.url]))
+        }
     }
 
     static func withCluster(hasVoters: Bool, _ body: (RedisCluster, SceneSettings) async throws -> Void) async throws {
         // A failed election is repeated only after four of these timeouts.
-        try await withRedisCluster(.init(nodeTimeoutMilliseconds: 10_000)) { cluster in
+        try await withRedisCluster(.init(servers: .stock, nodeTimeoutMilliseconds: 10_000)) { cluster in
             try await body(cluster, SceneSettings(nodes: [cluster.url + (hasVoters ? "?voters=3" : "")]))
         }
     }
