@@ -90,6 +90,13 @@ final class JobReporter: Sendable {
         let message: Logger.Message =
             outcome.isGivenUp ? "a job has failed, and waits for its next period" : "a job has failed, and will be tried again"
         log(isStopping && !outcome.isGivenUp ? .warning : .error, message, reason: "\(text(of: outcome)): \(failure)")
+        // Some errors, such as PostgresNIO's, keep their cause out of their description, because it may hold private data.
+        log(.debug, "a job's error in detail", reason: "\(text(of: outcome)): \(String(reflecting: failure))")
+    }
+
+    func returnedAfterCancellation(_ attempt: JobRecord) {
+        let advice = "if it left work undone, run `redlock jobs NAME --run-now`, and make its body call `try Task.checkCancellation()`"
+        log(.warning, "a job has returned after it was cancelled, and counts as completed", reason: "\(text(of: attempt)): \(advice)")
     }
 
     func lastAttemptIsAbandoned(_ attempt: JobRecord) {

@@ -10,7 +10,7 @@ extension JobRunner {
         let keeper = scope.makeNestedScope()
         let startedAt = runtime.now
         let watcher = watchForLongRun(attempt)
-        let failure = await runBody(Redlock.JobRun(attempt, lease: scope.lease), in: scope)
+        let failure = await runBody(of: attempt, in: scope)
         watcher.cancel()
 
         let outcome = schedule.outcome(of: attempt, isCompleted: failure == nil, at: store.timeMs)
@@ -38,12 +38,14 @@ extension JobRunner {
 
     /// Runs the body as `withLock` does, and returns why it failed; nil if it returned.
     ///
-    /// A body that returned after its lease had ended has still done the period's work, so it counts as completed.
-    private func runBody(_ run: Redlock.JobRun, in scope: HeldScope) async -> (any Error)? {
+    /// A body that returned counts as completed even after its cancellation or the end of its lease, because finished work
+    /// must not run twice.
+    private func runBody(of attempt: JobRecord, in scope: HeldScope) async -> (any Error)? {
         let hasReturned = Flag()
         do {
-            try await bodies.run(in: scope) { [body] _ in
-                try await body(run)
+            try await bodies.run(in: scope) { [body, reporter] lease in
+                try await body(Redlock.JobRun(attempt, lease: lease))
+                if Task.isCancelled { reporter.returnedAfterCancellation(attempt) }
                 hasReturned.value.store(true, ordering: .releasing)
             }
             return nil

@@ -62,7 +62,7 @@ extension Redlock {
     ///   - options: How the lease is kept. By default, it extends itself. Set `maximumHold` to cancel a run that hangs.
     ///     An `atLeast` must be shorter than the period.
     ///   - body: The work. It receives the ``JobRun``, and may omit that parameter. A body that returns counts as
-    ///     completed, so it must throw if it stops early.
+    ///     completed, so it must throw if it stops early. After catching an error, call `try Task.checkCancellation()`.
     /// - Throws: ``RedlockError`` with `invalidConfiguration`, or with `shutDown` within a minute of the client's
     ///   shutdown.
     public func every(

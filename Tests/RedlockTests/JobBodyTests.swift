@@ -1,0 +1,102 @@
+import Logging
+import Redlock
+import RedlockTesting
+import TestSupport
+import Testing
+
+/// What becomes of a job whose body is cut off or throws, and what the log says. In virtual time.
+@Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct JobBodyTests {
+    private static let warning = "warning a job has returned after it was cancelled, and counts as completed"
+
+    private actor Invoices {
+        private let fleet: TestFleet
+        private var open = Array(0..<60)
+
+        init(_ fleet: TestFleet) { self.fleet = fleet }
+
+        func unsent() throws -> [Int] { open }
+
+        func send(_ invoice: Int) async throws {
+            try await fleet.clock.sleep(for: .seconds(1))
+            open.removeAll { $0 == invoice }
+        }
+    }
+
+    /// Cuts off a job's first run by an outage or a deployment, and gives a second process the time to repeat it.
+    private func cutOff(_ deployment: JobDeployment, byOutage: Bool, in fleet: TestFleet) async throws {
+        try deployment.start(0)
+        await fleet.advance(by: .seconds(15))
+        try deployment.start(1)
+        if byOutage {
+            for node in 1...2 { await fleet.pause(node: node) }
+            await fleet.advance(by: .seconds(40))
+            for node in 1...2 { await fleet.resume(node: node) }
+        } else {
+            try await deployment.stop(0)
+        }
+        await fleet.advance(by: .seconds(200))
+    }
+
+    @Test(arguments: [false, true])
+    func `a body that swallows its cancellation completes with a warning, and an operator can run it again`(byOutage: Bool) async throws {
+        try await inEachOrder(seeds: 0..<2) { fleet in
+            let invoices = Invoices(fleet)
+            let deployment = JobDeployment(fleet, period: .seconds(600)) { _ in
+                for invoice in try await invoices.unsent() { try? await invoices.send(invoice) }
+            }
+            try await cutOff(deployment, byOutage: byOutage, in: fleet)
+            #expect(deployment.runs.count == 1)
+            #expect(try await !invoices.unsent().isEmpty)
+
+            try await deployment.change(.runNow)
+            await fleet.advance(by: .seconds(120))
+            try await deployment.stopAll()
+            #expect(try await invoices.unsent().isEmpty)
+            try await deployment.expectLog("info a job has completed", count: 2)
+            for text in [Self.warning, "--run-now", "Task.checkCancellation()"] { #expect(deployment.log.count(text) == 1) }
+        }
+    }
+
+    @Test(arguments: [false, true]) func `the loop of the manual is retried after it was cut off`(byOutage: Bool) async throws {
+        try await inEachOrder(seeds: 0..<2) { fleet in
+            let invoices = Invoices(fleet)
+            let logger = RecordedLog().logger
+            let deployment = JobDeployment(fleet, period: .seconds(600)) { _ in
+                // example: ScheduledJobs
+                for invoice in try await invoices.unsent() {
+                    do { try await invoices.send(invoice) } catch {
+                        try Task.checkCancellation()
+                        logger.warning("skipped \(invoice): \(error)")
+                    }
+                }
+                // end
+            }
+            try await cutOff(deployment, byOutage: byOutage, in: fleet)
+            try await deployment.stopAll()
+            #expect(deployment.runs.map(\.isCompleted) == [false, true])
+            #expect(try await invoices.unsent().isEmpty)
+            try await deployment.expectLog("info a job has completed", count: 1)
+            #expect(deployment.log.count(Self.warning) == 0)
+        }
+    }
+
+    private struct DiscreetError: Error, CustomStringConvertible, CustomDebugStringConvertible {
+        let description = "a query has failed"
+        let debugDescription = "duplicate key alice"
+    }
+
+    @Test func `the details of an error are logged at debug level only`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let log = RecordedLog(from: .debug)
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            let job = Task { try await redlock.every(.seconds(600), "report", limits: .init(attempts: 1)) { _ in throw DiscreetError() } }
+            await fleet.advance(by: .seconds(5))
+            job.cancel()
+            try await job.value
+            try await log.wait(for: "debug a job's error in detail", in: fleet)
+            #expect(log.lines.filter { $0.contains("alice") }.map { $0.hasPrefix("debug") } == [true])
+            #expect(log.count("a query has failed") == 1)
+            await redlock.shutdown()
+        }
+    }
+}
