@@ -1,8 +1,15 @@
 import RedlockCore
 
+#if canImport(FoundationEssentials)
+import FoundationEssentials
+#else
+import Foundation
+#endif
+
 /// The error with which the testing kit fails a test. Its description names the cause and the remedy.
-struct TestFleetError: Error, CustomStringConvertible {
+struct TestFleetError: LocalizedError, CustomStringConvertible {
     let description: String
+    var errorDescription: String? { description }
 
     static let unsupported = TestFleetError(description: "this Swift runtime has no hook for tasks, so there is no virtual time")
 

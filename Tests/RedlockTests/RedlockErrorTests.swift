@@ -1,5 +1,6 @@
 import Foundation
 import Redlock
+import RedlockTesting
 import TestSupport
 import Testing
 
@@ -15,6 +16,15 @@ import Testing
         #expect(error.description == "contended: a fake client holds the lock (2 attempts in 30 ms)")
         #expect(error.debugDescription == "contended: a fake client holds the lock\n  redis://a  refused")
         #expect((error as any Error).localizedDescription == "a fake client holds the lock")
+    }
+
+    @Test func `the errors of a fencing guard and of the testing kit have a localized description`() async throws {
+        let stale: any Error = StaleFencingToken(resource: "r", token: 33, largest: 34)
+        #expect(stale.localizedDescription == "\(stale)")
+        let misuse = await #expect(throws: (any Error).self) {
+            try await TestFleet.inVirtualTime { await $0.stepClocks(by: .seconds(Int64.max)) }
+        }
+        #expect(misuse?.localizedDescription.contains("outside of the years") == true)
     }
 
     @Test func `a code can be caught`() async throws {

@@ -304,6 +304,11 @@ extension RedlockError: LocalizedError {
     public var errorDescription: String? { message }
 }
 
+extension StaleFencingToken: LocalizedError {
+    /// The error's ``description``, which `localizedDescription` returns.
+    public var errorDescription: String? { description }
+}
+
 extension Duration {
     /// The duration in whole milliseconds, without the fraction.
     var milliseconds: Int64 {
