@@ -1,3 +1,4 @@
+import Logging
 import NIOCore
 import NIOPosix
 import Redlock
@@ -81,6 +82,42 @@ import Testing
         #expect(await lease.waitForLoss() == .shutDown)
         await lease.release()
         await redlock.shutdown()
+    }
+
+    @Test func `if the client ends before its event loop, no call uses the loop afterwards`() async throws {
+        let exit = try await #require(processExitsWith: .success, observing: [\.standardErrorContent]) {
+            try await ShutdownTests.shutDownAmidCalls()
+        }
+        let errors = String(decoding: exit.standardErrorContent, as: UTF8.self)
+        #expect(!errors.contains("EventLoop"), "\(errors)")
+    }
+
+    /// Shuts down a client and then its event loop, while calls of each kind sleep or wait.
+    private static func shutDownAmidCalls() async throws {
+        let fleet = try await TestFleet(nodes: 1)
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let log = RecordedLog()
+        let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger, eventLoopGroup: group)
+        for name in ["taken", "pool#0"] { await fleet.take(name) }
+        let long = Duration.seconds(600)
+        let calls: [@Sendable () async throws -> Void] = [
+            { try await redlock.every(long, "report") { _ in } },
+            { try await redlock.lead("taken") { _ in } },
+            { try await redlock.lead("free") { _ in log.logger.info("elected") } },
+            { for await _ in redlock.leader(of: "taken", every: long) { log.logger.info("observed") } },
+            { _ = try await redlock.acquire("taken", waiting: long) },
+            { _ = try await redlock.acquire(["taken", "untaken"], waiting: long) },
+            { _ = try await redlock.semaphore("pool", permits: 1).acquire(waiting: long) },
+        ]
+        let tasks = calls.map { call in Task { try await call() } }
+        for text in ["a job has completed", "observed"] { try await eventually(text) { log.count(text) > 0 } }
+        try await eventually("a second term") { log.count("elected") > 1 }
+        await redlock.shutdown()
+        try await group.shutdownGracefully()
+        for task in tasks { _ = await task.result }
+        // A call that begins only now must end, too.
+        for call in calls { try? await call() }
+        withExtendedLifetime(fleet) {}
     }
 
     private final class Flag: Sendable { let isSet = Atomic(false) }

@@ -1,5 +1,4 @@
 import Logging
-import NIOCore
 import RedlockCore
 import RedlockNode
 import Synchronization
@@ -40,7 +39,7 @@ struct NestingCheck {
     /// Schedules a warning for a reader inside a body that shares the same lock. The caller cancels it when its wait ends.
     ///
     /// Such a reader queues behind a writer that waits for the body. The writer gives up first, so no error names the nesting.
-    func scheduleWarning(forReader request: LockRequest) -> Scheduled<Void>? {
+    func scheduleWarning(forReader request: LockRequest) -> ClientRuntime.Timer? {
         guard let outer = holder(of: request)?.lease.record, outer.isShared else { return nil }
         return runtime.schedule(in: Self.readerPatience) { [resource = request.resource] in
             guard outer.phase == .held, outer.coordinator.outage.withLock({ $0 == nil }) else { return }

@@ -33,6 +33,11 @@ final class Mailbox: Sendable {
 
     var isClosed: Bool { state.withLock { $0.isClosed } }
 
+    /// Runs `body` unless the mailbox is closed, and keeps it open meanwhile. `body` must not use the mailbox.
+    ///
+    /// This lets a caller's task use the event loop, which its owner may shut down as soon as the coordinator has closed.
+    func whileOpen<Result: Sendable>(_ body: () -> Result) -> Result? { state.withLock { $0.isClosed ? nil : body() } }
+
     /// Closes the mailbox for good, and returns the requests that are still in it.
     func close() -> Deque<CoordinatorRequest> {
         state.withLock { state in

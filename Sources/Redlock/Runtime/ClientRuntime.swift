@@ -94,12 +94,12 @@ final class ClientRuntime: Sendable {
     func randomNumber() -> UInt64 { coordinators[0].environment.seed() }
 
     /// Sleeps until `end`. Returns sooner if the task is cancelled, or if its `ServiceGroup` or the event loop shuts
-    /// down.
+    /// down. A client that is closed does not begin to sleep.
     func sleep(until end: Instant) async {
         guard end > now else { return }
         let (wakeUp, continuation) = AsyncStream.makeStream(of: Void.self)
         let timer = schedule(in: end - now) {}
-        timer.futureResult.whenComplete { _ in continuation.finish() }
+        timer.whenOver { continuation.finish() }
         await GracefulShutdown.watch {
             for await _ in wakeUp {}
         } onBegin: {
@@ -108,9 +108,28 @@ final class ClientRuntime: Sendable {
         timer.cancel()
     }
 
-    /// Runs `task` on the first coordinator's event loop after `delay`.
-    func schedule(in delay: Nanoseconds, _ task: @escaping @Sendable () -> Void) -> Scheduled<Void> {
-        coordinators[0].eventLoop.scheduleTask(in: .nanoseconds(max(delay.count, 0)), task)
+    /// Runs `task` on the first coordinator's event loop after `delay`, or here and now if that coordinator is closed.
+    func schedule(in delay: Nanoseconds, _ task: @escaping @Sendable () -> Void) -> Timer {
+        let coordinator = coordinators[0]
+        let scheduled = coordinator.mailbox.whileOpen { coordinator.eventLoop.scheduleTask(in: .nanoseconds(max(delay.count, 0)), task) }
+        if scheduled == nil { task() }
+        return Timer(scheduled: scheduled, mailbox: coordinator.mailbox)
+    }
+
+    /// A timer of a caller's task, which can outlive the client. It leaves the event loop alone once the coordinator is closed,
+    /// because SwiftNIO prints an error for any use of a loop that has shut down.
+    struct Timer {
+        fileprivate let scheduled: Scheduled<Void>?
+        fileprivate let mailbox: Mailbox
+
+        func cancel() { _ = mailbox.whileOpen { scheduled?.cancel() } }
+
+        /// Calls `handler` when the timer fires, is cancelled or loses its event loop, or now if the coordinator is closed.
+        fileprivate func whenOver(_ handler: @escaping @Sendable () -> Void) {
+            guard let scheduled else { return handler() }
+            let registered: Void? = mailbox.whileOpen { scheduled.futureResult.whenComplete { _ in handler() } }
+            if registered == nil { handler() }
+        }
     }
 
     // MARK: Reporting

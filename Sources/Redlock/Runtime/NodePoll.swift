@@ -91,12 +91,13 @@ final class NodePoll: Sendable {
     /// The nodes worth polling: those with such a status that have not left too many polls unanswered. Runs on
     /// the coordinator's event loop, because the nodes' health may only be read there.
     func nodes(where isIncluded: @escaping @Sendable (NodeStatus) -> Bool) async -> [NodeClient] {
-        guard !coordinator.mailbox.isClosed else { return [] }
-        return await SuspendedCall<[NodeClient]>.suspend(waitingFor: coordinator) { call in
-            coordinator.eventLoop.execute {
+        await SuspendedCall<[NodeClient]>.suspend(waitingFor: coordinator) { call in
+            let read: @Sendable () -> Void = {
                 let nodes = self.coordinator.withState { $0.nodeGroup.health.nodes(where: isIncluded, at: $0.environment.now()) }
                 call.resume(returning: nodes?.filter(self.isKeepingUp) ?? [])
             }
+            let scheduled: Void? = coordinator.mailbox.whileOpen { coordinator.eventLoop.execute(read) }
+            if scheduled == nil { call.resume(returning: []) }
         }
     }
 

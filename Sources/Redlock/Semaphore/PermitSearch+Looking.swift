@@ -92,7 +92,7 @@ extension PermitSearch {
     @discardableResult
     private func watch(since: Instant, until deadline: Instant, _ order: TurnOrder) async -> Bool {
         var mustStop: Bool {
-            runtime.now >= deadline || Task.isCancelled || queue.isClosed || mustWaitOutOutage || runtime.mustStopWaiting
+            runtime.now >= deadline || Task.isCancelled || isShutDown || mustWaitOutOutage || runtime.mustStopWaiting
         }
         // After failed requests, the queue entries get time to succeed, and their retries have a backoff.
         let backoffEnd = mayRace ? runtime.now : runtime.now + attemptTimeout / 2

@@ -62,7 +62,7 @@ extension PermitSearch {
         if !needsSurvey {
             let nextSurveyAt = min(timeOfNextSurvey(lookingSince: time.lowerBound), time.upperBound)
             surveyCutoff = queue.advanceClock()
-            while runtime.now < nextSurveyAt, needsSurvey, !Task.isCancelled, !queue.isClosed { await sleep(until: nextSurveyAt) }
+            while runtime.now < nextSurveyAt, needsSurvey, !Task.isCancelled, !isShutDown { await sleep(until: nextSurveyAt) }
         }
         if needsSurvey { await surveyOrAwaitSurvey() }
     }

@@ -119,7 +119,7 @@ struct PermitSearch {
     private mutating func stepUntilGranted() async throws(RedlockError) -> Permit {
         while true {
             if Task.isCancelled { throw error(.cancelled) }
-            if queue.isClosed || runtime.isClosed { throw error(.shutDown) }
+            if isShutDown { throw error(.shutDown) }
             let permit: Permit?
             if mustWaitOutOutage {
                 permit = try await outageStep()
@@ -145,6 +145,9 @@ struct PermitSearch {
     }
 
     // MARK: Sleeping
+
+    /// Whether the client is shutting down, or has lost its event loop.
+    var isShutDown: Bool { queue.isClosed || runtime.isClosed }
 
     mutating func beginWaiting() {
         if !hasWaited { runtime.report(.note(.joinedWaitQueue(length: queue.callCount))) }
