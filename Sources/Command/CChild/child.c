@@ -188,3 +188,25 @@ int child_start_guard(const char *script, const char *seconds, unsigned grace, i
     *end = ends[1];
     return 0;
 }
+
+int child_start_listener(pid_t *listener, int *end) {
+    int ends[2], error = open_pipe(ends);
+    if (error) return error;
+    *listener = fork_quietly();
+    if (*listener == 0) {
+        dup2(ends[0], 0);
+        close(ends[1]);
+        // The nodes must notice when `redlock` closes a socket, and the guard when `redlock` is gone.
+        for (int open = 1; open < 1024; open++) close(open);
+        for (char byte; read(0, &byte, 1) < 0 && errno == EINTR;) {}
+        // All signals are still blocked, so one that has arrived is pending.
+        sigset_t pending;
+        sigpending(&pending);
+        _exit(sigismember(&pending, SIGINT) == 1);
+    }
+    if (*listener < 0 || setpgid(*listener, *listener) != 0) error = errno;
+    close(ends[0]);
+    if (error) close(ends[1]);
+    else *end = ends[1];
+    return error;
+}

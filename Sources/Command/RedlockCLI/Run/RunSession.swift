@@ -22,6 +22,7 @@ final class RunSession: @unchecked Sendable {
     private var recorder: RunRecorder?
     private var child: ChildCommand?
     private var childGuard: CommandGuard?
+    private var interruptListener: InterruptListener?
     /// How often the timer has been set, so that one that was replaced is ignored when it fires.
     private var timerGeneration = 0
     /// The explanation to print if the lock ends before the command.
@@ -127,17 +128,14 @@ final class RunSession: @unchecked Sendable {
         }
     }
 
-    /// Ends this process by SIGINT if Ctrl-C ended the command. Shells expect that, and would otherwise continue
-    /// the calling script.
+    /// Passes on a Ctrl-C that only the command has received to the script that called us. Also ends this process by SIGINT if
+    /// that signal ended the command, because bash would otherwise continue the script.
     func endIfInterrupted(_ outcome: RunMachine.Outcome) {
-        guard outcome == .signal(SIGINT), terminal?.isOurs == true else { return }
-        // If the command was in the foreground, only it received Ctrl-C. Forward the signal to the script that called
-        // us.
-        if machine.usesTerminal {
+        if interruptListener.take()?.finish() == true {
             signal(SIGINT, SIG_IGN)
             _ = kill(0, SIGINT)
         }
-        endBySignal(SIGINT)
+        if outcome == .signal(SIGINT), terminal?.isOurs == true { endBySignal(SIGINT) }
     }
 
     // MARK: Events
@@ -233,6 +231,8 @@ final class RunSession: @unchecked Sendable {
         case .stopWaiting: acquisition?.cancel()
         case .startCommand: startCommand()
         case .signalGroup(let number):
+            // The listener would take our SIGINT for Ctrl-C, and would hide that the command runs as another user.
+            if number == SIGKILL || RunMachine.endingSignals.contains(number) { interruptListener?.leaveGroup() }
             if child?.signal(number) == false {
                 RunMessages.log(
                     "the command runs as another user, so redlock cannot end it; write sudo redlock run, not redlock run … sudo"
@@ -255,8 +255,14 @@ final class RunSession: @unchecked Sendable {
                     "the lock on \(session.request.name) is lost: the command was stopped for \(stop)"
                 session.handle(.stoppedTooLong(grace: session.graceLeft))
             }
-        case .watchGroup: executor.after(.zero) { self.pollGroup(next: .milliseconds(10)) }
-        case .giveTerminal: if let terminal, let child, terminal.isOurs { terminal.give(to: child.group) }
+        case .watchGroup:
+            interruptListener?.leaveGroup()
+            executor.after(.zero) { self.pollGroup(next: .milliseconds(10)) }
+        case .giveTerminal:
+            guard let terminal, let child, terminal.isOurs else { return }
+            interruptListener = interruptListener ?? InterruptListener()
+            interruptListener?.join(child.group)
+            terminal.give(to: child.group)
         case .suspendSelf(let group):
             terminal?.reclaim()
             SignalRelay.stopProcess(group: group)
@@ -299,6 +305,9 @@ final class RunSession: @unchecked Sendable {
         // A crash must end this process at once. Swift would first print a backtrace for seconds, in which nobody
         // extends the lock.
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV] { signal(number, SIG_DFL) }
+        let isInteractive = terminal?.isOurs == true && isatty(0) == 1 && isatty(1) == 1
+        // The listener starts first, so that the command gets the terminal without delay.
+        if isInteractive { interruptListener = InterruptListener() }
         let child: ChildCommand
         do {
             if request.timing.onLost != .ignore { childGuard = try CommandGuard.start(grace: request.timing.grace) }
@@ -310,7 +319,7 @@ final class RunSession: @unchecked Sendable {
             return
         }
         self.child = child
-        handle(.started(isInteractive: terminal?.isOurs == true && isatty(0) == 1 && isatty(1) == 1))
+        handle(.started(isInteractive: isInteractive))
         watch(lease, child)
         if let atMost = request.command.atMost {
             executor.after(atMost) {

@@ -1,0 +1,39 @@
+import CChild
+import Foundation
+
+/// An idle process in the command's group, which notes whether that group gets SIGINT.
+///
+/// A terminal sends Ctrl-C only to its foreground group. While that is the command's, the script that called us misses it,
+/// and would go on to its next step. The command's exit status does not tell either, because it may catch the signal.
+///
+/// Keeping the command in the background until it uses the terminal would miss every Ctrl-C after a prompt. It would also
+/// hang a prompt below a program that ignores SIGTTIN, as `timeout --foreground` does.
+struct InterruptListener {
+    private var process: pid_t = 0
+    /// The listener ends when this pipe closes, so it cannot outlive us.
+    private var pipe: Int32 = -1
+
+    init?() {
+        guard child_start_listener(&process, &pipe) == 0 else { return nil }
+    }
+
+    func join(_ group: pid_t) { setpgid(process, group) }
+
+    /// Moves the listener out of the command's group. It remembers what it has heard.
+    func leaveGroup() { setpgid(process, process) }
+
+    /// Ends the listener, and returns whether it has got SIGINT.
+    func finish() -> Bool {
+        var status: Int32 = 0
+        // Somebody may have killed the listener.
+        guard waitpid(process, &status, WNOHANG) == 0 else { return false }
+        close(pipe)
+        // SIGSTOP for the command's group may have stopped the listener too.
+        kill(process, SIGCONT)
+        while waitpid(process, &status, 0) < 0, errno == EINTR {}
+        return status == Self.interrupted
+    }
+
+    /// The wait status of a process that has exited with 1.
+    private static let interrupted: Int32 = 1 << 8
+}
