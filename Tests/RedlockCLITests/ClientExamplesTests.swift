@@ -73,7 +73,7 @@ extension EndToEnd {
                 try await withTemporaryFolder { home in
                     let checked = try await run(store + "redlock admit --yes --config .redlock.yaml\n" + check, in: home)
                     #expect(checked.contains("it works"))
-                    #expect(try await run(commands, in: home, jobs: ["report.sh", "sync.sh"]) == ["report.sh", "sync.sh"])
+                    #expect(try await run(commands, in: home, jobs: ["report.sh", "sync.sh", "dump.sh"]) == ["report.sh", "sync.sh"])
                 }
             }
         }

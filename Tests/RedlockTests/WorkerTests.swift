@@ -89,7 +89,10 @@ import Testing
                     for job in try await jobs.open().shuffled() where !Task.isShuttingDownGracefully {
                         try await redlock.withLockIfAvailable("jobs/\(job)") { try await jobs.finish(job, fencingToken: $0.fencingToken) }
                     }
-                } catch { logger.warning("the jobs must wait: \(error)") }
+                } catch {
+                    try Task.checkCancellation()
+                    logger.warning("the jobs must wait: \(error)")
+                }
                 try await clock.sleep(for: .seconds(1))
             }
         }

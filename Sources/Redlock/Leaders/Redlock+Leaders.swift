@@ -38,7 +38,8 @@ extension Redlock {
     ///   - ttl: How long the nodes keep the lock of a leader that has died: 10 ms to `maxTTL`. By default 30 s, or
     ///     `maxTTL` if that is less.
     ///   - options: How the lease is kept. By default, it extends itself. It always has a fencing token.
-    ///   - body: The work of the leader. If it returns, waiting processes are elected before this one is elected again.
+    ///   - body: The work of the leader. The term ends when it returns, so it must not leave that work to a `Task`.
+    ///     Waiting processes are then elected before this one is elected again.
     ///     Each term of a call begins at least a second after its previous term began.
     /// - Throws: The error of `body`, which ends this process's candidacy, unless the body failed because the lead was
     ///   lost; and ``RedlockError`` with `shutDown`, `nested` or `invalidConfiguration`.

@@ -17,6 +17,9 @@ struct RunCommand: ParsableCommand, Sendable {
             leave programs in the background. But if a signal ended COMMAND, the lock is held until \
             its whole process group has ended. After the grace, the rest gets SIGKILL.
 
+            Put a pipe or a redirection inside -c '...'. Otherwise your shell runs it even if the \
+            lock is taken, and > empties its file.
+
             The lock is extended while COMMAND runs. If it can't be kept, COMMAND and its process \
             group get SIGTERM, and SIGKILL after the grace. Both come before another client can get \
             the lock. If the lock is gone already, for example by release --force, they get SIGKILL \
@@ -30,7 +33,8 @@ struct RunCommand: ParsableCommand, Sendable {
             nodes and passwords are not in the environment, unless you give --pass-nodes.
 
             With several RESOURCEs, all locks are held together, and REDLOCK_RESOURCE has one name \
-            on each line. With --permits, REDLOCK_SLOT has the number of the permit, from 0. With \
+            on each line. With --permits, REDLOCK_SLOT has the number of the permit, from 0. Each slot \
+            has its own tokens, so compare a token only with those of the same slot. With \
             --shared, there is no fencing token.
 
             With --try and --once-per, a job that cron starts on several machines runs once in each \
@@ -61,6 +65,7 @@ struct RunCommand: ParsableCommand, Sendable {
             EXAMPLES
               redlock run nightly-report --ttl 1m --wait 10m -- ./report.sh
               redlock run cleanup --once-per 24h --at 02:00 -nq -- ./cleanup.sh
+              redlock run backup --try -c './dump | gzip >backup.gz'
               redlock run at-boot --try --wait-for-nodes 30s -- ./prepare.sh
               redlock run encoders --permits 3 -- sh -c './encode --gpu $REDLOCK_SLOT'
               redlock run prod --try -- sh -c 'put --fence $REDLOCK_FENCING_TOKEN x.html'
