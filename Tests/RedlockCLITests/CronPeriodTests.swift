@@ -49,6 +49,26 @@ struct CronPeriodTests {
         #expect(.milliseconds(schedule.nextStartMs) - time == Self.minutes(hoursLater))
     }
 
+    @Test(
+        "an unchanged line never finds its next start blocked, also when the clocks change",
+        arguments: [5, 60, 120, 1440], [-60, 0, 60])
+    func unchangedLine(length: Int, changeInMinutes: Int) throws {
+        let change = Self.someMidnight + Self.minutes(2)
+        let offset: (Duration) -> Duration = { $0 < change ? .zero : .seconds(changeInMinutes * 60) }
+        for start in ["00:00", "01:30", "02:00", "02:30", "03:00"] {
+            let period = try #require(try CronPeriod(oncePer: .seconds(length * 60), at: start))
+            let cooldowns = (-length...120).map { period.remainder(at: change + Self.minutes(0, Double($0)), utcOffset: offset) }
+            let longest = try #require(cooldowns.max())
+            #expect(!period.isNextStartBlocked(byCooldownOf: longest), "--at \(start)")
+        }
+    }
+
+    @Test("only a cooldown that outlasts the next start blocks it", arguments: [(299, false), (301, true)])
+    func changedLine(secondsLeft: Int, isBlocked: Bool) throws {
+        let period = try #require(try CronPeriod(oncePer: .seconds(300), at: nil))
+        #expect(period.isNextStartBlocked(byCooldownOf: .seconds(secondsLeft)) == isBlocked)
+    }
+
     @Test("a run that a pause has delayed does not block the next five-minute tick", arguments: [-10, 0, 90, 284])
     func ticks(secondsLate: Int) throws {
         let period = try #require(try CronPeriod(oncePer: .seconds(300), at: nil))

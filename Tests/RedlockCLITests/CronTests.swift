@@ -193,6 +193,40 @@ extension EndToEnd {
             }
         }
 
+        @Test("says in one line that a former schedule blocks the job, despite --quiet, and its remedy works", arguments: ["-nq", "-n"])
+        func changedSchedule(options: String) async throws {
+            try await withRedisServer { server in
+                var program = Program(trusting: [server.url])
+                program.variables.merge(["TZ": "UTC", "REDLOCK_TIMEOUT": "10s"]) { $1 }
+                let hour = Int(Date().timeIntervalSince1970) / 3600 % 24
+                #expect(try await program("run", "x", "-nq", "--once-per=24h", "--at=\(hour):00", "--", "true").status == 0)
+                let line = ["run", "x", options, "--on-held=7", "--once-per=5m", "--", "echo", "ran"]
+                let refused = try await program.start(line).end
+                #expect(refused.status == 7 && refused.output.isEmpty, "\(refused)")
+                let remedy = try #require(refused.errors.wholeMatch(of: /.*beyond its next start.*`redlock (.*)`\n/), "\(refused)").1
+                #expect(try await program.start(remedy.split(separator: " ").map(String.init) + ["--yes"]).end.status == 0)
+                #expect(try await program.start(line).end.output == "ran\n")
+                #expect(try await program("jobs").status == 0)
+            }
+        }
+
+        @Test("leaves the backup alone on a machine that skips the manual's pipeline")
+        func skippedPipeline() async throws {
+            let manual = try Repository.text("Sources/Redlock/Redlock.docc/ScheduledJobs.md")
+            let arguments = try #require(manual.firstMatch(of: /\*  redlock (run backup .*)/)).1
+            let line = "'\(Program.path)' \(arguments.replacing("--config ~/.redlock.yaml", with: ""))"
+            try await withRedisServer { server in
+                try await withTemporaryFolder { home in
+                    var program = Program(trusting: [server.url])
+                    program.variables.merge(["HOME": home.path, "SHELL": "/bin/sh"]) { $1 }
+                    #expect(try await program.shell("echo 'echo rows' >~/dump.sh; chmod +x ~/dump.sh; \(line)").status == 0)
+                    _ = try await server.cli("SET", "backup", "another holder", "EX", "600")
+                    #expect(try await program.shell(line).status == 75)
+                    #expect(try await program.shell("gzip -dc ~/backup.gz").output == "rows\n")
+                }
+            }
+        }
+
         @Test("warns of throwaway=true despite --quiet")
         func throwawayWarning() async throws {
             try await withRedisServer { server in

@@ -73,6 +73,10 @@ struct CronPeriod: Sendable, Hashable {
         return CronSchedule(period: period, nextStartMs: nextStart.milliseconds)
     }
 
+    /// Whether a cooldown that has refused one start will also refuse the next. This schedule never leaves such a one, whatever
+    /// the time zone does.
+    func isNextStartBlocked(byCooldownOf left: Duration) -> Bool { left > length }
+
     /// How far this machine's time zone is ahead of UTC at a time since 1970.
     static func utcOffset(at time: Duration) -> Duration {
         var seconds = time_t(time.components.seconds)

@@ -132,18 +132,24 @@ struct RunRequest: Sendable {
         if command.quiet, let error, error.cause == .foreignKey {
             return CommandFailure(command.statusIfHeld, error.message)
         }
-        if command.quiet { return CommandFailure(status: command.statusIfHeld, messages: leavesCooldown ? await overlongCooldowns() : []) }
+        let cooldowns = leavesCooldown ? await overlongCooldowns() : []
+        if command.quiet || !cooldowns.isEmpty { return CommandFailure(status: command.statusIfHeld, messages: cooldowns) }
         let end = wait.map {
             command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) is over"
         }
         return CommandFailure(command.statusIfHeld, await explanation(isRefused: true, otherwise: error?.message) + (end ?? ""))
     }
 
-    /// Describes the cooldowns of the locks that a wrong clock has made too long. They would stop the job for days.
+    /// Describes the cooldowns that a wrong clock or another schedule has made too long. They would stop the job for hours or days.
     private func overlongCooldowns() async -> [String] {
         let locks = InspectCommand.locks(of: command.resources, permits: command.permits)
-        return zip(locks, await verdicts(on: locks, isRefused: true)).compactMap { lock, verdict in
-            verdict.hasOverlongCooldown ? "\(Escaping.name(lock)) is \(verdict.sentence(nodes: deployment.endpoints.count))" : nil
+        return zip(locks, await verdicts(on: locks, isRefused: true)).compactMap { lock, verdict -> String? in
+            guard let cooldown = verdict.cooldown, case .held(_, _, let left?) = verdict else { return nil }
+            let summary = "\(Escaping.name(lock)) \(cooldown.summary(left: left))"
+            if verdict.hasOverlongCooldown { return summary }
+            guard let period, period.isNextStartBlocked(byCooldownOf: left) else { return nil }
+            let release = deployment.commandTemplate.command("release", lock, "--force")
+            return "\(summary), beyond its next start; if its schedule has changed, end the cooldown with \(release)"
         }
     }
 
