@@ -15,7 +15,7 @@ extension EndToEnd {
             }
         }
 
-        @Test(.long) func `a cron line waits through a quarantine, and gets no advice for developers`() async throws {
+        @Test func `a cron line waits through a quarantine, and gets no advice for developers`() async throws {
             try await withRedisServer { server in
                 let end = try await Program(nodes: [server.url])("run", "x", "--try", "--quiet", "--max-ttl", "15s", "--", "true")
                 #expect(end.status == 0 && end.errors.contains("has just started") && !end.errors.contains("throwaway"), "\(end)")
