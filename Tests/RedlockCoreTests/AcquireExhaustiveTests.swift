@@ -57,7 +57,7 @@ import Testing
     /// The deadline may come at any point. Waking before it changes nothing.
     private func timeOut(_ bench: Bench, _ reference: ReferenceRound, _ comparison: inout Comparison) {
         var bench = bench
-        // A round that a majority has answered gets only half of its time (Protocol.md#silent-nodes).
+        // A round that a majority has answered ends early (Protocol.md#ties), after half of its time.
         let deadline = reference.isAnsweredByMajority ? .ms(500) : Self.deadline
         comparison.expect(bench.machine.wakeAt == deadline, "wakes at \(bench.machine.wakeAt as Any) after \(reference.replies)")
         let early = bench

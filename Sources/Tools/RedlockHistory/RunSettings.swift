@@ -43,7 +43,7 @@ package struct RunSettings: Hashable, Sendable {
     /// several rounds of one call each use up their time.
     var overtime: Nanoseconds { attemptTimeout * 2 + slack }
 
-    /// What a tie-break may add to `overtime`, so that it has 16 round trips (Protocol.md#ties).
+    /// What a tie-break may add to `overtime`, so that it has 16 round trips (LeaseMachine+Ties.swift).
     var allowanceForDistance: Nanoseconds { min(max((distance ?? .zero) * 16 - attemptTimeout * 2, .zero), attemptTimeout * 2) }
 
     /// How long a client may need to notice an outage. An idle client probes the nodes every two seconds, and a broken connection has a
