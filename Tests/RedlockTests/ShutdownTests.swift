@@ -104,7 +104,7 @@ import Testing
             { try await redlock.every(long, "report") { _ in } },
             { try await redlock.lead("taken") { _ in } },
             { try await redlock.lead("free") { _ in log.logger.info("elected") } },
-            { for await _ in redlock.leader(of: "taken", every: long) { log.logger.info("observed") } },
+            { for await _ in redlock.leader(of: "taken") { log.logger.info("observed") } },
             { _ = try await redlock.acquire("taken", waiting: long) },
             { _ = try await redlock.acquire(["taken", "untaken"], waiting: long) },
             { _ = try await redlock.semaphore("pool", permits: 1).acquire(waiting: long) },
