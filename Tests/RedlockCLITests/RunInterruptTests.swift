@@ -42,8 +42,8 @@ extension EndToEnd {
             #expect(try await !scriptGoesOn(after: "trap '\(trap)' INT; ready; while :; do sleep 0.1; done", keys: "\u{3}"))
         }
 
-        @Test(arguments: ["exit 130", "trap exit INT; kill -INT $PPID; while :; do sleep 0.1; done"])
-        func `neither an exit status nor a signal for redlock alone passes for Ctrl-C`(step: String) async throws {
+        @Test(arguments: ["exit 130", "exec timeout -s INT 0.1 sleep 60", "trap exit INT; kill -INT $PPID; while :; do sleep 0.1; done"])
+        func `neither an exit status nor a program's signal passes for Ctrl-C`(step: String) async throws {
             #expect(try await scriptGoesOn(after: "ready; \(step)"))
         }
     }

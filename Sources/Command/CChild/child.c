@@ -189,6 +189,18 @@ int child_start_guard(const char *script, const char *seconds, unsigned grace, i
     return 0;
 }
 
+static volatile sig_atomic_t has_heard_ctrl_c;
+
+/// The listener's handler of SIGINT. A program may signal its own group, as `timeout` does, and that is no Ctrl-C. Only Linux
+/// says that a signal comes from the terminal.
+static void note_ctrl_c(int number, siginfo_t *info, void *context) {
+    (void)number, (void)info, (void)context;
+#ifdef __linux__
+    if (info->si_code != SI_KERNEL) return;
+#endif
+    has_heard_ctrl_c = 1;
+}
+
 int child_start_listener(pid_t *listener, int *end) {
     int ends[2], error = open_pipe(ends);
     if (error) return error;
@@ -198,11 +210,15 @@ int child_start_listener(pid_t *listener, int *end) {
         close(ends[1]);
         // The nodes must notice when `redlock` closes a socket, and the guard when `redlock` is gone.
         for (int open = 1; open < 1024; open++) close(open);
+        struct sigaction action = {.sa_flags = SA_SIGINFO};
+        action.sa_sigaction = note_ctrl_c;
+        sigaction(SIGINT, &action, NULL);
+        sigset_t others;
+        sigfillset(&others);
+        sigdelset(&others, SIGINT);
+        sigprocmask(SIG_SETMASK, &others, NULL);
         for (char byte; read(0, &byte, 1) < 0 && errno == EINTR;) {}
-        // All signals are still blocked, so one that has arrived is pending.
-        sigset_t pending;
-        sigpending(&pending);
-        _exit(sigismember(&pending, SIGINT) == 1);
+        _exit(has_heard_ctrl_c);
     }
     if (*listener < 0 || setpgid(*listener, *listener) != 0) error = errno;
     close(ends[0]);

@@ -34,7 +34,7 @@ int child_start_guard(const char *script, const char *seconds, unsigned grace, i
 
 /// Starts the process of an `InterruptListener`, in a new process group.
 ///
-/// - Parameter end: receives the writing end of a pipe. When that closes, the process exits: with 1 if it has got SIGINT.
+/// - Parameter end: receives the writing end of a pipe. When that closes, the process exits: with 1 if it has got Ctrl-C.
 /// - Returns: 0 or an errno value.
 int child_start_listener(pid_t *listener, int *end);
 

@@ -1,7 +1,7 @@
 import CChild
 import Foundation
 
-/// An idle process in the command's group, which notes whether that group gets SIGINT.
+/// An idle process in the command's group, which notes whether that group gets Ctrl-C.
 ///
 /// A terminal sends Ctrl-C only to its foreground group. While that is the command's, the script that called us misses it,
 /// and would go on to its next step. The command's exit status does not tell either, because it may catch the signal.
@@ -22,7 +22,7 @@ struct InterruptListener {
     /// Moves the listener out of the command's group. It remembers what it has heard.
     func leaveGroup() { setpgid(process, process) }
 
-    /// Ends the listener, and returns whether it has got SIGINT.
+    /// Ends the listener, and returns whether it has got Ctrl-C.
     func finish() -> Bool {
         var status: Int32 = 0
         // Somebody may have killed the listener.

@@ -131,11 +131,14 @@ final class RunSession: @unchecked Sendable {
     /// Passes on a Ctrl-C that only the command has received to the script that called us. Also ends this process by SIGINT if
     /// that signal ended the command, because bash would otherwise continue the script.
     func endIfInterrupted(_ outcome: RunMachine.Outcome) {
-        if interruptListener.take()?.finish() == true {
+        let hasHeardCtrlC = interruptListener.take()?.finish() == true
+        let hasEndedCommand = outcome == .signal(SIGINT) && terminal?.isOurs == true
+        // The listener hears nothing if the command has passed the terminal on, as a nested `redlock run` does.
+        if hasHeardCtrlC || (hasEndedCommand && machine.usesTerminal) {
             signal(SIGINT, SIG_IGN)
             _ = kill(0, SIGINT)
         }
-        if outcome == .signal(SIGINT), terminal?.isOurs == true { endBySignal(SIGINT) }
+        if hasEndedCommand { endBySignal(SIGINT) }
     }
 
     // MARK: Events
@@ -231,7 +234,7 @@ final class RunSession: @unchecked Sendable {
         case .stopWaiting: acquisition?.cancel()
         case .startCommand: startCommand()
         case .signalGroup(let number):
-            // The listener would take our SIGINT for Ctrl-C, and would hide that the command runs as another user.
+            // The listener would hide that the command runs as another user, and on a Mac take our SIGINT for Ctrl-C.
             if number == SIGKILL || RunMachine.endingSignals.contains(number) { interruptListener?.leaveGroup() }
             if child?.signal(number) == false {
                 RunMessages.log(
