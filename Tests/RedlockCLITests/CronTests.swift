@@ -210,7 +210,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("leaves the backup alone on a machine that skips the manual's pipeline")
+        @Test("leaves the backup alone if the manual's line is skipped, or its dump fails")
         func skippedPipeline() async throws {
             let manual = try Repository.text("Sources/Redlock/Redlock.docc/ScheduledJobs.md")
             let arguments = try #require(manual.firstMatch(of: /\*  redlock (run backup .*)/)).1
@@ -222,7 +222,9 @@ extension EndToEnd {
                     #expect(try await program.shell("echo 'echo rows' >~/dump.sh; chmod +x ~/dump.sh; \(line)").status == 0)
                     _ = try await server.cli("SET", "backup", "another holder", "EX", "600")
                     #expect(try await program.shell(line).status == 75)
-                    #expect(try await program.shell("gzip -dc ~/backup.gz").output == "rows\n")
+                    _ = try await server.cli("DEL", "backup")
+                    #expect(try await program.shell("echo 'exit 3' >~/dump.sh; \(line)").status == 3)
+                    #expect(try await program.shell("cat ~/backup.sql").output == "rows\n")
                 }
             }
         }

@@ -65,7 +65,7 @@ struct RunCommand: ParsableCommand, Sendable {
             EXAMPLES
               redlock run nightly-report --ttl 1m --wait 10m -- ./report.sh
               redlock run cleanup --once-per 24h --at 02:00 -nq -- ./cleanup.sh
-              redlock run backup --try -c './dump | gzip >backup.gz'
+              redlock run backup --try -c './dump >new.sql && mv new.sql backup.sql'
               redlock run at-boot --try --wait-for-nodes 30s -- ./prepare.sh
               redlock run encoders --permits 3 -- sh -c './encode --gpu $REDLOCK_SLOT'
               redlock run prod --try -- sh -c 'put --fence $REDLOCK_FENCING_TOKEN x.html'

@@ -22,9 +22,9 @@ extension Diagnosis {
             if server.role == "slave" {
                 return Finding(
                     .role, .error, "is a replica and does not vote",
-                    "stop the former primary for good if this node takes its place, and wait for maxTTL; then `REPLICAOF NO ONE`, "
-                        + "remove replicaof from redis.conf, and restart it, because it has forgotten its own locks; or use the "
-                        + "primary's URL, with ?failover=20s if that address follows the primary"
+                    "use the primary's URL, with ?failover=20s if that address follows the primary; to promote this node instead, "
+                        + "see \"A node was a replica\" in the runbook for its data: stop the former primary for good, wait for maxTTL, "
+                        + "run `REPLICAOF NO ONE`, remove replicaof from redis.conf, and restart it"
                 )
             }
             // Sentinels and Cluster nodes are reported by the mode check.
@@ -190,8 +190,8 @@ extension Diagnosis {
                 .leftovers, .warning,
                 "\(left.count) of \(left.seen) keys\(scope) never expire\(left.example.map { ", for example \($0)" } ?? "")",
                 deployment.prefix.isEmpty
-                    ? "use a prefix for locks if this server has other data; otherwise `DEL` the keys that nobody holds"
-                    : "`redlock inspect` shows who holds it; `DEL` the keys that nobody holds")
+                    ? "keep them if they are other data, and give locks a prefix, in all clients together; `DEL` only an abandoned lock"
+                    : "`redlock inspect` shows who holds it; `DEL` only an abandoned lock")
         }
         return ok(
             .leftovers, scans.isEmpty ? "not known" : "none without a ttl among \(extent)", isKnown: !scans.isEmpty,

@@ -4,7 +4,7 @@ import RedlockNode
 enum JobPersistence {
     static let risk = "can forget jobs in a restart, so that finished and retired ones run again"
     static let remedy =
-        "turn on `appendonly yes` while the server runs, by the steps under \"Persistence\" in the manual, because a restart that "
+        "turn on `appendonly yes` while the server runs, by the steps under \"Persistence\" in \"Deploying nodes\", because a restart that "
         + "turns it on erases all data; if your provider has no such setting, export the jobs regularly"
 
     /// Names those nodes among the ones that have answered; nil if there is none.
