@@ -1,9 +1,9 @@
 import Foundation
 
-/// A reserved loopback port. It refuses connections, and the system gives it to no other socket.
+/// A reserved loopback port. It refuses connections, and the system does not choose it for another socket.
 ///
 /// The port is the near end of an idle connection. A socket that is only bound would do on Linux, but macOS ignores its
-/// callers instead of refusing them.
+/// callers instead of refusing them. Only Linux also keeps the port from a server that asks for it by its number.
 package final class HeldPort: Sendable {
     package let number: Int
     private let nearEnd: BoundSocket

@@ -7,6 +7,13 @@ import TestSupport
 enum BuiltModules {
     private static let products = URL(filePath: Program.path).deletingLastPathComponent().resolvingSymlinksInPath()
 
+    // Each compiler has its own wording for declarations and messages, and the tests expect that of Swift 6.3.
+    #if compiler(>=6.3) && compiler(<6.4)
+    static let hasExpectedWording = true
+    #else
+    static let hasExpectedWording = false
+    #endif
+
     /// Runs a Swift compiler tool with the built modules on its import path.
     static func run(_ command: [String]) throws -> CapturedProcess.Result {
         // SwiftPM has two build systems, and each puts its module maps and modules in folders of its own.

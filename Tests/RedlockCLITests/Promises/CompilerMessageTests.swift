@@ -65,7 +65,7 @@ struct CompilerMessageTests {
         }
         """
 
-    @Test("name the mistake")
+    @Test("name the mistake", .enabledInCI(orIf: BuiltModules.hasExpectedWording, "the messages are those of Swift 6.3"))
     func mistakesAreNamed() throws {
         let file = FileManager.default.temporaryDirectory.appending(path: "redlock-mistakes-\(UUID().uuidString).swift")
         try Data(mistakes.utf8).write(to: file)

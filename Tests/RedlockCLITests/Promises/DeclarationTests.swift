@@ -56,7 +56,7 @@ struct DeclarationTests {
         }
     }
 
-    @Test("are still there")
+    @Test("are still there", .enabledInCI(orIf: BuiltModules.hasExpectedWording, "they are recorded as Swift 6.3 spells them"))
     func areThere() throws {
         for module in ["Redlock", "RedlockCalendar", "RedlockTesting"] { try check(module) }
     }

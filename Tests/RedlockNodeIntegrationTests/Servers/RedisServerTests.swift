@@ -31,7 +31,14 @@ struct RedisServerTests {
         }
     }
 
-    @Test("no other server can take the port of one that is down")
+    private static var isHeldPortExclusive: Bool {
+        guard let held = try? HeldPort() else { return false }
+        return withExtendedLifetime(held) { (try? HeldPort(held.number)) == nil }
+    }
+
+    @Test(
+        "no other server can take the port of one that is down",
+        .enabledInCI(orIf: isHeldPortExclusive, "on macOS, a port that refuses connections is free for a server that names it"))
     func reservedPort() async throws {
         try await withRedisServer { server in
             await server.kill()

@@ -21,12 +21,9 @@ import Testing
     private static let isCompilerOfDigests = false
     #endif
 
-    /// Set by `.ci/run`, so that a new compiler there fails the test of the digests, instead of skipping it.
-    private static let requiresDigests = ProcessInfo.processInfo.environment["REDLOCK_REQUIRES_DIGESTS"] == "1"
-
     @Test(
         "A seed is the same run on every machine, and breaks nothing",
-        .enabled(if: isCompilerOfDigests || requiresDigests, "the digests are those of Swift 6.3, which has its own order of tasks"))
+        .enabledInCI(orIf: isCompilerOfDigests, "the digests are those of Swift 6.3, which has its own order of tasks"))
     func digests() async throws {
         let text = try Repository.text("Fixtures/seeds/digests.txt")
         let lines = text.split(separator: "\n").filter { !$0.hasPrefix("#") }.map { $0.split(separator: " ") }
