@@ -640,9 +640,9 @@ cmd_test() {
 cmd_demo() {
     need_swift
     provide hiredis redis-server
-    [ -x "$ROOT/.build/debug/FlashSale" ] || echo "building the demo, which takes several minutes the first time"
+    [ -d "$ROOT/.build" ] || echo "building the demo, which takes several minutes the first time"
     swift build --package-path "$ROOT" --product FlashSale
-    exec "$ROOT/.build/debug/FlashSale" demo "$@"
+    exec "$(swift build --package-path "$ROOT" --show-bin-path)/FlashSale" demo "$@"
 }
 
 # --- the command line ------------------------------------------------------------------------------------------------
