@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       # The oldest version is that in the first line of Package.swift.
-      matrix: {swift: ["6.2.1", "6.3"]}
+      matrix: {swift: ["6.2.1", "6.3", "6.4"]}
     runs-on: ubuntu-latest
     container: swift:${{ matrix.swift }}-noble
     timeout-minutes: 60

@@ -3,6 +3,7 @@ on:
   schedule: [{cron: "17 2 * * *"}]
   workflow_dispatch:
 permissions: {contents: read}
+# A check with `!cancelled()` also runs after another has failed, so that one failure hides no other.
 jobs:
   proofs:
     runs-on: ubuntu-latest
@@ -13,15 +14,22 @@ jobs:
         with: {fetch-depth: 0}
       - run: ./cluster.sh setup
       # The date selects new seeds every night.
-      - run: swift run -c release redlock-chaos nightly --suite full --from "$(date +%s)000"
-      - run: |
+      - if: ${{ !cancelled() }}
+        run: swift run -c release redlock-chaos nightly --suite full --from "$(date +%s)000"
+      - if: ${{ !cancelled() }}
+        run: |
           for seed in $(seq 300); do .build/release/redlock-chaos replay "$seed" --steps ".build/steps-$seed" >.build/replay.log; done
           Fixtures/proof/run check.py "$PWD"/.build/steps-*
-      - run: swift run -c release redlock-bench --quick
-      - run: git config --global --add safe.directory "$PWD" && Fixtures/promises/run
-      - run: Fixtures/mutants/run
-      - run: Fixtures/mutants/run chaos
-      - run: swift test --package-path Fixtures/service --disable-xctest
+      - if: ${{ !cancelled() }}
+        run: swift run -c release redlock-bench --quick
+      - if: ${{ !cancelled() }}
+        run: git config --global --add safe.directory "$PWD" && Fixtures/promises/run
+      - if: ${{ !cancelled() }}
+        run: Fixtures/mutants/run
+      - if: ${{ !cancelled() }}
+        run: Fixtures/mutants/run chaos
+      - if: ${{ !cancelled() }}
+        run: swift test --package-path Fixtures/service --disable-xctest
   # Other versions of Redis and Valkey from conda-forge, and the lock libraries of Python.
   compatibility:
     runs-on: ubuntu-latest
@@ -32,8 +40,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: {init-shell: none}
       - run: ./cluster.sh setup --long && apt-get install -y --no-install-recommends python3-venv
-      - run: .ci/other-libraries
-      - run: Fixtures/servers/run
+      - if: ${{ !cancelled() }}
+        run: .ci/other-libraries
+      - if: ${{ !cancelled() }}
+        run: Fixtures/servers/run
   thread-sanitizer:
     runs-on: ubuntu-latest
     container:
