@@ -23,6 +23,7 @@ extension EndToEnd {
             return try await withRedisServer { server in
                 var program = Program(trusting: [server.url])
                 program.variables["SHELL"] = "/bin/sh"
+                program.variables["PORT"] = "\(server.port)"
                 program.variables["STEP"] = "read answer; ready() { echo $answer >>\(log.path); }; \(step)"
                 program.variables["CALLER"] = "trap 'exit 9' INT; '\(Program.path)' run x -- sh -c \"$STEP\"; exit 0"
                 let terminal = try program.start(["-c", "exec script -qfec \"$CALLER\" /dev/null <\(keyboard.path)"], "/bin/sh")
@@ -40,6 +41,17 @@ extension EndToEnd {
         @Test(arguments: ["-", "exit 1", "exit 0"])
         func `the script gets Ctrl-C, whatever the command does about it`(trap: String) async throws {
             #expect(try await !scriptGoesOn(after: "trap '\(trap)' INT; ready; while :; do sleep 0.1; done", keys: "\u{3}"))
+        }
+
+        @Test(arguments: [0, 1])
+        func `a command that works on after Ctrl-C has dealt with it, unless it fails`(status: Int) async throws {
+            let step = "trap 'sleep 4; exit \(status)' INT; ready; while :; do sleep 0.1; done"
+            #expect(try await scriptGoesOn(after: step, keys: "\u{3}") == (status == 0))
+        }
+
+        @Test func `a slow release does not pass for work after Ctrl-C`() async throws {
+            let step = "trap 'redis-cli -p $PORT CLIENT PAUSE 4000; exit 0' INT; ready; while :; do sleep 0.1; done"
+            #expect(try await !scriptGoesOn(after: step, keys: "\u{3}"))
         }
 
         @Test(arguments: ["exit 130", "exec timeout -s INT 0.1 sleep 60", "trap exit INT; kill -INT $PPID; while :; do sleep 0.1; done"])

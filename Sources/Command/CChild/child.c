@@ -190,6 +190,8 @@ int child_start_guard(const char *script, const char *seconds, unsigned grace, i
 }
 
 static volatile sig_atomic_t has_heard_ctrl_c;
+/// For how long a Ctrl-C counts as recent.
+static const unsigned recent_seconds = 3;
 
 /// The listener's handler of SIGINT. A program may signal its own group, as `timeout` does, and that is no Ctrl-C. Only Linux
 /// says that a signal comes from the terminal.
@@ -199,6 +201,8 @@ static void note_ctrl_c(int number, siginfo_t *info, void *context) {
     if (info->si_code != SI_KERNEL) return;
 #endif
     has_heard_ctrl_c = 1;
+    // The listener blocks SIGALRM, so the alarm only serves as a countdown.
+    alarm(recent_seconds);
 }
 
 int child_start_listener(pid_t *listener, int *end) {
@@ -218,7 +222,9 @@ int child_start_listener(pid_t *listener, int *end) {
         sigdelset(&others, SIGINT);
         sigprocmask(SIG_SETMASK, &others, NULL);
         for (char byte; read(0, &byte, 1) < 0 && errno == EINTR;) {}
-        _exit(has_heard_ctrl_c);
+        if (!has_heard_ctrl_c) _exit(0);
+        unsigned seconds_left = alarm(0);
+        _exit(seconds_left > 0 ? CHILD_RECENT_CTRL_C : CHILD_EARLIER_CTRL_C);
     }
     if (*listener < 0 || setpgid(*listener, *listener) != 0) error = errno;
     close(ends[0]);

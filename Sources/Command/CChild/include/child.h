@@ -32,9 +32,13 @@ int child_start(const char *path, char **arguments, char **environment, unsigned
 /// - Returns: 0 or an errno value.
 int child_start_guard(const char *script, const char *seconds, unsigned grace, int *end);
 
+/// The exit statuses of a listener whose last Ctrl-C came in its last few seconds, or before them.
+#define CHILD_RECENT_CTRL_C 1
+#define CHILD_EARLIER_CTRL_C 2
+
 /// Starts the process of an `InterruptListener`, in a new process group.
 ///
-/// - Parameter end: receives the writing end of a pipe. When that closes, the process exits: with 1 if it has got Ctrl-C.
+/// - Parameter end: receives the writing end of a pipe. When that closes, the process exits: with 0 if it has got no Ctrl-C.
 /// - Returns: 0 or an errno value.
 int child_start_listener(pid_t *listener, int *end);
 

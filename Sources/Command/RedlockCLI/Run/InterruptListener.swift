@@ -22,8 +22,10 @@ struct InterruptListener {
     /// Moves the listener out of the command's group. It remembers what it has heard.
     func leaveGroup() { setpgid(process, process) }
 
-    /// Ends the listener, and returns whether it has got Ctrl-C.
-    func finish() -> Bool {
+    /// Ends the listener, and returns whether it has got a Ctrl-C that is meant for the script too.
+    ///
+    /// A command that has gone on for some seconds and then succeeded has dealt with the key, as a shell does that discards a line.
+    func finish(afterSuccess: Bool) -> Bool {
         var status: Int32 = 0
         // Somebody may have killed the listener.
         guard waitpid(process, &status, WNOHANG) == 0 else { return false }
@@ -31,9 +33,7 @@ struct InterruptListener {
         // SIGSTOP for the command's group may have stopped the listener too.
         kill(process, SIGCONT)
         while waitpid(process, &status, 0) < 0, errno == EINTR {}
-        return status == Self.interrupted
+        let exitStatus = status >> 8
+        return exitStatus == CHILD_RECENT_CTRL_C || (exitStatus == CHILD_EARLIER_CTRL_C && !afterSuccess)
     }
-
-    /// The wait status of a process that has exited with 1.
-    private static let interrupted: Int32 = 1 << 8
 }

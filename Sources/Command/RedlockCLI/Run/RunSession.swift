@@ -23,6 +23,7 @@ final class RunSession: @unchecked Sendable {
     private var child: ChildCommand?
     private var childGuard: CommandGuard?
     private var interruptListener: InterruptListener?
+    private var hasCtrlCForScript = false
     /// How often the timer has been set, so that one that was replaced is ignored when it fires.
     private var timerGeneration = 0
     /// The explanation to print if the lock ends before the command.
@@ -54,6 +55,8 @@ final class RunSession: @unchecked Sendable {
         while outcome == nil { executor.runOnce(take(signal:)) }
         terminal?.reclaim(restoringModes: outcome != .status(0))
         childGuard?.dismiss()
+        // The listener ends before the release, whose time must not count as the command's.
+        hasCtrlCForScript = interruptListener.take()?.finish(afterSuccess: outcome == .status(0)) == true
         let ending = start { await $0.releaseAndShutDown() }
         // The client's thread may hang, so limit the wait for the release. By then the lock has expired anyway.
         let limit = max(lease?.remainingValidity ?? .zero, .zero) + waitToStoreCooldown + waitToRelease + RunMachine.cancellationTimeout
@@ -131,10 +134,9 @@ final class RunSession: @unchecked Sendable {
     /// Passes on a Ctrl-C that only the command has received to the script that called us. Also ends this process by SIGINT if
     /// that signal ended the command, because bash would otherwise continue the script.
     func endIfInterrupted(_ outcome: RunMachine.Outcome) {
-        let hasHeardCtrlC = interruptListener.take()?.finish() == true
         let hasEndedCommand = outcome == .signal(SIGINT) && terminal?.isOurs == true
         // The listener hears nothing if the command has passed the terminal on, as a nested `redlock run` does.
-        if hasHeardCtrlC || (hasEndedCommand && machine.usesTerminal) {
+        if hasCtrlCForScript || (hasEndedCommand && machine.usesTerminal) {
             signal(SIGINT, SIG_IGN)
             _ = kill(0, SIGINT)
         }
