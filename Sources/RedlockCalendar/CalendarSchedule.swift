@@ -36,8 +36,8 @@ public struct CalendarSchedule: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - time: Hours and minutes, from `"00:00"` to `"23:59"`.
-    ///   - timeZone: A name from the IANA database, such as `"Europe/Berlin"`, or `"UTC"`. Abbreviations are refused, because
-    ///     they are ambiguous.
+    ///   - timeZone: A name from the IANA database, such as `"Europe/Berlin"`, or `"UTC"` or `"GMT"`. Other abbreviations
+    ///     are refused, because they are ambiguous.
     public static func day(at time: String, in timeZone: String) -> CalendarSchedule {
         CalendarSchedule(days: .all, time: time, timeZone: timeZone)
     }

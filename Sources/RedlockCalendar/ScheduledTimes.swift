@@ -93,7 +93,7 @@ struct ScheduledTimes: Sendable {
     /// Looks up a zone by its full name. Foundation alone accepts too much: it takes "BST" for Bangladesh, and any known name
     /// with a NUL after it for UTC.
     private static func timeZone(named name: String) -> TimeZone? {
-        guard name.wholeMatch(of: /UTC|[A-Za-z]+\/[A-Za-z0-9\/_+-]+/) != nil else { return nil }
+        guard name.wholeMatch(of: /UTC|GMT|[A-Za-z]+\/[A-Za-z0-9\/_+-]+/) != nil else { return nil }
         return TimeZone(identifier: name)
     }
 

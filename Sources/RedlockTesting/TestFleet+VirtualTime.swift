@@ -108,7 +108,9 @@ extension TestFleet {
     /// ``advance(by:)`` moves it, and ``fastForward(by:)`` does not. Outside of virtual time, it is this machine's time.
     public var date: Date {
         guard let thread else { return Date() }
-        return Date(timeIntervalSince1970: Duration.nanoseconds(thread.wallClock.nanoseconds) / .seconds(1))
+        // Dividing the whole time would round, and put some midnights into the day before.
+        let (seconds, nanoseconds) = thread.wallClock.nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
+        return Date(timeIntervalSince1970: Double(seconds) + Double(nanoseconds) / 1e9)
     }
 
     /// The clock that ``advance(by:)`` moves, to inject into code that sleeps. Outside of virtual time, a `ContinuousClock`.

@@ -69,8 +69,10 @@ import Testing
             let redlock = try Redlock(configuration: fleet.configuration)
             let months = Shared<[String]>([])
             async let _ = redlock.every(.month(onDay: 1, at: "00:00", in: "Europe/Berlin"), "invoices") { run in
-                let periodStart = Date(timeIntervalSince1970: TimeInterval(run.periodStart.components.seconds))
-                months.withLock { $0.append(periodStart.formatted(.iso8601)) }
+                // example: ScheduledJobs
+                let date = Date(timeIntervalSince1970: Double(run.periodStart.components.seconds))
+                // end
+                months.withLock { $0.append(date.formatted(.iso8601)) }
             }
             await fleet.advance(by: .seconds(1_200))
             #expect(months.withLock { $0 } == ["2027-01-31T23:00:00Z", "2027-02-28T23:00:00Z"])
@@ -97,6 +99,21 @@ import Testing
     func `the manual's fixed offset works in place of a zone with outdated rules`(start: String) throws {
         let date = try Date.ISO8601FormatStyle().parse(start)
         #expect(try CalendarSchedule.day(at: "03:00", in: "Etc/GMT+7").period(containing: date).lowerBound == date)
+    }
+
+    @Test func `Foundation's own name for UTC is a zone`() throws {
+        let date = try Date.ISO8601FormatStyle().parse("2027-07-15T03:00:00Z")
+        #expect(try CalendarSchedule.day(at: "03:00", in: TimeZone.gmt.identifier).period(containing: date).lowerBound == date)
+    }
+
+    @Test func `the fleet's date is exact at each midnight of a year`() async throws {
+        let start = try Date.ISO8601FormatStyle().parse("2027-01-01T00:00:00Z")
+        try await TestFleet.inVirtualTime(nodes: 1, startingAt: start) { fleet in
+            for day in 0..<365 {
+                try #require(fleet.date == start + Double(day * 86_400))
+                await fleet.advance(by: Self.hour * 24)
+            }
+        }
     }
 
     @Test func `an impossible schedule is refused at once, with the job's name`() async throws {
