@@ -34,6 +34,13 @@ import ServiceLifecycle
         }
     }
 
+    @Test func `an observer on a new client does not wait a whole interval for its first answer`() async throws {
+        try await withVirtualClient { fleet, redlock in
+            for await _ in redlock.leader(of: "scheduler", every: .seconds(60)) { break }
+            #expect(fleet.elapsed < .seconds(1))
+        }
+    }
+
     @Test func `nodes that have forgotten the leader in a restart do not say that nobody leads`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient { $0.holderName = "web-1" }

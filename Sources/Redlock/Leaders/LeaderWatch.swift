@@ -6,6 +6,8 @@ import RedlockNode
 struct LeaderWatch {
     /// The shortest time between two polls, which would otherwise spin while no node can be asked.
     private static let shortestPollInterval = Nanoseconds.milliseconds(1)
+    /// The longest time after a poll without an answer, as the first one is on a client that is still connecting.
+    private static let longestRetryInterval = Duration.milliseconds(250)
 
     let runtime: ClientRuntime
 
@@ -44,7 +46,8 @@ struct LeaderWatch {
             } else if outageWarning.recordFailure(at: runtime.now) {
                 runtime.logWarning("too few servers answer to say who leads", about: resource)
             }
-            await runtime.sleep(until: runtime.now + max(Nanoseconds(interval), Self.shortestPollInterval))
+            let delay = status == .unknown ? min(interval, Self.longestRetryInterval) : interval
+            await runtime.sleep(until: runtime.now + max(Nanoseconds(delay), Self.shortestPollInterval))
         }
     }
 
