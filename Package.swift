@@ -163,7 +163,7 @@ let package = Package(
             ]),
 
         // Helpers that several test targets share.
-        .target(name: "TestSupport", dependencies: ["RedisServers", logging], path: "Tests/Support", swiftSettings: settings),
+        .target(name: "TestSupport", dependencies: ["RedisServers", "RedlockNode", logging], path: "Tests/Support", swiftSettings: settings),
         // Tests without servers: of the algorithm, of the node client, and of the tools.
         .testTarget(name: "RedlockCoreTests", dependencies: ["RedlockCore", "TestSupport"], swiftSettings: settings),
         .testTarget(
@@ -214,7 +214,7 @@ let package = Package(
             name: "RedlockCLITests",
             dependencies: [
                 "CommandOutput", "FaultyLinks", "RedisServers", "Redlock", "RedlockCLI", "RedlockCore", "RedlockNode", "RedlockTesting",
-                "TestSupport", logging, yams,
+                "TestSupport", logging, nioCore, nioPosix, yams,
             ],
             swiftSettings: settings),
         // The example of a service under `redlock-chaos test`.

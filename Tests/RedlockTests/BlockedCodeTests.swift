@@ -15,15 +15,15 @@ import CoreMetrics
 ///
 /// `BlockedLoopTests` blocks the event loops, which the nodes here need.
 @Suite(.takesTurns, .timeLimit(.minutes(1))) struct BlockedCodeTests {
-    /// Blocks whoever enters until it is opened, or for ten seconds: a library that is blocked by it must fail and not hang.
+    /// Blocks whoever enters until it is opened, or for a limited time: a library that is blocked by it must fail and not hang.
     private final class Gate: Sendable {
         private let semaphore = DispatchSemaphore(value: 0)
         private let isOpen = Atomic(false)
         private let (entries, entry) = AsyncStream.makeStream(of: Void.self)
 
-        func block() {
+        func block(for seconds: Double = 10) {
             entry.yield()
-            _ = semaphore.wait(timeout: .now() + 10)
+            _ = semaphore.wait(timeout: .now() + seconds)
         }
 
         func blocked() async { for await _ in entries { return } }
@@ -75,21 +75,53 @@ import CoreMetrics
         }
     }
 
-    @Test func `a log handler`() async throws {
-        struct Handler: LogHandler {
-            let gate: Gate
-            var metadata: Logger.Metadata = [:]
-            var logLevel = Logger.Level.debug
-            subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-                get { metadata[key] }
-                set { metadata[key] = newValue }
-            }
-
-            func log(event: LogEvent) { gate.block() }
+    private struct Handler: LogHandler {
+        var metadata: Logger.Metadata = [:]
+        var logLevel = Logger.Level.debug
+        let write: @Sendable () -> Void
+        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+            get { metadata[key] }
+            set { metadata[key] = newValue }
         }
+
+        func log(event: LogEvent) { write() }
+    }
+
+    /// Shuts a client down just after a warning, for which its handler needs a moment, or blocks.
+    private func expectShutdownToWaitForLog(in fleet: TestFleet, isBlocked: Bool, isCancelled: Bool) async throws {
+        let gate = Gate()
+        defer { gate.open() }
+        let isWritten = Shared(false)
+        let handler = Handler(logLevel: .warning) {
+            gate.block(for: isBlocked ? 30 : 0.1)
+            isWritten.withLock { $0 = true }
+        }
+        let redlock = try Redlock(configuration: fleet.configuration, logger: Logger(label: "test") { _ in handler })
+        try await redlock.withLock("r") { await fleet.wipe(node: 1) }
+        let start = ContinuousClock.now
+        let shutdown = Task { await redlock.shutdown() }
+        if isCancelled { shutdown.cancel() }
+        await shutdown.value
+        // On a busy machine, even a moment can exceed the limit.
+        let hasWaitedInFull = start.duration(to: .now) >= .milliseconds(240)
+        #expect(isWritten.withLock { $0 } ? !isBlocked : hasWaitedInFull)
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func `shutdown waits for a slow log handler, and gives up on a blocked one`(isBlocked: Bool, isCancelled: Bool) async throws {
+        try await expectShutdownToWaitForLog(in: TestFleet(nodes: 1), isBlocked: isBlocked, isCancelled: isCancelled)
+        try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
+            // Idle time would be skipped up to this sleeper's deadline.
+            async let _ = fleet.clock.sleep(for: .seconds(60))
+            try await expectShutdownToWaitForLog(in: fleet, isBlocked: isBlocked, isCancelled: isCancelled)
+            #expect(fleet.elapsed < .milliseconds(10))
+        }
+    }
+
+    @Test func `a log handler`() async throws {
         let fleet = try await TestFleet(nodes: 3)
         let gate = Gate()
-        let redlock = try Redlock(configuration: fleet.configuration, logger: Logger(label: "test") { _ in Handler(gate: gate) })
+        let redlock = try Redlock(configuration: fleet.configuration, logger: Logger(label: "test") { _ in Handler { gate.block() } })
         try await expectNobodyElseToSuffer(redlock, gate)
         gate.open()
         await redlock.shutdown()

@@ -106,7 +106,7 @@ struct CooldownFailureTests {
             let error = await #expect(throws: RedlockError.self) { try await lease.storeCooldown(within: .seconds(300)) }
             #expect(error?.code == .unreachable && fleet.elapsed >= .seconds(300) && fleet.elapsed < .seconds(320))
             await redlock.shutdown()
-            try await log.wait(for: "warning too few nodes have confirmed a lock's cooldown", in: fleet)
+            #expect(log.count("warning too few nodes have confirmed a lock's cooldown") > 0)
             #expect(log.count("confirmed a lock's cooldown") == 1)
         }
     }
@@ -159,7 +159,7 @@ struct CooldownFailureTests {
             let log = RecordedLog()
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             #expect(try await redlock.tryAcquire("nightly") == nil)
-            try await log.wait(for: "warning a lock is blocked by a cooldown from a wrong clock", in: fleet)
+            #expect(log.count("warning a lock is blocked by a cooldown from a wrong clock") > 0)
             #expect(log.count("`redlock release --force` ends it") == 1)
             await redlock.shutdown()
         }

@@ -38,7 +38,6 @@ import Testing
                 await fleet.advance(by: .seconds(15))
             }
             #expect(lease.isValid)
-            try await log.wait(for: "the last ones are tried", in: fleet)
             #expect(log.count("the last ones are tried") == 1)
             await lease.release()
         }

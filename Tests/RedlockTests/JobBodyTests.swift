@@ -10,14 +10,25 @@ import Testing
 
     private actor Invoices {
         private let fleet: TestFleet
+        private let ignoresCancellation: Bool
         private var open = Array(0..<60)
+        private(set) var sent: [Int] = []
 
-        init(_ fleet: TestFleet) { self.fleet = fleet }
+        init(_ fleet: TestFleet, ignoresCancellation: Bool = false) {
+            self.fleet = fleet
+            self.ignoresCancellation = ignoresCancellation
+        }
 
         func unsent() throws -> [Int] { open }
 
         func send(_ invoice: Int) async throws {
-            try await fleet.clock.sleep(for: .seconds(1))
+            if ignoresCancellation {
+                // Like a future of SwiftNIO, another task's value is awaited to its end.
+                try await Task { try await fleet.clock.sleep(for: .seconds(2)) }.value
+            } else {
+                try await fleet.clock.sleep(for: .seconds(1))
+            }
+            sent.append(invoice)
             open.removeAll { $0 == invoice }
         }
     }
@@ -52,18 +63,20 @@ import Testing
             await fleet.advance(by: .seconds(120))
             try await deployment.stopAll()
             #expect(try await invoices.unsent().isEmpty)
-            try await deployment.expectLog("info a job has completed", count: 2)
+            #expect(deployment.log.count("info a job has completed") == 2)
             for text in [Self.warning, "--run-now", "Task.checkCancellation()"] { #expect(deployment.log.count(text) == 1) }
         }
     }
 
-    @Test(arguments: [false, true]) func `the loop of the manual is retried after it was cut off`(byOutage: Bool) async throws {
+    @Test(arguments: [false, true], [false, true])
+    func `the loop of the manual sends each invoice once, although it is cut off`(byOutage: Bool, ignoresCancellation: Bool) async throws {
         try await inEachOrder(seeds: 0..<2) { fleet in
-            let invoices = Invoices(fleet)
+            let invoices = Invoices(fleet, ignoresCancellation: ignoresCancellation)
             let logger = RecordedLog().logger
             let deployment = JobDeployment(fleet, period: .seconds(600)) { _ in
                 // example: ScheduledJobs
                 for invoice in try await invoices.unsent() {
+                    try Task.checkCancellation()
                     do { try await invoices.send(invoice) } catch {
                         try Task.checkCancellation()
                         logger.warning("skipped \(invoice): \(error)")
@@ -74,15 +87,37 @@ import Testing
             try await cutOff(deployment, byOutage: byOutage, in: fleet)
             try await deployment.stopAll()
             #expect(deployment.runs.map(\.isCompleted) == [false, true])
-            #expect(try await invoices.unsent().isEmpty)
-            try await deployment.expectLog("info a job has completed", count: 1)
+            #expect(await invoices.sent == Array(0..<60))
+            #expect(deployment.log.count("info a job has completed") == 1)
             #expect(deployment.log.count(Self.warning) == 0)
         }
     }
 
-    private struct DiscreetError: Error, CustomStringConvertible, CustomDebugStringConvertible {
-        let description = "a query has failed"
-        let debugDescription = "duplicate key alice"
+    @Test func `the manual's job with a button works on its schedule, and never beside itself`() async throws {
+        try await withVirtualClient(seeds: 0..<2) { fleet, redlock in
+            let reports = Shared(0)
+            let writeReport = { @Sendable in
+                reports.withLock { $0 += 1 }
+                try await fleet.clock.sleep(for: .seconds(10))
+            }
+            // example: ScheduledJobs
+            let report = { @Sendable in  // the button calls this too
+                _ = try await redlock.withLockIfAvailable("report", options: .reentrant) { try await writeReport() }
+            }
+            // end
+            let job = Task {
+                // example: ScheduledJobs
+                try await redlock.every(.seconds(3600), "report") { try await report() }
+                // end
+            }
+            for expected in [1, 2] {
+                await fleet.advance(by: .seconds(8))
+                try await report()
+                #expect(reports.withLock { $0 } == expected)
+            }
+            job.cancel()
+            try await job.value
+        }
     }
 
     @Test func `the details of an error are logged at debug level only`() async throws {
@@ -93,7 +128,7 @@ import Testing
             await fleet.advance(by: .seconds(5))
             job.cancel()
             try await job.value
-            try await log.wait(for: "debug a job's error in detail", in: fleet)
+            #expect(log.count("debug a job's error in detail") > 0)
             #expect(log.lines.filter { $0.contains("alice") }.map { $0.hasPrefix("debug") } == [true])
             #expect(log.count("a query has failed") == 1)
             await redlock.shutdown()

@@ -95,11 +95,6 @@ final class JobDeployment: Sendable {
         await fleet.resume(redlock)
     }
 
-    /// Waits until the log has this many lines with `text`, and no more.
-    func expectLog(_ text: String, count: Int) async throws {
-        try await fleet.withClockStopped { try await eventually("\(count) times \(text)") { log.count(text) == count } }
-    }
-
     /// Makes a change as an operator does, with a client of its own.
     @discardableResult
     func change(_ change: JobChange) async throws -> JobChange.Outcome {

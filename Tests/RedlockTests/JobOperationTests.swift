@@ -20,7 +20,7 @@ import Testing
             try await deployment.stopAll()
             #expect(deployment.runs.map(\.attempt) == [1, 2, 1, 2])
             #expect(try await deployment.record().isGivenUp)
-            try await deployment.expectLog("waits for its next period", count: 2)
+            #expect(deployment.log.count("waits for its next period") == 2)
         }
     }
 
@@ -36,7 +36,7 @@ import Testing
             await fleet.advance(by: .seconds(200))
             try await deployment.stopAll()
             #expect(deployment.runs.count == 1)
-            try await deployment.expectLog("its limits allow no other", count: 1)
+            #expect(deployment.log.count("its limits allow no other") == 1)
         }
     }
 
@@ -64,7 +64,7 @@ import Testing
             await fleet.advance(by: .seconds(220))
             try await deployment.stopAll()
             #expect(deployment.runs.map(\.period) == [0, 2] && deployment.runs.map(\.missedPeriods) == [0, 1])
-            try await deployment.expectLog("its startWithin has passed", count: 1)
+            #expect(deployment.log.count("its startWithin has passed") == 1)
         }
     }
 
@@ -79,7 +79,7 @@ import Testing
             await fleet.advance(by: .seconds(30))
             try await deployment.stopAll()
             #expect(deployment.runs.map(\.missedPeriods) == [0, 3, 3])
-            try await deployment.expectLog("has missed periods", count: 1)
+            #expect(deployment.log.count("has missed periods") == 1)
         }
     }
 
@@ -92,7 +92,7 @@ import Testing
             try deployment.start(0)
             await fleet.advance(by: .seconds(90))
             try await deployment.stopAll()
-            try await deployment.expectLog("no other lock may have the name of a job", count: 1)
+            #expect(deployment.log.count("no other lock may have the name of a job") == 1)
         }
     }
 
@@ -103,7 +103,7 @@ import Testing
             try deployment.start(0)
             await fleet.advance(by: .seconds(30))
             try await deployment.stopAll()
-            try await deployment.expectLog("end the cooldown with", count: 1)
+            #expect(deployment.log.count("end the cooldown with") == 1)
         }
     }
 
@@ -114,8 +114,8 @@ import Testing
             await fleet.advance(by: .seconds(85))
             #expect(deployment.log.count("overdue") == 0)
             await fleet.advance(by: .seconds(100))
-            try await deployment.expectLog("set maximumHold", count: 2)
-            try await deployment.expectLog("in this process", count: 1)
+            #expect(deployment.log.count("set maximumHold") == 2)
+            #expect(deployment.log.count("in this process") == 1)
             try await deployment.stopAll()
         }
     }
@@ -130,7 +130,7 @@ import Testing
             #expect(deployment.log.count("overdue") == 0)
             await fleet.advance(by: .seconds(30))
             try await deployment.stopAll()
-            try await deployment.expectLog("a job is overdue", count: 1)
+            #expect(deployment.log.count("a job is overdue") == 1)
         }
     }
 
@@ -145,7 +145,7 @@ import Testing
             await fleet.stepClocks(by: .seconds(-3600))
             await fleet.advance(by: .seconds(100))
             #expect(deployment.completedPeriods == [360])
-            try await deployment.expectLog("redlock jobs NAME --repair", count: 2)
+            #expect(deployment.log.count("redlock jobs NAME --repair") == 2)
 
             try await deployment.change(.repair)
             await fleet.advance(by: .seconds(60))
@@ -182,7 +182,7 @@ import Testing
             await fleet.advance(by: .seconds(60))
             let record = try await deployment.record()
             #expect(record.isRetired && record.lastOutcome == .completed && deployment.runs.count == 1)
-            try await deployment.expectLog("a job is retired", count: 2)
+            #expect(deployment.log.count("a job is retired") == 2)
 
             try await deployment.change(.runNow)
             await fleet.advance(by: .seconds(70))
@@ -239,8 +239,6 @@ import Testing
                     try await group.waitForAll()
                 }
             }
-            try await log.wait(for: "double", in: fleet)
-            try await log.wait(for: "have one name", in: fleet)
             #expect(log.lines.filter { $0.contains("have one name") }.map { $0.contains("double") } == [true])
             await redlock.shutdown()
         }
@@ -254,8 +252,8 @@ import Testing
             try deployment.start(0)
             await fleet.advance(by: .seconds(90))
             #expect(lease.isValid && deployment.runs.isEmpty)
-            try await deployment.expectLog("are for the records of jobs", count: 1)
-            try await deployment.log.wait(for: "a lock has the key of the job's record", in: fleet)
+            #expect(deployment.log.count("are for the records of jobs") == 1)
+            #expect(deployment.log.count("a lock has the key of the job's record") > 0)
             await lease.release()
             await fleet.advance(by: .seconds(30))
             try await deployment.stopAll()

@@ -73,7 +73,7 @@ import Testing
             await fleet.advance(by: .seconds(5))
             await fleet.pause(node: 2)
             await fleet.advance(by: .seconds(4))
-            try await log.wait(for: "no further server may fail", in: fleet)
+            #expect(log.count("no further server may fail") > 0)
             #expect(log.lines.count { $0.contains("\(fleet.urls[1]) does not answer") } == 1)
             await redlock.shutdown()
         }

@@ -61,7 +61,7 @@ import MetricsTestKit
             let pairs = zip(runs, runs.dropFirst())
             #expect(pairs.allSatisfy { $0.machine != $1.machine })
             #expect(pairs.map { ($1.began - $0.began + .milliseconds(500)).components.seconds } == [10, 20, 40])
-            try await fleet.withClockStopped { try await eventually("the errors") { deployment.log.count("a job has failed") == 3 } }
+            #expect(deployment.log.count("a job has failed") == 3)
         }
     }
 
@@ -75,7 +75,7 @@ import MetricsTestKit
             try await deployment.stopAll()
 
             #expect(deployment.runs.map(\.attempt) == [1, 2] && deployment.completedPeriods == [0])
-            try await fleet.withClockStopped { try await eventually("the warning") { deployment.log.count("left no result") == 1 } }
+            #expect(deployment.log.count("left no result") == 1)
         }
     }
 
@@ -92,12 +92,8 @@ import MetricsTestKit
 
             #expect(deployment.completedPeriods == [0, 3, 4])
             #expect(deployment.runs.map(\.missedPeriods) == [0, 2, 0])
-            try await fleet.withClockStopped {
-                try await eventually("the warnings") {
-                    deployment.log.count("has missed periods") == 1 && deployment.log.count("a job cannot run") == 2
-                }
-                try await eventually("each process's all-clear") { deployment.log.count("serves a job again") == 2 }
-            }
+            #expect(deployment.log.count("has missed periods") == 1 && deployment.log.count("a job cannot run") == 2)
+            #expect(deployment.log.count("serves a job again") == 2)
         }
     }
 
@@ -112,8 +108,8 @@ import MetricsTestKit
             await fleet.advance(by: .seconds(100))
             try await deployment.stopAll()
             #expect(deployment.runs.count == 1)
-            try await deployment.expectLog("too few nodes have stored that", count: 1)
-            try await deployment.expectLog("have now stored a job's latest run", count: 1)
+            #expect(deployment.log.count("too few nodes have stored that") == 1)
+            #expect(deployment.log.count("have now stored a job's latest run") == 1)
         }
     }
 

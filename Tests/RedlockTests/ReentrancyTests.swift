@@ -178,7 +178,7 @@ import Testing
                 }
                 #expect(token == 0)
             }
-            try await log.wait(for: "its safetyMargin has no effect", in: fleet)
+            #expect(log.count("its safetyMargin has no effect") > 0)
             for name in ["fencing", "extendsItself", "atLeast", "maximumHold"] { #expect(log.count("its \(name) has no effect") == 1) }
             #expect(log.count("same") == 0)
         }
@@ -196,7 +196,6 @@ import Testing
                 #expect(writer.outcome == .pending)
                 try await Task { try await redlock.withLock("r", .shared) {} }.value
             }
-            try await log.wait(for: "a nested call waits", in: fleet)
             #expect(log.count("a nested call waits") == 1)
         }
     }

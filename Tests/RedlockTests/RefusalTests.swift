@@ -71,7 +71,7 @@ import Testing
             await Self.refuse(with: code, true, in: fleet)
             await fleet.advance(by: .seconds(4))
             #expect(redlock.outage?.nodes.count { $0.reason?.contains(code) == true } == 3)
-            try await log.wait(for: "no locks can be taken", in: fleet)
+            #expect(log.count("no locks can be taken") > 0)
             await Self.refuse(with: code, false, in: fleet)
             await fleet.advance(by: .seconds(3))
             #expect(redlock.outage == nil)

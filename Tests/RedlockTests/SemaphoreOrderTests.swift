@@ -158,10 +158,7 @@ import Testing
             await fleet.resume(victim)
             try await calls[fault.place].value
             #expect(victim.statistics.lost == 0 && victim.statistics.failedExtensions == 0 && victim.statistics.granted == 1)
-            // The log keeps its order, so this warning shows that all earlier ones have arrived.
-            _ = try await victim.acquire("last")
             await fleet.settle()
-            try await log.wait(for: "dropped without a release", in: fleet)
             #expect(log.count("pool") == 0, "\(log.lines)")
         }
     }

@@ -90,7 +90,6 @@ struct ServiceTests {
             await group.triggerGracefulShutdown()
             try await running.value
             #expect(fleet.elapsed < .seconds(1))
-            try await log.wait(for: "NotSaved", in: fleet)
             #expect(log.count("NotSaved") == 1 && log.count("ended with an error") == 1)
             await held.release()
             await redlock.shutdown()

@@ -14,7 +14,7 @@ import Testing
             let log = RecordedLog()
             let redlock = try Redlock(nodes: [fleet.urls[0] + "?throwaway=true"], logger: log.logger)
             try await redlock.withLock("r") {}
-            try await log.wait(for: "warning a node is for development only", in: fleet)
+            #expect(log.count("warning a node is for development only") > 0)
             #expect(log.lines.count == 1)
             try await fleet.restartNow(node: 1)
             try await redlock.withLock("r") {}

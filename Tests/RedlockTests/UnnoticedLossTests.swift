@@ -14,11 +14,7 @@ import Testing
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             await fleet.advance(by: .milliseconds(100))
             try await body(fleet, redlock)
-            // The log keeps its order, so this last warning follows all others.
             await fleet.advance(by: .seconds(70))
-            _ = try await redlock.acquire("last")
-            await fleet.settle()
-            try await log.wait(for: "a lease was dropped", in: fleet)
             #expect(log.count("a lock was gone") == expected)
             await redlock.shutdown()
         }

@@ -103,7 +103,7 @@ import Testing
             let job = Task { try await redlock.every(.seconds(5), "report") { _ in } }
             defer { job.cancel() }
             await fleet.advance(by: .seconds(30))
-            try await log.wait(for: "stayed tied", in: fleet)
+            #expect(log.count("stayed tied") > 0)
             #expect(log.count("no other lock may have the name") == 0)
             #expect(rivals.allSatisfy { $0.isValid })
         }

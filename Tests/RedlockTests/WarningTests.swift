@@ -22,16 +22,16 @@ struct WarningTests {
             await fleet.kill(node: 1)
             await fleet.kill(node: 2)
             await fleet.advance(by: .seconds(15))
-            try await log.wait(for: "warning locks still work, but no further server may fail", in: fleet)
+            #expect(log.count("warning locks still work, but no further server may fail") > 0)
             await fleet.kill(node: 3)
             await fleet.advance(by: .seconds(15))
-            try await log.wait(for: "warning no locks can be taken", in: fleet)
+            #expect(log.count("warning no locks can be taken") > 0)
             let leader = Task { try await redlock.lead("scheduler", ttl: .seconds(10)) { _ in } }
             await fleet.advance(by: .seconds(15))
-            try await log.wait(for: "warning nobody can be elected", in: fleet)
+            #expect(log.count("warning nobody can be elected") > 0)
             for node in 1...3 { try await fleet.restart(node: node) }
             await fleet.advance(by: .seconds(15))
-            try await log.wait(for: "notice locks can be taken again", in: fleet)
+            #expect(log.count("notice locks can be taken again") > 0)
             leader.cancel()
             try await leader.value
             #expect(
@@ -53,7 +53,7 @@ struct WarningTests {
             try await redlock.withLock("job") {}
             try await fleet.restartNow(node: 1)
             await fleet.advance(by: .seconds(80))
-            try await log.wait(for: "again", in: fleet)
+            #expect(log.count("again") > 0)
             let lines = log.lines
             #expect(lines.count == 2 && lines[0].hasPrefix("warning \(warning)") && lines[0].contains("has restarted"), "\(lines)")
             await redlock.shutdown()
@@ -74,7 +74,7 @@ struct WarningTests {
             try await fleet.failOverAsPlanned(node: 1)
             _ = try await token
             await fleet.advance(by: .seconds(20))
-            try await log.wait(for: "has all locks", in: fleet)
+            #expect(log.count("has all locks") > 0)
             let lines = log.lines
             #expect(lines.count == 1 && lines[0].hasPrefix("notice"), "\(lines)")
             await redlock.shutdown()
@@ -90,7 +90,7 @@ struct WarningTests {
                 try await redlock.withLock("job", ttl: .seconds(1)) { _ in
                     await fleet.take("job")
                     await fleet.advance(by: .seconds(1))
-                    try await log.wait(for: "a lease ended before its holder released it", in: fleet)
+                    #expect(log.count("a lease ended before its holder released it") > 0)
                 }
             }
             #expect(error?.code == .lost && error?.underlyingError == nil)
@@ -117,8 +117,8 @@ struct WarningTests {
                 #expect(overstays)
             }
             #expect(redlock.statistics.lost == 1)
-            try await log.wait(for: "a holder was told to stop", in: fleet)
-            if overstays { try await log.wait(for: "a lease ended before", in: fleet) }
+            #expect(log.count("a holder was told to stop") > 0)
+            if overstays { #expect(log.count("a lease ended before") > 0) }
             await redlock.shutdown()
             #expect(log.count("a holder was told to stop") == 1 && log.count("a lease ended before") == (overstays ? 1 : 0))
         }
@@ -137,7 +137,7 @@ struct WarningTests {
             }
             await fleet.advance(by: .seconds(3))
             #expect(redlock.statistics.lost == 1)
-            try await log.wait(for: "a holder was told to stop", in: fleet)
+            #expect(log.count("a holder was told to stop") > 0)
             await redlock.shutdown()
             let error = await #expect(throws: RedlockError.self) { try await candidacy.value }
             #expect(error?.code == .shutDown)
@@ -151,7 +151,6 @@ struct WarningTests {
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             _ = try await redlock.acquire("report", ttl: .seconds(60))
             #expect(await fleet.nodes(holding: "report") == 0)
-            try await log.wait(for: "dropped without a release", in: fleet)
             #expect(log.lines.contains { $0.contains("dropped without a release") && $0.contains("report") && $0.contains("atLeast") })
             await redlock.shutdown()
         }

@@ -1,7 +1,8 @@
 package import Logging
+import RedlockNode
 import Synchronization
 
-/// Keeps what its `logger` gets, for a test to read.
+/// Keeps what its `logger` gets, for a test to read. A client's lines are here as soon as it has logged them.
 package final class RecordedLog: Sendable {
     private let events = Mutex<[LogEvent]>([])
     private let level: Logger.Level
@@ -19,7 +20,8 @@ package final class RecordedLog: Sendable {
     /// Removes the events so far, and returns them.
     package func takeEvents() -> [LogEvent] { events.withLock { exchange(&$0, with: []) } }
 
-    private struct Handler: LogHandler {
+    private struct Handler: LogHandler, RecordingLogHandler {
+        let logsInPlace = true
         let log: RecordedLog
         var metadata: Logger.Metadata = [:]
         var logLevel: Logger.Level

@@ -58,6 +58,9 @@ extension Redlock {
     public func tryAcquire(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Lease? {
-        try await acquirer.tryAcquire(try acquirer.request(resource, mode, ttl: ttl, options ?? .usual(ttl: ttl)))
+        let request = try acquirer.request(resource, mode, ttl: ttl, options ?? .usual(ttl: ttl))
+        if let lease = try await acquirer.tryAcquire(request) { return lease }
+        acquirer.nesting.warnIfRefusedByOwnLock(request)
+        return nil
     }
 }

@@ -11,6 +11,8 @@ extension Redlock {
     /// A lock that is still held then stays on the nodes, so that its holder is protected until the validity ends.
     /// Release the leases that you got from `acquire` first, or the shutdown waits for them.
     ///
+    /// The log handler then gets up to a quarter of a second for the client's last lines, so that the program can exit.
+    ///
     /// You may call this more than once. The grace period that ends first applies.
     ///
     /// - Parameter grace: How long holders have to finish. 5 s by default.
@@ -25,5 +27,8 @@ extension Redlock {
         for coordinator in runtime.coordinators {
             await coordinator.answer { (call: SuspendedCall<Void>) in .shutDown(grace, awaitsBodies: awaitingBodies, call) }
         }
+        // All coordinators share one log and one environment.
+        let first = runtime.coordinators[0]
+        await first.logger.flush(in: first.environment)
     }
 }

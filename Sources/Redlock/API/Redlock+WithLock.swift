@@ -95,7 +95,10 @@ extension Redlock {
     ) async throws -> Result? {
         let request = try acquirer.request(resource, mode, ttl: ttl, options)
         if let scope = try bodies.reentrantScope(for: request) { return try await bodies.run(in: scope, body) }
-        guard let lease = try await acquirer.tryAcquire(request) else { return nil }
+        guard let lease = try await acquirer.tryAcquire(request) else {
+            acquirer.nesting.warnIfRefusedByOwnLock(request)
+            return nil
+        }
         let scope = try await bodies.enter(lease, options)
         return try await bodies.run(in: scope, body)
     }

@@ -15,7 +15,6 @@ final class LockAcquirer: Sendable {
     /// Stored here too, because reading it through `runtime` makes the compiler copy all of it for each request.
     private let configuration: ValidatedConfiguration
     let jobNames = JobNames()
-    let ignoredOptions = IgnoredOptions()
     let requestTimeoutWarning = Mutex(RequestTimeoutWarning())
     #if Services || Tracing
     /// Creates the spans of lock requests; nil if the client is not traced.

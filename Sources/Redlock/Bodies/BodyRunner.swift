@@ -28,7 +28,7 @@ struct BodyRunner {
         try refuseEnded(scope.lease)
         try NestingCheck.refuseUpgrade(scope.lease, request)
         guard let nested = scope.makeNestedScope() else { return nil }
-        scope.lease.acquirer.ignoredOptions.check(request, inside: scope, in: runtime)
+        IgnoredOptions.check(request, inside: scope, in: runtime)
         return nested
     }
 

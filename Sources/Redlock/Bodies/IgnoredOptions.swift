@@ -1,18 +1,12 @@
 import Logging
 import RedlockCore
-import Synchronization
 
 /// Warns of options that a reentrant call does not get, because it uses the lease of the call around it.
-///
-/// A client warns once for each option, because the cause is in the code, and repeats with every call.
-final class IgnoredOptions: Sendable {
-    private let reported = Mutex(Set<String>())
-
-    func check(_ request: LockRequest, inside scope: HeldScope, in runtime: ClientRuntime) {
-        for option in Self.unmetOptions(of: request, inside: scope, fencesByDefault: runtime.configuration.settings.fencing) {
-            let isNew = reported.withLock { $0.insert(option).inserted }
-            guard isNew else { continue }
-            runtime.logWarning(
+enum IgnoredOptions {
+    static func check(_ request: LockRequest, inside scope: HeldScope, in runtime: ClientRuntime) {
+        for option in unmetOptions(of: request, inside: scope, fencesByDefault: runtime.configuration.settings.fencing) {
+            runtime.warnOnce(
+                of: .ignoredOption(option),
                 "a .reentrant call uses the outer call's lease, so its \(option) has no effect; set \(option) in the outer call",
                 about: request.resource)
         }

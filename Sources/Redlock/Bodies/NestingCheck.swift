@@ -50,6 +50,17 @@ struct NestingCheck {
         }
     }
 
+    /// Warns if a call that does not wait was refused a lock that its own task holds. That call only returns nil, as for any
+    /// other holder, so its work would never be done and nobody would know.
+    func warnIfRefusedByOwnLock(_ request: LockRequest, isPartOfSet: Bool = false) {
+        guard let scope = holder(of: request), scope.isSurelyWaiting else { return }
+        var remedy = "use withLockIfAvailable(options: .reentrant)"
+        if isPartOfSet { remedy += " for this name without an array, and lock the other names inside its body" }
+        if scope.lease.mode == .shared, request.mode == .exclusive { remedy = "make the outer call exclusive, and " + remedy }
+        runtime.warnOnce(
+            of: .refusedByOwnLock, "a call has returned nil, because its own task holds the lock; \(remedy)", about: request.resource)
+    }
+
     /// Replaces `contended` with `nested` if the lock's holder is an enclosing `withLock`. Returns other errors
     /// unchanged.
     func explainNesting(_ error: RedlockError, _ request: LockRequest) -> RedlockError {

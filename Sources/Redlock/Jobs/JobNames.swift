@@ -5,7 +5,6 @@ import Synchronization
 final class JobNames: Sendable {
     /// How many calls of `every` are under way, by the bytes of the job's name.
     private let calls = Mutex<[[UInt8]: Int]>([:])
-    private let hasWarnedOfLock = Atomic(false)
 
     /// Counts a call of `every`, and warns if another one has its name.
     func enter(_ name: String, in runtime: ClientRuntime) {
@@ -19,8 +18,8 @@ final class JobNames: Sendable {
 
     /// Warns of the first lock whose key is that of a job's record.
     func check(lock name: String, in runtime: ClientRuntime) {
-        guard JobRecord.isRecordName(name), !hasWarnedOfLock.exchange(true, ordering: .relaxed) else { return }
-        runtime.coordinators[0].logger.log(.warning, "\(JobRecord.lockNameWarning)", resource: name, reason: nil)
+        guard JobRecord.isRecordName(name) else { return }
+        runtime.warnOnce(of: .nameOfJobRecord, "\(JobRecord.lockNameWarning)", about: name)
     }
 
     private func add(_ change: Int, to name: String) -> Int {

@@ -8,7 +8,8 @@ extension Redlock {
         /// When the period of this run began, as the time since 1970-01-01 00:00 UTC by the nodes' clocks.
         ///
         /// All attempts of a period have the same value, so it serves as an idempotency key. Make the key from both
-        /// `components`, because the description is rounded.
+        /// `components`, because the description is rounded. For a `Date`, use `Double(periodStart.components.seconds)`,
+        /// because dividing by `.seconds(1)` can turn midnight into the day before.
         public let periodStart: Duration
         /// The number of this attempt within its period, from 1.
         public let attempt: Int
@@ -62,7 +63,8 @@ extension Redlock {
     ///   - options: How the lease is kept. By default, it extends itself. Set `maximumHold` to cancel a run that hangs.
     ///     An `atLeast` must be shorter than the period.
     ///   - body: The work. It receives the ``JobRun``, and may omit that parameter. A body that returns counts as
-    ///     completed, so it must throw if it stops early. After catching an error, call `try Task.checkCancellation()`.
+    ///     completed, so it must throw if it stops early. Call `try Task.checkCancellation()` before each item of a loop,
+    ///     and after catching an error.
     /// - Throws: ``RedlockError`` with `invalidConfiguration`, or with `shutDown` within a minute of the client's
     ///   shutdown.
     public func every(

@@ -50,8 +50,12 @@ struct Candidate {
                     return
                 }
                 // Candidacy goes on after a lost term or a failed election. Other errors are for the caller.
-                guard let lockError = error as? RedlockError, lockError.resource == resource else { throw error }
-                guard lockError.code == .lost || (!isElected && lockError.isRetryable) else { throw error }
+                guard let lockError = error as? RedlockError, lockError.resource == resource,
+                    lockError.code == .lost || (!isElected && lockError.isRetryable)
+                else {
+                    if isElected { logDeparture(after: error, from: request) }
+                    throw error
+                }
 
                 if lockError.code != .unreachable || lockError.cause == .tie {
                     outageWarning.recordQuorum()
@@ -89,6 +93,17 @@ struct Candidate {
             return nil
         }
         return try await bodies.enter(lease, request.options)
+    }
+
+    /// Logs that a body's error has ended the candidacy, because `lead` often runs in a task whose result nobody reads.
+    private func logDeparture(after error: any Error, from request: LockRequest) {
+        guard runtime.outage?.code != .shutDown else { return }
+        let logger = runtime.coordinator(of: request.key).logger
+        logger.log(
+            .error, "a leader has left the election, because its body threw; to stay a candidate, catch the error in the body",
+            resource: request.resource, reason: "\(error)")
+        // As for a job, an error's details may hold private data.
+        logger.log(.debug, "a leader's error in detail", resource: request.resource, reason: String(reflecting: error))
     }
 
     /// Logs the error with which a leader's body ended during a graceful shutdown, unless it is plainly a cancellation.

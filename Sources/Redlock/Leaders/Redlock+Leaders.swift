@@ -41,8 +41,8 @@ extension Redlock {
     ///   - body: The work of the leader. The term ends when it returns, so it must not leave that work to a `Task`.
     ///     Waiting processes are then elected before this one is elected again.
     ///     Each term of a call begins at least a second after its previous term began.
-    /// - Throws: The error of `body`, which ends this process's candidacy, unless the body failed because the lead was
-    ///   lost; and ``RedlockError`` with `shutDown`, `nested` or `invalidConfiguration`.
+    /// - Throws: The error of `body`, which is also logged and ends this process's candidacy, unless the body failed
+    ///   because the lead was lost; and ``RedlockError`` with `shutDown`, `nested` or `invalidConfiguration`.
     public func lead(
         _ resource: String, ttl: Duration? = nil, options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (LeaderTerm) async throws -> Void

@@ -105,10 +105,10 @@ struct LockSetAcquisition {
         } catch {
             await rollBack(requests.indices, awaitingConfirmation: error.code != .unreachable && error.code != .cancelled)
             runtime.recordEnd(of: call.startedAt, error, wasTaken: wasRefused || error.code == .contended)
-            guard waitsForHolders, let request = requests.first(where: { $0.resource == error.resource }) else {
-                throw error
-            }
-            throw acquirer.nesting.explainNesting(error, request)
+            guard error.code == .contended, let request = requests.first(where: { $0.resource == error.resource }) else { throw error }
+            if waitsForHolders { throw acquirer.nesting.explainNesting(error, request) }
+            acquirer.nesting.warnIfRefusedByOwnLock(request, isPartOfSet: true)
+            throw error
         }
     }
 

@@ -1,4 +1,5 @@
 import Logging
+import RedlockCore
 import RedlockNode
 import Synchronization
 
@@ -8,15 +9,17 @@ import Synchronization
 /// wait, and further ones are dropped.
 final class LogQueue: Sendable {
     private static let capacity = 1_000
+    private static let longestFlush = Nanoseconds.milliseconds(250)
 
     /// The user's logger; nil if its handler discards everything.
     private let logger: UserObject<Logger>?
-    /// Nil with `ClientEnvironment.logsInPlace`.
+    /// Nil with `RecordingLogHandler.logsInPlace`.
     private let queue: SerialUserQueue?
     /// The number of messages that are queued or being logged.
     private let pendingCount = Atomic<Int>(0)
 
-    init(_ logger: Logger, logsInPlace: Bool = false) {
+    init(_ logger: Logger) {
+        let logsInPlace = (logger.handler as? any RecordingLogHandler)?.logsInPlace == true
         queue = logsInPlace ? nil : SerialUserQueue()
         self.logger = logger.handler is SwiftLogNoOpLogHandler ? nil : UserObject(logger)
     }
@@ -36,8 +39,21 @@ final class LogQueue: Sendable {
         ].compactMapValues { $0.map { .string($0) } }
         let deliver: @Sendable () -> Void = {
             logger.value.log(level: level, message, metadata: metadata)
-            self.pendingCount.subtract(1, ordering: .relaxed)
+            self.pendingCount.subtract(1, ordering: .releasing)
         }
         if let queue { queue.run(deliver) } else { deliver() }
+    }
+
+    /// Waits until the handler has the queued messages, but only briefly, because it may be blocked. Ignores cancellation.
+    func flush(in environment: ClientEnvironment) async {
+        guard let queue, pendingCount.load(ordering: .acquiring) > 0 else { return }
+        // A test's own thread waits, because a suspension would let its clock move, and its tasks run in another order.
+        if environment.isInVirtualTime { return queue.waitForEarlierJobs(atMost: Self.longestFlush) }
+        await withCheckedContinuation { caller in
+            environment.runUserCode {
+                queue.waitForEarlierJobs(atMost: Self.longestFlush)
+                caller.resume()
+            }
+        }
     }
 }

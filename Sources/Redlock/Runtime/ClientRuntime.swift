@@ -16,6 +16,7 @@ final class ClientRuntime: Sendable {
     /// The library's threads that this client occupies. Empty if the user or a test supplies the event loops.
     private let threads: [CoordinatorThread]
     private let hasMetrics: Bool
+    private let reportedMistakes = Mutex(Set<Mistake>())
 
     /// Validates the configuration, and starts the coordinators.
     ///
@@ -25,7 +26,7 @@ final class ClientRuntime: Sendable {
         in environment: ClientEnvironment, isObserved: Bool
     ) throws(RedlockError) {
         let validated = try ValidatedConfiguration(configuration)
-        let logQueue = LogQueue(logger, logsInPlace: environment.logsInPlace)
+        let logQueue = LogQueue(logger)
         #if Services || Metrics
         let name = configuration.connection.clientName
         let recordMetrics = isObserved ? MetricsRecorder.make(client: name, nodes: validated.endpoints)?.record : nil
@@ -152,5 +153,17 @@ final class ClientRuntime: Sendable {
 
     func logWarning(_ message: Logger.Message, about resource: String) {
         coordinator(of: LockKey(resource)).logger.log(.warning, message, resource: resource)
+    }
+
+    /// A mistake in the user's code. A client warns of each only once, because it repeats with every call.
+    enum Mistake: Hashable {
+        case ignoredOption(String)
+        case nameOfJobRecord
+        case refusedByOwnLock
+    }
+
+    func warnOnce(of mistake: Mistake, _ message: @autoclosure () -> Logger.Message, about resource: String) {
+        let isNew = reportedMistakes.withLock { $0.insert(mistake).inserted }
+        if isNew { logWarning(message(), about: resource) }
     }
 }

@@ -20,8 +20,6 @@ package struct ClientEnvironment: Sendable {
     package let makeEventLoop: (@Sendable () -> any EventLoop)?
     /// The executor of the tasks that the client starts, such as the body of a `withLock`; nil for the global executor.
     package var taskExecutor: (any TaskExecutor)?
-    /// Whether the log handler is called at once on the thread that logs, so that a simulation sees each message at its virtual time.
-    package var logsInPlace = false
     /// How long until a client next checks idle nodes. A test that advances by hours lengthens this, because the checks
     /// would take most of its time.
     package var heartbeatInterval: @Sendable () -> Nanoseconds = { ClientEnvironment.usualHeartbeatInterval }
@@ -52,6 +50,9 @@ package struct ClientEnvironment: Sendable {
         // Reading `shared` here starts the standby thread with the first client, before the system can run out of
         // threads.
         runUserCode: UserThreads.shared.run)
+
+    /// Whether the client's tasks, timers and nodes share one thread, which moves the clock while they all wait.
+    package var isInVirtualTime: Bool { taskExecutor != nil }
 
     /// Draws 64 random bits, for an ID or as the seed of jitter.
     package func seed() -> UInt64 {

@@ -1,5 +1,6 @@
 import Dispatch
 import NIOCore
+package import RedlockCore
 import Synchronization
 
 /// A thread pool for user code that may block, such as cancellation handlers.
@@ -86,6 +87,15 @@ final class UserThreads: Sendable {
             if needsThread { addThread() }
             job()
         }
+    }
+}
+
+extension SerialUserQueue {
+    /// Blocks the calling thread until the jobs that were added before have run, or for `limit` of real time.
+    package func waitForEarlierJobs(atMost limit: Nanoseconds) {
+        let done = DispatchSemaphore(value: 0)
+        run { done.signal() }
+        _ = done.wait(timeout: .now() + .nanoseconds(Int(limit.count)))
     }
 }
 

@@ -133,7 +133,6 @@ import Testing
             #expect(await lease.waitForLoss() == .unreachable)
             cell.expectLoss(of: call)
             #expect(cell.client.statistics.lost == 1)
-            try await cell.log.wait(for: "told to stop", in: cell.fleet)
             #expect(cell.log.count("told to stop") == 1)
             // A job's lease runs out while it tries to store its outcome.
             #expect(kind == .job || cell.log.count("may work at the same time") == 0)
@@ -207,7 +206,6 @@ import Testing
             await cell.fleet.advance(by: .seconds(6))
             cell.expectLoss(of: call)
             #expect(cell.client.statistics.lost == 1)
-            try await cell.log.wait(for: "may work at the same time", in: cell.fleet)
             #expect(cell.log.count("may work at the same time") == 1)
         }
     }
@@ -230,7 +228,7 @@ import Testing
             }
             #expect(call.hasBegun == (reentrant && [.lock, .shared].contains(kind)))
             guard !call.hasBegun else { return }
-            guard kind != .job else { return try await cell.log.wait(for: "have one name", in: cell.fleet) }
+            guard kind != .job else { return #expect(cell.log.count("have one name") > 0) }
             #expect(inner.withLock { $0?.code } == .nested)
         }
     }

@@ -30,7 +30,7 @@ extension RecoveryTests {
         load.callsPerSecond *= 4
         load.requestTimeout = .seconds(1)
         load.waiting = .seconds(10)
-        let cutOff = try await Self.measure(load) { try await $0.log.wait(for: Self.timeoutWarning, in: $0.fleet) }
+        let cutOff = try await Self.measure(load)
         #expect(cutOff.ledger.finishedBodies < fullRate / 2)
         #expect(cutOff.log.count(Self.timeoutWarning) == 1)
 

@@ -1,16 +1,19 @@
 package import Logging
 package import RedlockHistory
+import RedlockNode
 
 extension Logger {
     /// A logger that turns the library's warnings and errors about jobs into operations of a history.
-    package static func jobReports(_ note: @escaping @Sendable (Operation.What) -> Void) -> Logger {
+    package static func jobReports(inPlace: Bool = false, _ note: @escaping @Sendable (Operation.What) -> Void) -> Logger {
+        let recorder = JobLogHandler(logsInPlace: inPlace, note: note)
         // The cast finds the conformance at run time, so that its deprecation causes no warning here.
-        guard let handler = JobLogHandler(note: note) as Any as? any LogHandler else { preconditionFailure("not a LogHandler") }
+        guard let handler = recorder as Any as? any LogHandler else { preconditionFailure("not a LogHandler") }
         return Logger(label: "jobs") { _ in handler }
     }
 }
 
-private struct JobLogHandler {
+private struct JobLogHandler: RecordingLogHandler {
+    let logsInPlace: Bool
     let note: @Sendable (Operation.What) -> Void
     var metadata: Logger.Metadata = [:]
     var logLevel = Logger.Level.warning

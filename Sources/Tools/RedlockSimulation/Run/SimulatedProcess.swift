@@ -69,7 +69,6 @@ final class SimulatedProcess: VirtualTimers, @unchecked Sendable {
             runUserCode: { job in self.plan(in: 10_000, job) })
         // Without an executor, bodies would start immediately, in an order that depends on the compiler and its optimizer.
         environment.taskExecutor = simulator.tasks
-        environment.logsInPlace = true
         let logger = simulator.logger(of: index)
         do {
             redlock = try Redlock(simulator.configuration(of: index), logger: logger, on: VirtualLoop(self), in: environment)

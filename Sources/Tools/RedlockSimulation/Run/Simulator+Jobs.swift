@@ -36,7 +36,7 @@ extension Simulator {
         guard options.jobs != nil, mutant != .jobWarningsDropped else {
             return Logger(label: "simulation") { _ in SwiftLogNoOpLogHandler() }
         }
-        return .jobReports { [weak self] report in self?.record(report, process: process) }
+        return .jobReports(inPlace: true) { [weak self] report in self?.record(report, process: process) }
     }
 
     /// Stores a key under the periodic job's name on each node where that is free, as an application or a cron line would.
