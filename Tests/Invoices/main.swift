@@ -29,7 +29,8 @@ func write(_ line: String, to file: FileHandle) throws { try file.write(contents
         let last = try await storage.get("last", fencingToken: token).flatMap { Int($0) } ?? 0
         await renderInvoice()
         try await storage.set("last", to: "\(last + 1)", fencingToken: token)
-        for file in [ledger, .standardOutput] { try write("invoice \(last + 1)", to: file) }
+        try write("invoice \(last + 1)", to: ledger)
+        try write("invoice \(last + 1)", to: .standardOutput)
         try await mailInvoice()
     }
     // end

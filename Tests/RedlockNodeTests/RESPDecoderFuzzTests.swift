@@ -26,7 +26,7 @@ struct RESPDecoderFuzzTests {
     private static func check(_ bytes: [UInt8], by random: inout Jitter, _ seed: UInt64) {
         let whole = Replies.read([bytes[...]])
         let split = Replies.read(pieces(of: bytes, by: &random))
-        // A reply that comes before the error may be read or not, by where the pieces end; what is read is the same.
+        // Wherever the pieces end, the decoder reads the same replies, even those before an error.
         #expect(split.values == whole.values, "seed \(seed)")
         #expect((split.fault == nil) == (whole.fault == nil), "seed \(seed)")
         // Nothing is read that was not sent: every token takes three bytes at the least.

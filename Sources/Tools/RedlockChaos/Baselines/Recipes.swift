@@ -147,7 +147,7 @@ extension Recipe {
     }
 
     private static func redlockClient(_ configuration: RedlockConfiguration, _ conduct: Conduct) throws -> RecipeClient {
-        // The library warns about servers without persistence or with replicas. These servers are like that on purpose.
+        // The library would warn of the faults that the stage causes on purpose.
         let redlock = try Redlock(configuration: configuration, logger: .silent)
         // Extend automatically, as `withLock` does, unless the scenario simulates a frozen process.
         let options = conduct.isFrozen ? LeaseOptions.manual : .extending
