@@ -90,7 +90,7 @@ import Testing
     func `the clock of leases counts a suspension, and loses no time while chrony slows the others down`() async throws {
         let library = FileManager.default.temporaryDirectory.appending(path: "clock-\(UUID().uuidString).so").path
         let source = Repository.root.appending(path: "Fixtures/clock/corrected-clock.c").path
-        _ = try await Program("cc").run(["-shared", "-fPIC", "-o", library, source], seconds: 60)
+        try await CCompiler.buildLibrary(library, from: source)
         defer { try? FileManager.default.removeItem(atPath: library) }
         try await withRedisFleet(2) { fleet in
             let before = BootClock.now()

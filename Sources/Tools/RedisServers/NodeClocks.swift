@@ -19,7 +19,7 @@ package struct NodeClocks: Sendable {
     package static let missing: String? = {
         #if os(Linux)
         if !FileManager.default.fileExists(atPath: source) { return "\(source) is gone" }
-        return (try? Program("cc")) == nil ? "no C compiler is installed (apt-get install gcc)" : nil
+        return (try? CCompiler.find()) == nil ? "no C compiler is installed (apt-get install gcc)" : nil
         #else
         return "clocks of servers can be set on Linux only"
         #endif
@@ -32,7 +32,7 @@ package struct NodeClocks: Sendable {
         let folder = self.folder
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         for node in 0..<nodes { try Data(count: Self.controlFileSize).write(to: file(node)) }
-        _ = try await Program("cc").run(["-shared", "-fPIC", "-O1", "-o", "\(folder)/clock.so", Self.source], seconds: 60)
+        try await CCompiler.buildLibrary("\(folder)/clock.so", from: Self.source)
     }
 
     /// The environment variables with which the server at index `node` must be started.

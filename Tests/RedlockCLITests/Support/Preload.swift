@@ -11,7 +11,7 @@ enum Preload {
         try await withTemporaryFolder { folder in
             let library = folder.appending(path: "\(name).so").path
             let source = Repository.root.appending(path: "Fixtures/failures/\(name).c").path
-            _ = try await RedisServers.Program("cc").run(["-shared", "-fPIC", "-o", library, source], seconds: 60)
+            try await CCompiler.buildLibrary(library, from: source)
             try await body(library)
         }
     }
