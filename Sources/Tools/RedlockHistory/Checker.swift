@@ -61,12 +61,13 @@ struct Search {
         jobs = Job.all(in: operations)
     }
 
-    mutating func found(_ sentence: String, at instant: Instant, _ leases: Int...) {
-        evidence.append(Evidence(sentence, at: instant, leases: leases))
+    mutating func found(_ sentence: String, at instant: Instant, _ leases: Int..., wait: ClosedRange<Instant>? = nil) {
+        evidence.append(Evidence(sentence, at: instant, leases: leases, wait: wait))
     }
 
-    mutating func found(_ sentence: String, in operation: Operation) {
-        evidence.append(Evidence(sentence, at: operation.at, leases: operation.lease == 0 ? [] : [operation.lease]))
+    mutating func found(_ sentence: String, in operation: Operation, awaitedSince start: Instant? = nil) {
+        let wait = start.map { min($0, operation.at)...operation.at }
+        evidence.append(Evidence(sentence, at: operation.at, leases: operation.lease == 0 ? [] : [operation.lease], wait: wait))
     }
 
     fileprivate func firstUnmet(of needs: [Need]) -> Need? { needs.first { !$0.isMet(self) } }
@@ -90,7 +91,7 @@ package struct Judgement: Hashable, Sendable {
     package struct Finding: Hashable, Sendable {
         package let checker: String
         package let isLiveness: Bool
-        package let verdict: Verdict
+        package var verdict: Verdict
     }
 
     /// The summary of all verdicts on a history.

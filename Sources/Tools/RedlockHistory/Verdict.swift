@@ -20,10 +20,13 @@ package struct Evidence: Hashable, Sendable {
     package let sentence: String
     package let at: Instant
     package let leases: [Int]
+    /// The time within which something had to happen, and did not. Nil for a violation of safety, so that `Starvation` explains none.
+    package let wait: ClosedRange<Instant>?
 
-    package init(_ sentence: String, at: Instant, leases: [Int] = []) {
+    package init(_ sentence: String, at: Instant, leases: [Int] = [], wait: ClosedRange<Instant>? = nil) {
         self.sentence = sentence
         self.at = at
         self.leases = leases
+        self.wait = wait
     }
 }

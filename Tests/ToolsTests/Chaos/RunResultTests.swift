@@ -195,6 +195,73 @@ private func verdict(
     }
 }
 
+/// Runs that heal at second 20, on a machine that stalls.
+@Suite(.takesTurns) struct StarvationTests {
+    private static let request = operation(20_000, process: 2, lease: 3, .acquire(resource: "r0"))
+    private static let neverReconnects = [request, operation(40_000, process: 2, lease: 3, .refused("unreachable"))]
+    /// The search for keys begins at second 19.
+    private static let missingRollback = [operation(20_000, .left(node: 1, token: 1))]
+    private let plan = RunPlan(folder: "/nowhere")
+
+    private func stall(_ from: Int64, _ until: Int64, nodes: Int = 5, process: Int = Operation.world) -> [Operation] {
+        (0..<nodes).map { operation(from, process: process, .impaired(node: $0, until: instant(until), .degraded)) }
+    }
+
+    private func judge(_ parts: [Operation]..., clients: [RunResult.Violation] = []) -> RunResult {
+        var operations = oneHolder.operations.filter { $0.what != .keysSearched }
+        operations.append(operation(19_000, .keysSearched))
+        operations += parts.joined()
+        return RunResult(plan, History(operations.sorted { $0.at < $1.at }), [], clients: clients)
+    }
+
+    @Test(arguments: zip(["liveness", "liveness", "no orphan key"], [neverReconnects, [request], missingRollback]))
+    func `stalls that fill a wait make the run unknown, in every report`(checker: String, finding: [Operation]) {
+        let result = judge(finding, stall(19_100, 30_000), stall(31_000, 39_000))
+        #expect(result.summary.hasPrefix("unknown: the machine was too busy to check \"\(checker)\"; lower --clients"))
+        #expect(!result.html.contains("The first violation"))
+        let file = VerdictFile(result)
+        #expect(file.exitCode == 3 && file.violations.isEmpty)
+        #expect(file.checkers[checker] == "not known: the machine was too busy")
+        let row = SuiteRow("kill", result, .zero)
+        #expect(row.violations == 0 && row.unchecked.contains(checker))
+    }
+
+    @Test(arguments: [neverReconnects, [request], missingRollback])
+    func `a client that never reconnects and a missing rollback are broken despite other stalls`(finding: [Operation]) {
+        let halfOfTheTime = stride(from: Int64(0), to: 40_000, by: 500).flatMap { stall($0, $0 + 250) }
+        #expect(judge(finding).word == .broken)
+        #expect(judge(finding, halfOfTheTime).word == .broken)
+        #expect(judge(finding, stall(0, 19_000), stall(40_000, 90_000)).word == .broken, "before and after the wait")
+        #expect(judge(finding, stall(0, 40_000, nodes: 4), stall(0, 40_000, nodes: 4)).word == .broken, "one node was quick")
+        #expect(judge(finding, stall(0, 40_000, process: 1)).word == .broken, "another client's links")
+    }
+
+    @Test func `a hang is broken if the stalls left the time to recover`() {
+        let evidence = Evidence("no rest", at: instant(40_000), wait: instant(0)...instant(40_000))
+        let hang = [RunResult.Violation(checker: "no hang", evidence: evidence, excuse: nil)]
+        let starved = judge(stall(0, 35_001), clients: hang)
+        #expect(starved.word == .unknown)
+        #expect(RunResult.violationsSoFar(plan, starved.history, [], clients: hang).isEmpty)
+        let recovered = judge(stall(0, 35_000), clients: hang)
+        #expect(recovered.word == .broken)
+        #expect(RunResult.violationsSoFar(plan, recovered.history, [], clients: hang).count == 1)
+    }
+
+    @Test func `a finding that stalls explain hides no other, and they explain none about safety`() {
+        let secondHolder = twoHolders.operations.filter { $0.process == 2 }
+        let unsafeRun = judge(secondHolder, Self.neverReconnects, stall(0, 40_000))
+        #expect(unsafeRun.word == .broken && unsafeRun.brokenPromises == judge(secondHolder).brokenPromises)
+        let untidyRun = judge(Self.missingRollback, Self.neverReconnects, stall(20_000, 40_000))
+        #expect(untidyRun.word == .broken && untidyRun.broken.map(\.checker) == ["no orphan key"])
+    }
+
+    @Test func `the simulator's judgement discounts no stalls`() {
+        let result = judge(Self.neverReconnects, stall(0, 40_000))
+        #expect(result.word == .unknown)
+        #expect(Judgement(on: result.history).conclusion == .notLive)
+    }
+}
+
 @Suite(.takesTurns) struct ReportTests {
     @Test("Acquires count for the faults that were in force while they waited")
     func latencies() throws {

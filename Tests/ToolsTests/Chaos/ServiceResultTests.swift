@@ -1,4 +1,6 @@
 import ArgumentParser
+import RedlockCore
+import RedlockHistory
 import RedlockNode
 import TestSupport
 import Testing
@@ -19,6 +21,18 @@ import Testing
     private func result(_ faults: String = "kill,late-write") throws -> ServiceResult {
         let plan = try TestCommand.parse(["--nemesis", faults, "--check", "true", "--", "true"]).plans().run
         return ServiceResult(plan, log, startedAt: BootClock.now(), seen: seen)
+    }
+
+    @Test func `stalls make it unknown whether locks resume, and excuse no failed check`() throws {
+        let start = BootClock.now() - .seconds(30)
+        log.violate("locks resume", "no copy took a lock", within: .seconds(30))
+        #expect(try result().run.word == .broken)
+        log.note(.impaired(node: 0, until: .distantFuture, .degraded), at: start)
+        let starved = try result().run
+        #expect(starved.word == .unknown && starved.violations.isEmpty && starved.reason.contains("lower --processes"))
+        log.violate("check", "the check failed")
+        #expect(try result().run.broken.map(\.checker) == ["check"])
+        #expect(try result().run.word == .broken)
     }
 
     @Test mutating func `neither a takeover nor another lock's test counts as a test of fencing`() throws {

@@ -21,7 +21,7 @@ struct FailoverCommand: AsyncParsableCommand {
             than --delay, so the run must find two holders.
 
             Exit codes: 0 every promise was kept; 1 a promise was broken; 2 the harness itself failed; 3 unknown, for \
-            example because the run was interrupted; 64 wrong usage.
+            example because the run was interrupted or the machine was too busy; 64 wrong usage.
             """)
 
     @Option(help: "How clients find the primary.")

@@ -23,7 +23,7 @@ struct Run: AsyncParsableCommand {
             \(list(FaultKind.refusals))
 
             Exit codes: 0 every promise was kept; 1 a promise was broken; 2 the harness itself failed; 3 unknown, for \
-            example because the run was interrupted; 64 wrong usage.
+            example because the run was interrupted or the machine was too busy; 64 wrong usage.
             """)
 
     private static func list(_ faults: [FaultKind]) -> String { HelpList.text(faults.map { ($0.name, $0.summary) }) }

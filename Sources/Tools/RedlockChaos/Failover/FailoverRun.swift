@@ -168,7 +168,7 @@ struct FailoverRun: RunStage {
             let markers = (try? await node.markers()) ?? [nil]
             return referee.shouldEnd || markers.allSatisfy { $0?.hasOutlasted(pause: timing.pause) == true }
         }
-        if !isOver { log.violate("locks come back", "a node was still paused after \(limit.text)") }
+        if !isOver { log.violate("locks come back", "a node was still paused after \(limit.text)", within: limit) }
         return isOver && !referee.shouldEnd
     }
 

@@ -160,7 +160,9 @@ extension ChaosCluster {
             var tasks = leases.map { kind, lease in
                 Task {
                     guard let loss = await lease.waitForLoss() else { return }
-                    log.violate("holder keeps its lock", "the holder of \(kind) lost it (\(loss)) while another client waited, and \(what)")
+                    let sentence = "the holder of \(kind) lost it (\(loss)) while another client waited, and \(what)"
+                    // The freeze of the only node would pass for a stall of the machine.
+                    log.violate("holder keeps its lock", sentence, within: nodes > 1 ? ttl : nil)
                 }
             }
             tasks += ["alone", "shared", "first", "second"].map { name in

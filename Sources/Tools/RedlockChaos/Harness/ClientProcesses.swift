@@ -85,14 +85,17 @@ final class ClientProcesses: Crew {
 
     func tell(_ phase: ClientPhase) { for client in plans.indices { tell(phase, client) } }
 
+    /// The library promises to shut down within 5 s and one attempt.
+    static let timeToEnd = Duration.seconds(10)
+
     /// Lets all end, and kills those that do not. Returns the clients that it killed.
     @discardableResult func finish() async -> [Int] {
         let running = members.withLock { members in members.indices.filter { members[$0].process?.isRunning == true } }
         return await concurrently(running) { client -> Int? in
             self.resume(client)
             self.tell(.finish, client)
-            // The library promises to shut down within 5 s and one attempt.
-            if await self.members.withLock({ $0[client].process })?.waitUntilGone(seconds: 10) != false { return nil }
+            let process = self.members.withLock { $0[client].process }
+            if await process?.waitUntilGone(seconds: Self.timeToEnd / .seconds(1)) != false { return nil }
             await self.kill(client)
             return client
         }.compactMap(\.self)

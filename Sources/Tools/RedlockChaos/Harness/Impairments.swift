@@ -10,6 +10,8 @@ import RedlockNode
 enum Impairments {
     /// A stall of this length may cost an attempt if several come together.
     private static let noticeableStall = Nanoseconds.milliseconds(100)
+    /// See `RunSettings.recovery`.
+    static let recovery = Nanoseconds.seconds(5)
 
     /// Faults after which a node has to wait for no quarantine.
     private static let withoutRestart = names(
@@ -26,7 +28,7 @@ enum Impairments {
     static func settings(of plan: RunPlan) -> RunSettings {
         RunSettings(
             nodes: plan.nodes, attemptTimeout: Nanoseconds(ClientPlan.attemptTimeout), maxTTL: Nanoseconds(plan.maxTTL),
-            waiting: Nanoseconds(ClientPlan.waiting), waitingForNodes: nil, recovery: .seconds(5), slack: .seconds(1),
+            waiting: Nanoseconds(ClientPlan.waiting), waitingForNodes: nil, recovery: recovery, slack: .seconds(1),
             failoverOverlap: plan.failover?.timing(maxTTL: plan.maxTTL).overlap, jitter: noticeableStall)
     }
 

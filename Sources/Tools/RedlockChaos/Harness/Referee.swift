@@ -72,14 +72,15 @@ final class Referee: Sendable {
         } catch {
             if !Interruption.hasCome { log.fail("\(error)") }
         }
+        let killed = await crew.finish()
+        // If the run ends early, clients are in the middle of their work, which may take longer.
+        for client in killed where isComplete {
+            log.violate(
+                "no hang", "client \(client + 1) did not end when it was told to, and was killed", within: ClientProcesses.timeToEnd)
+        }
         pinging.cancel()
         _ = await pinging.value
-        let killed = await crew.finish()
         await stage.stop()
-        // If the run ends early, clients are in the middle of their work, which may take longer.
-        if isComplete {
-            for client in killed { log.violate("no hang", "client \(client + 1) did not end when it was told to, and was killed") }
-        }
         watching.cancel()
         await watching.value
         log.collect(crew.histories)
@@ -102,10 +103,10 @@ final class Referee: Sendable {
         await !eventually(within: duration, every: .milliseconds(50)) { shouldEnd }
     }
 
-    /// Waits for a condition, and records a violation of `promise` if the limit passes first. Returns false if the run must end.
+    /// Waits for progress, and records a violation of `promise` if the limit passes first. Returns false if the run must end.
     func require(_ promise: String, _ sentence: String, within limit: Duration, _ condition: () -> Bool) async -> Bool {
         let isOver = await eventually(within: limit, every: .milliseconds(50)) { condition() || shouldEnd }
-        if !isOver { log.violate(promise, sentence) }
+        if !isOver { log.violate(promise, sentence, within: limit) }
         return isOver && !shouldEnd
     }
 
@@ -145,6 +146,7 @@ final class Referee: Sendable {
 
     /// Nobody holds or wants a lock, and no key is due to expire. So every key that is still there was left behind.
     private func lookForOrphans(in stage: some RunStage) async throws {
+        let start = BootClock.now()
         var remaining: [RemainingKey] = []
         // Some locks stay taken for a quarter of the ttl after their release.
         _ = try await eventually(within: .milliseconds(700) + plan.ttl / 4, every: .milliseconds(50)) {
@@ -152,7 +154,7 @@ final class Referee: Sendable {
             return remaining.isEmpty
         }
         for key in remaining { log.note(.left(node: key.node, token: key.token)) }
-        log.note(.keysSearched)
+        log.note(.keysSearched, at: start)
     }
 
     private func waitForClients(_ phase: ClientPhase, _ goal: String) async -> Bool {
@@ -179,7 +181,7 @@ final class Referee: Sendable {
                 let started = ContinuousClock.now
                 // The last second before the files were read may be incomplete.
                 let history = log.history(until: log.clients.readAt - .seconds(1))
-                violations = RunResult.violationsSoFar(plan, history, log.faults) + log.violations
+                violations = RunResult.violationsSoFar(plan, history, log.faults, clients: log.violations)
                 note(violations)
                 // Checks less often as the history grows, so that checking takes at most a tenth of one core.
                 nextCheck = .now + max(.seconds(2), (ContinuousClock.now - started) * 10)

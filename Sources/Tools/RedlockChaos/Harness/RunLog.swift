@@ -26,8 +26,11 @@ import Synchronization
 
     func fail(_ text: String) { content.withLock { $0.failures.append(text) } }
 
-    func violate(_ promise: String, _ sentence: String) {
-        let violation = RunResult.Violation(checker: promise, evidence: Evidence(sentence, at: BootClock.now()), excuse: nil)
+    /// - Parameter limit: for a promise of progress, the time up to now within which it had to be kept.
+    func violate(_ promise: String, _ sentence: String, within limit: Duration? = nil) {
+        let now = BootClock.now()
+        let wait = limit.map { (now - Nanoseconds($0))...now }
+        let violation = RunResult.Violation(checker: promise, evidence: Evidence(sentence, at: now, wait: wait), excuse: nil)
         content.withLock { $0.violations.append(violation) }
     }
 

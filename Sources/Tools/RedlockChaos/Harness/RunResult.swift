@@ -50,10 +50,24 @@ struct RunResult: Sendable {
     /// Fencing tokens must protect the storage even if two clients hold the lock. So a lost update is never excused.
     private static let neverExcused = Checker.resource.name
 
-    /// Violations of safety up to now, of a run that is not over.
-    static func violationsSoFar(_ plan: RunPlan, _ history: History, _ faults: [FaultRecord]) -> [Violation] {
+    /// Why nothing is known of a promise whose violations `Starvation` explains.
+    static let tooBusy = "the machine was too busy"
+
+    /// The reason for a run's verdict if `Starvation` explains `violation`. It advises to lower `option`.
+    static func tooBusy(for violation: Violation, option: String) -> String {
+        "\(tooBusy) to check \"\(violation.checker)\"; lower \(option), or stop other work. Stalls explain that \(violation.evidence.sentence)"
+    }
+
+    /// Violations of safety up to now, and those that the harness has seen in `clients`, of a run that is not over.
+    static func violationsSoFar(_ plan: RunPlan, _ history: History, _ faults: [FaultRecord], clients: [Violation]) -> [Violation] {
         let ofSafety = checkers(plan, without: [.impairments]).filter { !$0.isLiveness }
-        return violations(Judgement(on: history, checkers: ofSafety).findings, faults, plan.maxTTL)
+        let found = violations(Judgement(on: history, checkers: ofSafety).findings, faults, plan.maxTTL) + clients
+        let starvation = Starvation(in: history, nodes: plan.nodes, recovery: Impairments.recovery)
+        return found.filter { violation in
+            // The history does not yet have the stalls of a later wait.
+            if let wait = violation.evidence.wait, wait.upperBound > history.end { return false }
+            return !starvation.explains(violation.evidence)
+        }
     }
 
     /// - Parameters:
@@ -69,8 +83,11 @@ struct RunResult: Sendable {
         self.faults = faults.made
         self.startedAt = startedAt
         let judgement = Judgement(on: history, checkers: Self.checkers(plan), requiring: Self.recorded)
-        findings = judgement.findings
-        violations = Self.violations(findings, faults, plan.maxTTL) + clients
+        let starvation = Starvation(in: history, nodes: plan.nodes, recovery: Impairments.recovery)
+        let found = Self.violations(judgement.findings, faults, plan.maxTTL) + clients
+        let starved = found.first { $0.excuse == nil && starvation.explains($0.evidence) }
+        violations = found.filter { !starvation.explains($0.evidence) }
+        findings = judgement.findings.map { $0.discounting(starvation) }
         let grants = history.leases.count
         let reservation = findings.contains { $0.verdict.lack != nil } ? " that this run could check" : ""
         let caveats = faults.missedKinds.map { "; \($0)" }.joined()
@@ -81,6 +98,8 @@ struct RunResult: Sendable {
                 (.broken, "\(first.checker): \(first.evidence.sentence)")
             } else if let failure = failures.first {
                 (.harnessFailure, failure)
+            } else if let starved {
+                (.unknown, Self.tooBusy(for: starved, option: "--clients"))
             } else if grants == 0 {
                 (.unknown, "no lock was ever granted")
             } else if !isComplete {
@@ -112,5 +131,16 @@ struct RunResult: Sendable {
         return faults.last { fault in
             fault.breaks != nil && fault.from <= instant && instant <= (fault.until ?? .distantFuture) + excuseTime
         }?.breaks
+    }
+}
+
+extension Judgement.Finding {
+    /// Leaves out the evidence that stalls explain. If that is all of it, the verdict is unknown.
+    fileprivate func discounting(_ starvation: Starvation) -> Self {
+        guard case .invalid(let evidence) = verdict else { return self }
+        let unexplained = evidence.filter { !starvation.explains($0) }
+        var finding = self
+        finding.verdict = unexplained.isEmpty ? .unknown(RunResult.tooBusy) : .invalid(unexplained)
+        return finding
     }
 }

@@ -33,22 +33,29 @@ struct ServiceResult: Sendable {
     private let seen: Observations
 
     init(_ plan: RunPlan, _ log: RunLog, startedAt: Instant, seen: Observations) {
+        // The stalls of the proxy are recorded as those of one node.
+        let starvation = Starvation(in: log.history(), nodes: 1, recovery: Impairments.recovery)
+        let starved = log.violations.first { starvation.explains($0.evidence) }
+        let violations = log.violations.filter { !starvation.explains($0.evidence) }
         let (word, reason): (RunResult.Word, String) =
-            if let first = log.violations.first {
+            if let first = violations.first {
                 (.broken, first.evidence.sentence)
             } else if let failure = log.failures.first {
                 (.harnessFailure, failure)
+            } else if let starved {
+                (.unknown, RunResult.tooBusy(for: starved, option: "--processes"))
             } else if let doubt = Self.doubt(plan, seen, faults: log.faults) {
                 (.unknown, doubt)
             } else {
                 (.valid, Self.validReason(plan, seen, faults: log.faults))
             }
         for promise in Promise.allCases {
-            let evidence = log.violations.filter { $0.checker == promise.rawValue }.map(\.evidence)
+            let evidence = violations.filter { $0.checker == promise.rawValue }.map(\.evidence)
             let otherwise: Verdict = seen.passed.contains(promise) ? .valid : .unknown("the run ended before that was decided")
             checkers[promise.rawValue] = evidence.isEmpty ? otherwise : .invalid(evidence)
         }
-        run = RunResult(plan, log, startedAt: startedAt, word: word, reason: reason)
+        if let starved { checkers[starved.checker] = .unknown(RunResult.tooBusy) }
+        run = RunResult(plan, log, violations, startedAt: startedAt, word: word, reason: reason)
         self.seen = seen
     }
 
@@ -127,7 +134,7 @@ extension ServiceResult: Encodable {
 }
 
 extension RunResult {
-    fileprivate init(_ plan: RunPlan, _ log: RunLog, startedAt: Instant, word: Word, reason: String) {
+    fileprivate init(_ plan: RunPlan, _ log: RunLog, _ violations: [Violation], startedAt: Instant, word: Word, reason: String) {
         self.plan = plan
         self.startedAt = startedAt
         self.word = word
@@ -135,7 +142,7 @@ extension RunResult {
         findings = []
         history = log.history()
         faults = log.faults.made
-        violations = log.violations
-        firstViolationAfter = log.violations.first.map { $0.evidence.at - startedAt }
+        self.violations = violations
+        firstViolationAfter = violations.first.map { $0.evidence.at - startedAt }
     }
 }

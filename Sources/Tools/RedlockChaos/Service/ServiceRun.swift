@@ -1,4 +1,5 @@
 import CommandOutput
+import FaultyLinks
 import RedisServers
 import RedlockSimulation
 import Synchronization
@@ -33,12 +34,15 @@ struct ServiceRun: Sendable {
     private func run() async -> ServiceResult {
         let progress = Task { await showProgress() }
         let supervision = Task { await supervise() }
+        let pinging = Task { await Impairments.recordStalls(of: 0, in: log) { await stage.cluster.proxy.waitUntilResponsive() } }
         var passed: Set<ServiceResult.Promise> = []
         do {
             if try await exercise(), await locksResume() { passed.insert(.locksResume) }
         } catch {
             if !Interruption.hasCome { log.fail("\(error)") }
         }
+        pinging.cancel()
+        await pinging.value
         supervision.cancel()
         await supervision.value
         let isComplete = !mustEnd && stage.watch.grants > 0
@@ -174,7 +178,7 @@ struct ServiceRun: Sendable {
         } else if pausingMaxTTL != nil {
             return false
         }
-        violate(.locksResume, sentence)
+        log.violate(ServiceResult.Promise.locksResume.rawValue, sentence, within: service.timeout)
         return false
     }
 

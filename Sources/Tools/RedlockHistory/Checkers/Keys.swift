@@ -17,6 +17,7 @@ extension Checker {
         var tried: Set<UInt64> = []
         var stored: [StoredKey: Instant] = [:]
         var order: [StoredKey] = []
+        let searchStart = search.operations.first { $0.what == .keysSearched }?.at
         for operation in search.operations {
             switch operation.what {
             case .quiet(let within), .healed(_, let within): healing = (operation.at, within)
@@ -37,7 +38,8 @@ extension Checker {
                         "node \(node) kept the key of token \(token) for \(late.milliseconds) ms after it was given back", in: operation)
                 }
             case .left(let node, let token):
-                search.found("the key of token \(token) is still on node \(node), although its release is overdue", in: operation)
+                let sentence = "the key of token \(token) is still on node \(node), although its release is overdue"
+                search.found(sentence, in: operation, awaitedSince: searchStart)
             default: break
             }
         }
@@ -90,7 +92,7 @@ extension Checker {
 }
 
 extension Operation.What {
-    /// Every node was asked for its keys when all locks had been released, and each one that it had is recorded as `left`.
+    /// All locks had been released, and from here on every node was asked for its keys. Each key that stayed is recorded as `left`.
     package static let keysSearched = Operation.What.note("the nodes were searched for leftover keys")
 }
 

@@ -11,16 +11,21 @@ extension Checker {
             case _ where liveBy == nil: break
             case .acquire: open.append((operation.lease, operation.process, operation.at))
             case .granted: open.removeAll { $0.lease == operation.lease }
-            case .refused(let reason) where open.contains { $0.lease == operation.lease }:
+            case .refused(let reason):
+                guard let asked = open.first(where: { $0.lease == operation.lease }) else { continue }
                 open.removeAll { $0.lease == operation.lease }
-                search.found("process \(operation.process) was refused a lock (\(reason)) although everything had healed", in: operation)
+                let sentence = "process \(operation.process) was refused a lock (\(reason)) although everything had healed"
+                search.found(sentence, in: operation, awaitedSince: asked.at)
             case .hangs: search.found("a call of process \(operation.process) never returned", in: operation)
             default: break
             }
         }
         guard let liveBy else { return }
         for asked in open where search.history.end >= liveBy {
-            search.found("process \(asked.process) asked for a lock after healing and never got it", at: asked.at, asked.lease)
+            let death = search.operations.first { $0.what == .died && $0.process == asked.process && $0.at >= asked.at }
+            let end = death?.at ?? max(search.history.end, asked.at)
+            let wait = asked.at...end
+            search.found("process \(asked.process) asked for a lock after healing and never got it", at: asked.at, asked.lease, wait: wait)
         }
     }
 
