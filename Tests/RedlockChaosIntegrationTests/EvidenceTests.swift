@@ -66,7 +66,7 @@ struct EvidenceTests {
         try await ending(with: node.stop) {
             let keyspaces = try await node.keyspaces()
             #expect(try await RemainingKey.all(on: keyspaces).isEmpty)
-            for (server, prefix) in keyspaces { _ = try await server.cli("SET", prefix + "left", "token") }
+            for (server, prefix) in keyspaces { try await server.perform("SET", prefix + "left", "token") }
             #expect(try await RemainingKey.all(on: keyspaces).map(\.node) == (kind == .voters ? [1, 2, 3] : [1]))
             await keyspaces[0].server.kill()
             await #expect(throws: (any Error).self) { try await RemainingKey.all(on: keyspaces) }

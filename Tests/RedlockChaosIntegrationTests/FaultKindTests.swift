@@ -25,7 +25,7 @@ struct FaultKindTests {
         plan.faults = [kind]
         let cluster = try await ChaosCluster.start(plan, log: RunLog())
         do {
-            for server in cluster.fleet.servers { _ = try await server.cli("SET", Self.key, "value") }
+            for server in cluster.fleet.servers { try await server.perform("SET", Self.key, "value") }
             var random = PRNG(seed: seed)
             let injection = try await kind.inject(cluster, &random)
             #expect(!injection.nodes.isEmpty)
@@ -159,7 +159,7 @@ struct FaultKindTests {
     func promoted() async throws {
         try await under(.promote) { (cluster, nodes) async throws in
             for node in nodes {
-                _ = try await cluster.fleet[node].cli("SET", "missed", "value")
+                try await cluster.fleet[node].perform("SET", "missed", "value")
                 let client = try await RecipeConnection(to: cluster.urls(for: 0)[node], Conduct())
                 try await client.run("SET", "got", "value")
                 #expect(try await client.run("EXISTS", "missed") == .integer(0))

@@ -204,7 +204,7 @@ struct FaultProxyTests {
             }
             #expect(isAnother)
             let other = try await RedisServer.start()
-            _ = try await other.cli("SET", "name", "other")
+            try await other.perform("SET", "name", "other")
             await link.divert(to: other.port)
             let isDiverted = await eventually {
                 let name = try? await client.run("GET", "name")

@@ -6,6 +6,14 @@ import Testing
 
 @Suite(.takesTurns, .timeLimit(.minutes(2)))
 struct RefusalTests {
+    @Test func `a command that is sent for its effect throws at an error reply, but not at a text that looks like one`() async throws {
+        try await withRedisServer { server in
+            try await server.perform("ECHO", "ERR only a text")
+            let error = await #expect(throws: RedisServerError.self) { try await server.perform("CONFIG", "SET", "nothing", "1") }
+            #expect(error?.description.hasPrefix("CONFIG SET nothing 1 was refused:\nERR") == true)
+        }
+    }
+
     @Test(
         "A server that refuses answers a script's write with that error, keeps its keys, and serves again afterwards",
         arguments: [Refusal.noReplicas, .failedSave, .fullMemory, .busyScript] + Refusal.denials)

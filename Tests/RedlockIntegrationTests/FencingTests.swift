@@ -30,7 +30,7 @@ import Testing
     @Test func `a counter that is ahead on one node is agreed on before the token is handed out`() async throws {
         try await withRedisFleet(3) { fleet in
             let ahead: UInt64 = 4_000_000_000_000_000
-            _ = try await fleet.servers[1].cli("SET", "redlock.fence:r", "\(ahead)")
+            try await fleet.servers[1].perform("SET", "redlock.fence:r", "\(ahead)")
             try await withRedlock(fleet.urls, { $0.attemptTimeout = .seconds(5) }) { redlock in
                 // Any nodes can make the quorum. Once the node that is ahead belongs to it, no node stays behind.
                 await fleet.servers[2].kill()
@@ -58,7 +58,7 @@ import Testing
                         // Far ahead of every clock, in an order that changes; counters are only ever raised.
                         let base = 4_000_000_000_000_000 + UInt64(round) * 1000
                         for (index, server) in fleet.servers.enumerated() {
-                            _ = try await server.cli("SET", "redlock.fence:r", "\(base + UInt64((index + round) % 3) * 100)")
+                            try await server.perform("SET", "redlock.fence:r", "\(base + UInt64((index + round) % 3) * 100)")
                         }
                         let lease = try await [one, other][round % 2].acquire("r", ttl: .seconds(10), waiting: .seconds(20))
                         #expect(lease.fencingToken > last)
@@ -94,7 +94,7 @@ import Testing
                     entropy: real.entropy, transport: real.transport))
             let lease = try await redlock.acquire("r", ttl: .seconds(3600))
             try await spread(lease, in: fleet)
-            _ = try await fleet[0].cli("PEXPIRE", "redlock.fence:r", "1000000")
+            try await fleet[0].perform("PEXPIRE", "redlock.fence:r", "1000000")
             func left() async throws -> Int { Int(try await fleet[0].cli("PTTL", "redlock.fence:r")) ?? 0 }
             try await lease.extend()
             #expect(try await left() <= 1_000_000, "not with every extension")
@@ -106,7 +106,7 @@ import Testing
                 try await Task.sleep(for: .milliseconds(50))
             }
             #expect(try await left() > 30_000_000)
-            _ = try await fleet[0].cli("FLUSHALL")
+            try await fleet[0].perform("FLUSHALL")
             try await eventually("the counter is back") {
                 try await lease.extend()
                 return try await fleet[0].cli("GET", "redlock.fence:r") == "\(lease.fencingToken)"
@@ -186,7 +186,7 @@ import Testing
             let shop = try await RedisFencingGuard(server.url)
             try await shop.set("stock", to: "10", fencingToken: 7)
             for damaged in ["", "x", "nan", "inf", "-1", "0x1", "1e1", "1.5", " 1", "07"] {
-                _ = try await server.cli("SET", "redlock.guard:stock", damaged)
+                try await server.perform("SET", "redlock.guard:stock", damaged)
                 let error = await #expect(throws: RedlockError.self) { try await shop.set("stock", to: "9", fencingToken: 8) }
                 #expect(error?.code == .invalidConfiguration, "\(damaged)")
             }
@@ -196,28 +196,29 @@ import Testing
 
     @Test func `a server that may evict the largest token is refused, and one that evicts only keys with a ttl is not`() async throws {
         try await withRedisServer { server in
-            _ = try await server.cli("CONFIG", "SET", "maxmemory", "100mb", "maxmemory-policy", "allkeys-lru")
+            try await server.perform("CONFIG", "SET", "maxmemory", "100mb")
+            try await server.perform("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
             let error = await #expect(throws: RedlockError.self) { try await RedisFencingGuard(server.url) }
             #expect(error?.code == .invalidConfiguration && error?.message.contains("set maxmemory-policy to noeviction") == true)
-            _ = try await server.cli("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
+            try await server.perform("CONFIG", "SET", "maxmemory-policy", "volatile-lru")
             try await RedisFencingGuard(server.url).set("stock", to: "10", fencingToken: 7)
         }
     }
 
     @Test func `in a Cluster, the fence has the slot of its key, and one from before the move stays effective`() async throws {
         try await withRedisServer(.init(extra: ["cluster-enabled yes"])) { server in
-            _ = try await server.cli("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+            try await server.addSlots(0...16383)
             try await eventually("the Cluster serves", every: .milliseconds(100)) {
                 try await server.cli("CLUSTER", "INFO").contains("cluster_state:ok")
             }
-            _ = try await server.cli("SET", "redlock.guard:old", "9")
+            try await server.perform("SET", "redlock.guard:old", "9")
             let shop = try await RedisFencingGuard(server.url)
             for key in ["old", "stock", "{shop}:stock", "a{b"] {
                 try await shop.set(key, to: "10", fencingToken: 9)
                 await #expect(throws: StaleFencingToken.self) { try await shop.set(key, to: "9", fencingToken: 5) }
                 #expect(try await shop.get(key, fencingToken: 10) == "10")
             }
-            _ = try await server.cli("SET", "redlock.guard:moved", "9")
+            try await server.perform("SET", "redlock.guard:moved", "9")
             await #expect(throws: StaleFencingToken.self) { try await shop.set("moved", to: "9", fencingToken: 5) }
             await #expect(throws: RedlockError.self) { try await shop.set("a}b", to: "9", fencingToken: 5) }
         }
@@ -226,9 +227,9 @@ import Testing
     @Test func `a key on another node of the Cluster is refused with the name of that node`() async throws {
         let options = RedisServer.Options(extra: ["cluster-enabled yes"])
         try await withRedisFleet([options, options]) { fleet in
-            _ = try await fleet[0].cli("CLUSTER", "ADDSLOTSRANGE", "0", "8191")
-            _ = try await fleet[1].cli("CLUSTER", "ADDSLOTSRANGE", "8192", "16383")
-            _ = try await fleet[0].cli("CLUSTER", "MEET", "127.0.0.1", "\(fleet[1].port)")
+            try await fleet[0].addSlots(0...8191)
+            try await fleet[1].addSlots(8192...16383)
+            try await fleet[0].perform("CLUSTER", "MEET", "127.0.0.1", "\(fleet[1].port)")
             for server in fleet.servers {
                 try await eventually("the Cluster serves", every: .milliseconds(100)) {
                     try await server.cli("CLUSTER", "INFO").contains("cluster_state:ok")
@@ -251,5 +252,12 @@ import Testing
             let stale = await #expect(throws: StaleFencingToken.self) { try await shop.set("stock", to: "9", fencingToken: .max - 1) }
             #expect(stale?.largest == .max)
         }
+    }
+}
+
+extension RedisServer {
+    /// Names each slot, because Redis 6.2 has no `CLUSTER ADDSLOTSRANGE`.
+    fileprivate func addSlots(_ slots: ClosedRange<Int>) async throws {
+        try await perform(["CLUSTER", "ADDSLOTS"] + slots.map { "\($0)" })
     }
 }

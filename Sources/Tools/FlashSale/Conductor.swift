@@ -59,8 +59,8 @@ struct Conductor: Sendable {
 
     /// Runs one sale, and shows its progress until every buyer is served. Returns the lines that the buyers reported.
     private func sell(locked: Bool) async throws -> [Substring] {
-        _ = try await shop.cli("FLUSHALL")
-        _ = try await shop.cli("SET", "stock", "\(Sale.tickets)")
+        try await shop.perform("FLUSHALL")
+        try await shop.perform("SET", "stock", "\(Sale.tickets)")
         let log = "\(shop.directoryPath)/buyers-\(locked ? "with" : "without")-lock.log"
         let buyers = try await startBuyers(locked: locked, log: log)
         for process in buyers { process.tell("open") }

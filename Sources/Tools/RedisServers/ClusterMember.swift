@@ -27,7 +27,7 @@ struct ClusterMember: Hashable, Sendable {
 extension RedisServer {
     /// Sends a `CLUSTER` subcommand, and throws unless the reply is `OK`.
     func cluster(_ arguments: String...) async throws {
-        try requireOK(try await command(["CLUSTER"] + arguments), to: "CLUSTER \(arguments.joined(separator: " "))")
+        try await perform(["CLUSTER"] + arguments)
     }
 
     func clusterID() async throws -> String { try await cli("CLUSTER", "MYID") }

@@ -110,7 +110,7 @@ package final class RedisCluster: Sendable {
         try await waitFor("port \(replica.port) to become a primary") {
             if try await replica.replicationInfo()["role"] == "master" { return true }
             guard .now >= nextRequest else { return false }
-            try requireOK(try await replica.command(["CLUSTER", "FAILOVER"] + kind.arguments), to: "CLUSTER FAILOVER")
+            try await replica.perform(["CLUSTER", "FAILOVER"] + kind.arguments)
             nextRequest = .now + retryInterval
             return false
         }

@@ -79,19 +79,24 @@ package final class RedisSentinel: Sendable {
 
     /// Sends a command through the Unix socket, and returns the reply as ``RedisServer/cli(_:)`` does.
     package func cli(_ arguments: String...) async throws -> String {
-        try await BlockingQueue().run { try self.answer(to: arguments, seconds: 10) }
+        try await BlockingQueue().run { try self.connect(seconds: 10).answer(to: arguments) }
+    }
+
+    /// Sends a command for its effect, and throws if the reply is an error.
+    package func perform(_ arguments: String...) async throws {
+        try await BlockingQueue().run { try self.connect(seconds: 10).perform(arguments) }
     }
 
     /// The fields of `SENTINEL MASTER`, such as `port` and `config-epoch`. A paused Sentinel times out after a second.
     package func state(of name: String) async throws -> [String: String] {
-        let reply = try await BlockingQueue().run { try self.answer(to: ["SENTINEL", "MASTER", name], seconds: 1) }
+        let reply = try await BlockingQueue().run { try self.connect(seconds: 1).answer(to: ["SENTINEL", "MASTER", name]) }
         let lines = reply.components(separatedBy: "\n")
         let pairs = stride(from: 1, to: lines.count, by: 2).map { (lines[$0 - 1], lines[$0]) }
         return Dictionary(pairs) { first, _ in first }
     }
 
-    private func answer(to command: [String], seconds: Int) throws -> String {
-        try ServerSocket(directory.file("redis.sock"), login: options.authArguments, seconds: seconds).answer(to: command)
+    private func connect(seconds: Int) throws -> ServerSocket {
+        try ServerSocket(directory.file("redis.sock"), login: options.authArguments, seconds: seconds)
     }
 
     /// Kills the process, and reserves its port for a restart. Must be called on `queue`.
@@ -111,7 +116,7 @@ package final class RedisSentinel: Sendable {
         let deadline = ContinuousClock.now + .seconds(10)
         while sentinel.isRunning, .now < deadline {
             // Redis 6 refuses this command and keeps its default timers, which is slower but works.
-            if (try? answer(to: ["SENTINEL", "DEBUG"] + Self.timers, seconds: 1)) != nil {
+            if (try? connect(seconds: 1).answer(to: ["SENTINEL", "DEBUG"] + Self.timers)) != nil {
                 process.withLock { $0 = sentinel }
                 return
             }

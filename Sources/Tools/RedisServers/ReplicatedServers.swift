@@ -46,12 +46,12 @@ package func withReplicatedServers<Value>(
 extension RedisServer {
     /// Makes this server a primary. Its former primary is not told, so both accept writes until one is re-pointed.
     package func promoteToPrimary() async throws {
-        try requireOK(try await cli("REPLICAOF", "NO", "ONE"), to: "REPLICAOF NO ONE")
+        try await perform("REPLICAOF", "NO", "ONE")
     }
 
     /// Makes this server a replica of `primary`, without waiting for the synchronization.
     package func replicate(_ primary: RedisServer) async throws {
-        try requireOK(try await cli("REPLICAOF", "127.0.0.1", "\(primary.port)"), to: "REPLICAOF")
+        try await perform("REPLICAOF", "127.0.0.1", "\(primary.port)")
     }
 
     /// Waits until this server replicates `primary`, and has everything that was written there before this call.

@@ -91,7 +91,7 @@ package final class SentinelGroup: Sendable {
                 try await $0.state(of: name)["port"] == "\(former.port)" ? $0 : nil
             }
             guard let sentinel = informed.first else { return false }
-            try requireOK(try await sentinel.cli("SENTINEL", "FAILOVER", options.name), to: "SENTINEL FAILOVER")
+            try await sentinel.perform("SENTINEL", "FAILOVER", options.name)
             return true
         }
         return try await primary(otherThan: former)
@@ -104,27 +104,27 @@ package final class SentinelGroup: Sendable {
         // A Sentinel refuses while another failover is under way, or while it has no recent news of a replica.
         try await waitFor("a Sentinel to promote port \(successor.port)") {
             if try await successor.replicationInfo()["role"] == "master" { return true }
-            let reply = try await sentinels[0].cli("SENTINEL", "FAILOVER", options.name, "COORDINATED")
-            // Only Valkey knows that option.
-            guard reply.hasPrefix("ERR") else {
-                try requireOK(reply, to: "SENTINEL FAILOVER")
-                return try await waitForPromotion(of: successor)
+            do {
+                try await sentinels[0].perform("SENTINEL", "FAILOVER", options.name, "COORDINATED")
+            } catch RedisServerError.commandFailed(_, _, let reply) where reply.hasPrefix("ERR") {
+                // Only Valkey knows that option.
+                return try await handOverByHand(from: former, to: successor)
             }
-            return try await handOverByHand(from: former, to: successor)
+            return try await waitForPromotion(of: successor)
         }
         _ = try await primary(otherThan: former)
     }
 
     private func handOverByHand(from former: RedisServer, to successor: RedisServer) async throws -> Bool {
         // A ping to the other replicas would count as a write that the successor lacks.
-        try requireOK(try await former.cli("CONFIG", "SET", "repl-ping-replica-period", "3600"), to: "CONFIG SET")
-        try requireOK(try await former.cli("CLIENT", "PAUSE", "10000", "WRITE"), to: "CLIENT PAUSE")
+        try await former.perform("CONFIG", "SET", "repl-ping-replica-period", "3600")
+        try await former.perform("CLIENT", "PAUSE", "10000", "WRITE")
         return try await ending(with: {
-            _ = try? await former.cli("CLIENT", "UNPAUSE")
-            _ = try? await former.cli("CONFIG", "SET", "repl-ping-replica-period", "1")
+            try? await former.perform("CLIENT", "UNPAUSE")
+            try? await former.perform("CONFIG", "SET", "repl-ping-replica-period", "1")
         }) {
             try await successor.waitUntilSynced(with: former)
-            try requireOK(try await sentinels[0].cli("SENTINEL", "FAILOVER", options.name), to: "SENTINEL FAILOVER")
+            try await sentinels[0].perform("SENTINEL", "FAILOVER", options.name)
             guard try await waitForPromotion(of: successor) else { return false }
             try await former.replicate(successor)
             return true

@@ -42,11 +42,6 @@ func answers<Member: Sendable, Answer: Sendable>(
     }
 }
 
-/// Throws unless the reply to a command is `OK`.
-func requireOK(_ reply: String, to command: String) throws {
-    guard reply.hasPrefix("OK") else { throw RedisServerError.commandFailed(command: command, reason: "was refused", output: reply) }
-}
-
 /// Ports for Sentinels and Cluster buses: above those of ``RedisServer``, and below the ephemeral range of Linux.
 enum AuxiliaryPorts {
     private static let ports = 27_000..<32_000

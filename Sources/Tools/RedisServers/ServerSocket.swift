@@ -22,7 +22,17 @@ final class ServerSocket {
 
     /// Sends a command, and returns the reply in the raw format of redis-cli, trimmed. Error replies are returned as
     /// text.
-    func answer(to command: [String]) throws(RedisServerError) -> String {
+    func answer(to command: [String]) throws(RedisServerError) -> String { try send(command).text }
+
+    /// Sends a command, and throws if the reply is an error.
+    func perform(_ command: [String]) throws(RedisServerError) {
+        let reply = try send(command)
+        if reply.isError { throw .commandFailed(command: shown(command), reason: "was refused", output: reply.text) }
+    }
+
+    private func shown(_ command: [String]) -> String { command[0] == "AUTH" ? "AUTH" : command.joined(separator: " ") }
+
+    private func send(_ command: [String]) throws(RedisServerError) -> (text: String, isError: Bool) {
         let copies = command.map { strdup($0) }
         defer { copies.forEach { free($0) } }
         var arguments = copies.map { UnsafePointer($0) }
@@ -30,11 +40,11 @@ final class ServerSocket {
             let reason = withUnsafePointer(to: &context.pointee.errstr) {
                 String(cString: UnsafeRawPointer($0).assumingMemoryBound(to: CChar.self))
             }
-            let shown = command[0] == "AUTH" ? "AUTH" : command.joined(separator: " ")
-            throw .commandFailed(command: shown, reason: "got no answer", output: reason)
+            throw .commandFailed(command: shown(command), reason: "got no answer", output: reason)
         }
         defer { freeReplyObject(reply) }
-        return text(reply.assumingMemoryBound(to: redisReply.self).pointee).trimmingCharacters(in: .whitespacesAndNewlines)
+        let value = reply.assumingMemoryBound(to: redisReply.self).pointee
+        return (text(value).trimmingCharacters(in: .whitespacesAndNewlines), value.type == REDIS_REPLY_ERROR)
     }
 
     /// Blocks until the server sends something unasked. Returns nil if the connection has ended.

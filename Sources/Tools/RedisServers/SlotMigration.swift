@@ -19,8 +19,7 @@ package struct SlotMigration: Sendable {
         let authentication = login.isEmpty ? [] : [login.count == 1 ? "AUTH" : "AUTH2"] + login
         let timeoutMilliseconds = "5000"
         let migrate = ["MIGRATE", "127.0.0.1", "\(target.port)", "", "0", timeoutMilliseconds, "REPLACE"]
-        let reply = try await source.command(migrate + authentication + ["KEYS"] + keys)
-        if reply != "NOKEY" { try requireOK(reply, to: "MIGRATE") }
+        try await source.perform(migrate + authentication + ["KEYS"] + keys)
     }
 
     /// Moves the remaining keys, gives the slot to the target, and waits until all servers that answer know that.

@@ -22,7 +22,7 @@ extension RedisServer {
     func admitFirstTerm() async throws {
         let server = try ServerIdentity(ServerInfo(try await cli("INFO")), readAt: BootClock.now())
         let term = Term(runID: server.runID, replicationID: server.replicationID ?? "", epoch: 0)
-        _ = try await cli("EVAL", TermMarker.recordSource, "1", TermMarker.key(prefix: ""), term.runID, term.replicationID, "0", "0", "0")
+        try await perform("EVAL", TermMarker.recordSource, "1", TermMarker.key(prefix: ""), term.runID, term.replicationID, "0", "0", "0")
         let reply = try await command(TermMarker.command(admitting: term, prefix: ""))
         if reply != "1" { throw ToolFailure("the server on port \(port) was not admitted: \(reply)") }
     }

@@ -9,7 +9,7 @@ extension Bench {
     func compareOtherLocks(on fleet: RedisFleet, oneNode: RedisFleet) async throws {
         // An ACL user without ZADD cannot enqueue. Its clients retry after random delays, like other Redlock libraries.
         for server in fleet.servers {
-            _ = try await server.command(["ACL", "SETUSER", "impatient", "on", ">x", "~*", "&*", "+@all", "-zadd"])
+            try await server.perform(["ACL", "SETUSER", "impatient", "on", ">x", "~*", "&*", "+@all", "-zadd"])
         }
         show("other locks: starting them")
         let postgres = isQuick ? nil : await ifPossible("PostgreSQL") { try PostgresServer() }

@@ -33,7 +33,7 @@ extension Bench {
         report(circumstances, [.extensionClientCPU, .extensionServerCPU, .extensions, .memoryPerLease], of: [trial])
         show("\(circumstances): letting go of them")
         await shutdownClients()
-        for server in fleet.servers { _ = try await server.cli("FLUSHALL") }
+        for server in fleet.servers { try await server.perform("FLUSHALL") }
     }
 
     private func acquire(_ count: Int, _ ttl: Duration, from redlock: Redlock) async throws -> [Lease] {

@@ -29,6 +29,6 @@ extension Bench {
               redis.call('SET', 'bench/listed/' .. index, string.format('%0\(LockToken.wireLength)x', index), 'EX', 3600)
             end
             """
-        _ = try await server.command(["EVAL", script, "0"], seconds: 60)
+        try await server.perform(["EVAL", script, "0"], seconds: 60)
     }
 }

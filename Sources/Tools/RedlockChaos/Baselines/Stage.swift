@@ -80,7 +80,7 @@ final class Stage: Sendable {
     /// Pauses the replica and closes its replication link, so that it receives no further writes.
     func cutReplication() async throws {
         replica?.pause()
-        _ = try await servers[0].cli("CLIENT", "KILL", "TYPE", "replica")
+        try await servers[0].perform("CLIENT", "KILL", "TYPE", "replica")
     }
 
     /// Waits until every server has the lock, kills the first server, and promotes its replica.

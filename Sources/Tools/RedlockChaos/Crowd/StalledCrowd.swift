@@ -67,7 +67,7 @@ final class StalledCrowd: Sendable {
         try await Task.sleep(for: StallRecovery.window.duration)
         for transport in transports { transport.reset() }
         let start = BootClock.now()
-        try await concurrently(fleet.servers) { try await $0.cli("CLIENT", "PAUSE", "\(Nanoseconds(stall).wholeMilliseconds)") }
+        try await concurrently(fleet.servers) { try await $0.perform("CLIENT", "PAUSE", "\(Nanoseconds(stall).wholeMilliseconds)") }
         progress.show("measuring the recovery")
         try await Task.sleep(for: stall + StallRecovery.limit.duration)
         return StallResult(

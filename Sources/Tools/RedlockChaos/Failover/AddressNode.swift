@@ -59,8 +59,7 @@ final class AddressNode: FailoverNode {
     func changeRoles() async throws {
         let former = primary()
         let successor = replica(of: former)
-        let reply = try await former.cli("FAILOVER")
-        guard reply == "OK" else { throw ToolFailure("FAILOVER was answered with \(reply)") }
+        try await former.perform("FAILOVER")
         guard await successor.becomesPrimary() else { throw ToolFailure("FAILOVER did not promote the replica") }
         await pointAddress(at: successor)
     }

@@ -10,8 +10,7 @@ extension FailoverFault {
     static func flushUnderHolder(_ node: some FailoverNode, in plan: RunPlan, log: RunLog) async throws {
         let holder = try await WatchedHolder(of: "flushed", on: node, in: plan)
         try await ending(with: { await holder.end() }) {
-            let reply = try await node.primary().cli("FLUSHALL")
-            guard reply == "OK" else { throw ToolFailure("FLUSHALL was answered with \(reply)") }
+            try await node.primary().perform("FLUSHALL")
             let isTold = await eventually(within: plan.maxTTL, every: .milliseconds(50)) { !holder.lease.isValid }
             if !isTold { log.violate("loss told", "FLUSHALL deleted a lock, and its holder extended it and was not told") }
         }

@@ -52,7 +52,8 @@ struct SentinelNode: FailoverNode {
         let former = try await primary()
         let sentinel = group.sentinels[0]
         for _ in 0..<Self.failoverAttempts {
-            if try await announces(sentinel, former) { _ = try await sentinel.cli("SENTINEL", "FAILOVER", group.options.name) }
+            // A Sentinel refuses while another failover is under way.
+            if try await announces(sentinel, former) { try? await sentinel.perform("SENTINEL", "FAILOVER", group.options.name) }
             let hasChanged = try await eventually(within: Self.failoverAttemptTime, every: .milliseconds(50)) {
                 try await primary() !== former
             }
@@ -109,8 +110,7 @@ struct SentinelNode: FailoverNode {
 
     private func setFailoverTimeout(_ milliseconds: String, on sentinels: [RedisSentinel]) async throws {
         for sentinel in sentinels {
-            let reply = try await sentinel.cli("SENTINEL", "SET", group.options.name, "failover-timeout", milliseconds)
-            guard reply == "OK" else { throw ToolFailure("SENTINEL SET failover-timeout was answered with \(reply)") }
+            try await sentinel.perform("SENTINEL", "SET", group.options.name, "failover-timeout", milliseconds)
         }
     }
 }

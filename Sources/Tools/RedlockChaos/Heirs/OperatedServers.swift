@@ -57,7 +57,8 @@ final class OperatedServers {
         case .promote(let server): await fleet[server].promote()
         case .failOver(let server, let target, let isForced):
             let command = ["FAILOVER", "TO", "127.0.0.1", "\(fleet[target].port)", "TIMEOUT", "50"] + (isForced ? ["FORCE"] : [])
-            _ = try await fleet[server].command(command)
+            // The move is random, so the server may have no such replica.
+            try? await fleet[server].perform(command)
         case .pauseWrites(let server):
             paused.insert(server)
             await fleet[server].operate("CLIENT", "PAUSE", "600000", "WRITE")

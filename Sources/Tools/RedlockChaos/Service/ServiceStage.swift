@@ -79,8 +79,7 @@ struct ServiceStage: Sendable {
 
     /// Saves the data of the harness's own storage in the report's folder, and returns the file's path.
     func keepData() async throws -> String {
-        let reply = try await cluster.vault.cli("SAVE")
-        guard reply == "OK" else { throw ToolFailure("SAVE was answered with \(reply)") }
+        try await cluster.vault.perform("SAVE")
         let path = "\(cluster.plan.folder)/\(Self.dataFileName)"
         try Data(contentsOf: URL(filePath: "\(cluster.vault.directoryPath)/data/dump.rdb")).write(to: URL(filePath: path))
         return path
