@@ -17,7 +17,7 @@ extension EndToEnd {
                     for signal in [SIGTERM, SIGKILL] {
                         for server in fleet.servers {
                             let steps = try PrintedSteps("Restart a node")
-                            try steps.read("2. Restart the node")
+                            try steps.read("4. Restart the node")
                             try await server.shutDown(by: signal)
                             try await server.restart()
                             try await scene.waitForVotes(steps.line("redlock status"))
@@ -28,18 +28,21 @@ extension EndToEnd {
             }
         }
 
-        @Test(arguments: [true, false])
-        func `restart the only node, which has no append-only file`(hasSnapshots: Bool) async throws {
-            try await withVotingFleet(1, hasSnapshots ? .stock : .init()) { fleet, nodes in
-                try await Scene.play(SceneSettings(nodes: nodes), keeping: hasSnapshots ? OtherData(on: fleet[0]) : nil) { scene in
+        @Test(arguments: [(true, true), (false, true), (false, false)])
+        func `restart the only node, which has no append-only file`(hasSnapshots: Bool, isShared: Bool) async throws {
+            try await withVotingFleet(1, hasSnapshots ? .stock : .unsaved) { fleet, nodes in
+                try await Scene.play(SceneSettings(nodes: nodes), keeping: isShared ? OtherData(on: fleet[0]) : nil) { scene in
+                    if isShared { try await scene.startApplication { fleet[0].port } }
                     await scene.stopServices()
                     let steps = try PrintedSteps("Restart a node")
-                    try steps.read("1. If nothing saves the jobs")
-                    if !hasSnapshots { try await scene.exportJobs() }
-                    try steps.read("2. Restart the node with its files, and with `dir` and `appendonly` unchanged")
+                    try steps.read("2. If the server saves nothing, and holds other data, [turn on persistence]")
+                    if isShared, !hasSnapshots { try await fleet[0].turnOnPersistence() }
+                    try steps.read("3. If nothing saves the jobs")
+                    if !isShared { try await scene.exportJobs() }
+                    try steps.read("4. Restart the node with its files, and with `dir` and `appendonly` unchanged")
                     try await fleet[0].restartFromFile()
-                    try steps.read("3. Import any exported jobs")
-                    if !hasSnapshots { try await scene.importJobs() }
+                    try steps.read("5. Import any exported jobs")
+                    if !isShared { try await scene.importJobs() }
                     try scene.startServices()
                     try await scene.waitForVotes(steps.line("redlock status"))
                 }
@@ -77,17 +80,43 @@ extension EndToEnd {
                     try await scene.exportJobs()
                     try steps.read("stop the former primary for good")
                     await former.kill()
-                    try steps.read("3. Wait for `maxTTL`")
+                    try steps.read("5. Wait for `maxTTL`")
                     try await Task.sleep(for: .seconds(scene.settings.maxTTLSeconds))
                     try steps.read("and restart it")
                     try await node.restart()
                     let outdated = try await node.cli("GET", "redlock.job:\(Scene.retiredJob)")
                     #expect(outdated.hasPrefix("redlock.job") && !outdated.contains("retired=1"))
-                    try steps.read("5. Import the jobs")
+                    try steps.read("8. Import the jobs")
                     try await scene.importJobs()
                     try scene.startServices()
                 }
                 try await OtherData(on: node).expectAfterRestart()
+            }
+        }
+
+        @Test func `promote a replica that saves nothing`() async throws {
+            try await withReplicatedServers(.unsaved) { group in
+                let (former, node) = (group[0], group[1])
+                try node.edit("replicaof", to: "replicaof 127.0.0.1 \(former.port)")
+                try await former.admit()
+                try await Scene.play(SceneSettings(nodes: [former.url])) { scene in
+                    try await scene.startApplication { former.pid == nil ? node.port : former.port }
+                    let steps = try PrintedSteps("A node was a replica")
+                    try await scene.exportJobs()
+                    try await former.shutDown()
+                    try await node.obey(steps.command("REPLICAOF"))
+                    try steps.read("4. Point all clients at this node")
+                    await scene.stopServices()
+                    scene.settings.nodes = [node.url]
+                    try await Task.sleep(for: .seconds(scene.settings.maxTTLSeconds))
+                    try steps.read("[turn on persistence]")
+                    try await node.turnOnPersistence()
+                    try steps.read("7. Remove `replicaof`")
+                    try node.edit("replicaof")
+                    try await node.restartFromFile()
+                    try await scene.importJobs()
+                    try scene.startServices()
+                }
             }
         }
 
@@ -100,18 +129,18 @@ extension EndToEnd {
                         var servers = site.servers
                         for (index, spare) in spares.servers.enumerated() {
                             let steps = try PrintedSteps("Replace a node")
-                            try steps.read("1. [Export the jobs]")
+                            try steps.read("In any case, export them")
                             try await scene.exportJobs()
-                            try steps.read("stop the old node for good")
+                            try steps.read("3. Stop the old node for good")
                             await servers[index].kill()
-                            try steps.read("2. Start the new node")
+                            try steps.read("5. Start the new node")
                             try await spare.restart()
-                            try steps.read("3. Import the jobs with the new list of nodes")
+                            try steps.read("6. Import the jobs with the new list of nodes")
                             servers[index] = spare
                             try await scene.importJobs(nodes: servers.map(\.url))
                             try steps.read("update the settings of all clients, one after another")
                             try await scene.rollOut(nodes: servers.map(\.url))
-                            try steps.read("5. Wait until the new node votes")
+                            try steps.read("8. Wait until the new node votes")
                             try await scene.waitForVotes("redlock status")
                         }
                     }
@@ -127,10 +156,12 @@ extension EndToEnd {
                 try await OtherData(on: old).store()
                 try await Scene.play(SceneSettings(nodes: [old.url])) { scene in
                     let steps = try PrintedSteps("Replace a node")
-                    try steps.read("This keeps only the jobs")
-                    try steps.read("give the new node a copy of [the old one's files]")
+                    try await scene.startApplication { old.pid == nil ? new.port : old.port }
                     try await scene.exportJobs()
+                    try steps.read("3. Stop the old node")
                     try await old.shutDown()
+                    try steps.read("4. Give the new node the old one's configuration")
+                    try steps.read("copy the old node's `dir` to it now")
                     try await scene.run("cp -R '\(old.directoryPath)/data' '\(new.directoryPath)'")
                     try await new.restart()
                     try await scene.importJobs(nodes: [new.url])
@@ -145,38 +176,84 @@ extension EndToEnd {
             try await withVotingFleet(count, .init(appendonly: true)) { fleet, nodes in
                 try await Scene.play(SceneSettings(nodes: nodes), keeping: OtherData(on: fleet[0])) { scene in
                     await scene.stopServices()
+                    try await scene.startApplication { fleet[0].port }
                     // The intact node has all jobs, even if it was too slow for one of their writes.
-                    try await scene.exportJobs(to: "earlier.json")
-                    try await scene.importJobs(from: "earlier.json")
-
-                    let steps = try PrintedSteps("Repair a node")
-                    try steps.read("1. Keep jobs from starting until step 3 is done")
-                    let repair = try steps.line("redis-check-aof")
-                    for server in fleet.servers[...(count / 2)] {
-                        // The damage costs a job that only the intact node can give back.
-                        if count > 1 { _ = try await server.cli("DEL", Scene.finishedJob, "redlock.job:\(Scene.finishedJob)") }
-                        await server.kill()
-                        let file = "\"$(find '\(server.directoryPath)' -name '*.aof')\""
-                        try await scene.run("head -c 4096 /dev/zero >>\(file)")
-                        try? await server.restart()
-                        try await patiently("the server has refused its file") { server.pid == nil }
-                        try await scene.run("echo y | " + repair.replacing("FILE", with: file))
-                        try await server.restart()
-                    }
-                    try steps.read("3. [Export the jobs and import them]")
                     try await scene.exportJobs()
+                    try await scene.importJobs()
+                    // For this word, Redis 7.0's tool takes the append-only file for a manifest.
+                    try await fleet[0].obey(["SET", "filename", "a.png"])
+
+                    for server in fleet.servers[...(count / 2)] {
+                        // The damage costs a job that only an export or the intact node can give back.
+                        _ = try await server.cli("DEL", Scene.finishedJob, "redlock.job:\(Scene.finishedJob)")
+                        try await damageAndRepair(server, in: scene)
+                    }
+                    let steps = try PrintedSteps("Repair a node")
+                    try steps.read("4. Import your latest export")
+                    try steps.read("With several nodes, also export the jobs now and import that file")
+                    if count > 1 { try await scene.exportJobs() }
                     try await scene.importJobs()
                     try scene.startServices()
                 }
             }
         }
 
+        private func damageAndRepair(_ server: RedisServer, in scene: Scene) async throws {
+            let folder = "'\(server.directoryPath)'"
+            let files = folder + "/data/appendonlydir/*"
+            await server.kill()
+            try await scene.run("head -c 4096 /dev/zero >>\"$(ls \(files).aof)\"")
+            try? await server.restart()
+            try await patiently("the server has refused its file") { server.pid == nil }
+
+            // The tool must have the server's version, and is the same program under another name.
+            try await scene.run("ln -s \"$(command -v redis-server)\" \(folder)/redis-check-aof")
+            let steps = try PrintedSteps("Repair a node")
+            try steps.read("2. [Hold back the jobs]")
+            let repair = try "echo y | \(folder)/" + steps.line("redis-check-aof", ["FILE": files])
+            let attempts = try [steps.line(".aof"), steps.line(".manifest")].map { repair + $0 }
+            try await scene.run(attempts.joined(separator: " || "))
+            try await server.restart()
+        }
+
+        @Test func `restore a backup from before the jobs, on a server with an append-only file`() async throws {
+            try await withVotingFleet(1, .unsaved) { fleet, nodes in
+                let server = fleet[0]
+                let inFolder = "cd '\(server.directoryPath)' && "
+                try await server.turnOnPersistence()
+                try await OtherData(on: server).store()
+                try await server.obey(["SAVE"])
+                try await Scene.play(SceneSettings(nodes: nodes), expecting: [.lostWrite]) { scene in
+                    try await scene.run(inFolder + "mv data/dump.rdb backup")
+                    try await scene.startApplication { server.port }
+                    let steps = try PrintedSteps("Restore a backup")
+                    try steps.read("1. [Hold back the jobs and export them]")
+                    await scene.stopServices()
+                    try await scene.exportJobs()
+                    try steps.read("2. Stop the server, and move everything in its `dir`")
+                    try await server.shutDown()
+                    try await scene.run(inFolder + "mv data former && mkdir data")
+                    try await scene.run(inFolder + "cp backup data/" + steps.line("dump"))
+                    try server.edit("appendonly", to: steps.line("appendonly"))
+                    try steps.read("4. Start the server")
+                    try await server.startFromFile()
+                    try steps.read("[turn on persistence]")
+                    try await server.turnOnPersistence()
+                    try steps.read("6. Import the jobs")
+                    try await scene.importJobs()
+                    try scene.startServices()
+                    try await scene.waitForVotes(steps.line("redlock status"))
+                }
+                try await OtherData(on: server).expectAfterRestart()
+            }
+        }
+
         @Test func `add two nodes, and remove the first`() async throws {
             let steps = try PrintedSteps("Add or remove a node")
-            try steps.read("To add a node, start it, [copy the jobs]")
-            try steps.read("wait until its quarantine is over, and then update the clients")
-            try steps.read("To remove a node, copy the jobs to the new list too, update the clients, and then stop it")
+            try steps.read("1. If you add a node, start it. 2. [Export the jobs]")
+            try steps.read("3. Wait until an added node's quarantine is over, and then update the clients")
             try steps.read("A `redlock run` keeps the list with which it started, so let it end")
+            try steps.read("4. If you remove a node, stop it now")
             try steps.read("wait for 2 s")
             try await withRedisFleet(3) { fleet in
                 try await fleet[0].admit()

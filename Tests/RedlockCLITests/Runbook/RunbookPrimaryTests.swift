@@ -1,12 +1,12 @@
 import FaultyLinks
 import Foundation
 import RedisServers
+import Redlock
 import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// Follows the runbook's procedures for a primary with replicas. Whether a failover avoids the pause depends on the
-    /// machine's speed, so `HeirTests` judges that.
+    /// Follows the runbook's procedures for a primary with replicas.
     @Suite(.takesTurns, .long, .timeLimit(.minutes(10)))
     struct RunbookPrimaryTests {
         @Test(arguments: [SceneSite.Kind.managedAddress, .sentinel, .cluster])
@@ -16,7 +16,7 @@ extension EndToEnd {
                     try await site.lose { try await scene.rollOut(nodes: settings.nodes) }
                     let steps = try PrintedSteps("A node has failed over")
                     try await scene.waitForVotes(steps.line("redlock status"))
-                    try steps.read("back [as a replica](Runbook.md#change-the-primary)")
+                    try steps.read("check `replicaof` in both servers' files")
                     if kind == .managedAddress { try writeRoles(former: site.servers[0], successor: site.servers[1]) }
                     try await scene.run(steps.line("redlock doctor"))
                 }
@@ -28,25 +28,47 @@ extension EndToEnd {
         func `change the primary`(kind: SceneSite.Kind) async throws {
             try await SceneSite.with(kind) { site, settings in
                 let (former, successor) = (site.servers[0], site.servers[1])
+                // No pause ends during this test, so a new primary votes only if it needs none.
+                let settings = SceneSettings(nodes: settings.nodes, maxTTLSeconds: 600)
+                try await patiently("the node is admitted") { try await settings.terminal("admit", "--yes").status == 0 }
                 try await Scene.play(settings, keeping: OtherData(url: settings.nodes[0], servers: site.servers)) { scene in
+                    let lease = try #require(scene.ledger.leases(of: SceneService.keptLock).last)
+                    try await lease.extend(to: .seconds(settings.maxTTLSeconds))
                     let steps = try PrintedSteps("Change the primary")
-                    try steps.read("Restart the former primary only when")
-                    let status = try steps.line("redlock status")
-                    if case .address(_, let link) = site {
-                        try await former.obey(steps.command("FAILOVER"))
-                        try await former.waitUntilSynced(with: successor)
-                        try steps.read("switch the address, and leave open connections alone")
-                        await link.forwardNewConnections(to: successor.port)
-                    } else if case .sentinel(let group) = site {
-                        try await patiently("the replica is promoted") { try await tryToChangePrimary(of: group) }
-                        try await group.waitUntilSettled()
-                    }
+                    try steps.read("2. Hand over the role")
+                    try await handOver(on: site, in: scene)
+                    try steps.read("3. Check both files")
                     try writeRoles(former: former, successor: successor)
-                    try await scene.waitForVotes(status)
+                    try await scene.waitForVotes(steps.line("redlock status"))
+                    try steps.read("5. On the former primary")
+                    _ = try await former.command(steps.command("CLIENT KILL"))
+                    try await former.obey(steps.command("CLIENT UNPAUSE"))
+
+                    // These checks come before the restart, which would also close the application's connection.
+                    try await scene.waitForApplication()
+                    try await scene.waitForLocks()
+                    try await patiently("the holder extends its lock") { (try? await lease.extend()) != nil }
                     try await former.restartFromFile(after: SIGKILL)
                     try await former.waitUntilSynced(with: successor)
                 }
                 #expect(try await successor.hasPrimaryRole())
+            }
+        }
+
+        /// Hands the role to the replica while an application writes.
+        private func handOver(on site: SceneSite, in scene: Scene) async throws {
+            if case .address(let group, let link) = site {
+                try await scene.startApplication { link.port }
+                let steps = try PrintedSteps("Change the primary")
+                try steps.read("One address that you switch")
+                try await group[0].obey(steps.command("FAILOVER"))
+                try await group[0].waitUntilSynced(with: group[1])
+                try steps.read("switch the address, and leave open connections alone")
+                await link.forwardNewConnections(to: group[1].port)
+            } else if case .sentinel(let group) = site {
+                try await scene.startApplication { try await group.primary().port }
+                try await patiently("the replica is promoted") { try await tryToChangePrimary(of: group) }
+                try await group.waitUntilSettled()
             }
         }
 
@@ -131,13 +153,16 @@ extension EndToEnd {
                 let (former, successor) = (group.servers[0], group.servers[1])
                 let values = placeholders(group, primary: successor)
                 try await Scene.play(settings, keeping: OtherData(url: group.url, servers: group.servers)) { scene in
-                    try await successor.waitUntilSynced(with: former)
+                    try await scene.startApplication { try await group.primary().port }
                     let steps = try PrintedSteps("Replace or re-point Sentinels")
                     try steps.read("To point the Sentinels")
                     try steps.read("1. [Export the jobs]")
                     try await scene.exportJobs()
                     let remove = try steps.line("SENTINEL REMOVE", values)
                     for sentinel in group.sentinels { #expect(try await send(remove, to: sentinel) == "OK\n") }
+                    try await former.obey(steps.command("CLIENT PAUSE"))
+                    try steps.read("wait until B has A's `master_repl_offset`")
+                    try await successor.waitUntilSynced(with: former)
                     try await successor.obey(steps.command("REPLICAOF"))
                     try steps.read("remove `replicaof` from its `redis.conf`")
                     try successor.edit("replicaof")
@@ -146,11 +171,31 @@ extension EndToEnd {
                     try steps.read("Import the jobs")
                     try await scene.importJobs()
                     try await scene.waitForVotes("redlock status")
-                    try steps.read("4. Restart A")
+                    try steps.read("5. Restart A")
                     try former.edit("replicaof", to: steps.line("replicaof", values))
                     try await former.restartFromFile(after: SIGKILL)
                     try await former.waitUntilSynced(with: successor)
                 }
+            }
+        }
+
+        @Test func `rotate the password with which replicas and Sentinels log in, and fail over`() async throws {
+            let lines = ["user shop on >PASSWORD >NEWPASSWORD ~* &* +@all", "masteruser shop"]
+            let servers = RedisServer.Options(password: "PASSWORD", username: "admin", extra: lines)
+            try await withSentinelGroup(.init(servers: servers, downAfterMilliseconds: 600_000)) { group in
+                let steps = try PrintedSteps("Rotate the password")
+                let forReplicas = try steps.command("CONFIG SET")
+                let forSentinels = try steps.line("SENTINEL SET", ["NAME": group.options.name]) + " auth-user shop"
+                for server in group.servers { try await server.obey(forReplicas) }
+                for sentinel in group.sentinels { #expect(try await send(forSentinels, to: sentinel) == "OK\n") }
+                try steps.read("4. Remove the old password")
+                for server in group.servers {
+                    try await server.obey(["ACL", "SETUSER", "shop", "<PASSWORD"])
+                    // A connection outlasts its password.
+                    _ = try await server.cli("CLIENT", "KILL", "USER", "shop")
+                }
+                try await group.failOver()
+                try await group.waitUntilSettled()
             }
         }
 

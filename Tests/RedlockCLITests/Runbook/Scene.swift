@@ -22,6 +22,8 @@ final class Scene {
     var settings: SceneSettings
     let ledger = SceneLedger()
     private var services: [SceneService] = []
+    private let application = SceneApplication()
+    private var applicationTask: Task<Void, any Error>?
 
     /// The operator's working directory.
     private let folder: URL
@@ -41,6 +43,7 @@ final class Scene {
         try await data?.store()
         try await withTemporaryFolder { folder in
             let scene = Scene(settings, in: folder)
+            defer { scene.applicationTask?.cancel() }
             try await ending(with: { await scene.stopServices() }) {
                 try await scene.begin()
                 try await procedure(scene)
@@ -49,6 +52,18 @@ final class Scene {
             #expect(scene.ledger.violations == violations, sourceLocation: sourceLocation)
         }
         try await data?.expectAfterRestart(sourceLocation: sourceLocation)
+    }
+
+    /// Adds an application, which must be able to write after the procedure, and must not have lost a confirmed write.
+    func startApplication(port: @escaping @Sendable () async throws -> Int) async throws {
+        applicationTask = Task { [application] in try await application.run(port: port) }
+        try await application.waitForWrite()
+    }
+
+    func waitForApplication() async throws {
+        guard applicationTask != nil else { return }
+        try await application.waitForWrite()
+        if application.hasLostWrites { ledger.recordLostWrite() }
     }
 
     // MARK: What an operator does
@@ -104,7 +119,7 @@ final class Scene {
     }
 
     private func copyCommand(_ option: String, _ file: String) throws -> String {
-        let lines = try MarkdownArticle("ScheduledJobs.md").blocks("sh", below: "Copy jobs").joined().split(separator: "\n")
+        let lines = try MarkdownArticle("Runbook.md").blocks("sh", below: "Keep the jobs").joined().split(separator: "\n")
         let found = lines.first { $0.contains(option) }
         let line = try #require(found).replacing(Self.jobFile, with: file)
         return "cd '\(folder.path)' && \(line)"
@@ -149,6 +164,7 @@ final class Scene {
 
     /// Gives every lock and every job the chance to go wrong.
     private func end() async throws {
+        try await waitForApplication()
         try await waitForLocks()
         try await tempt()
     }

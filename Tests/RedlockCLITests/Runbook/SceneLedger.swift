@@ -7,6 +7,7 @@ final class SceneLedger: Sendable {
         case secondHolder(String)
         case fallingFence(String)
         case repeatedJob(String)
+        case lostWrite
     }
 
     private struct State {
@@ -42,6 +43,8 @@ final class SceneLedger: Sendable {
         let end = leases(of: resource).last { $0.isValid }?.validUntil
         state.withLock { $0.orphanedUntil[resource] = end }
     }
+
+    func recordLostWrite() { state.withLock { _ = $0.violations.insert(.lostWrite) } }
 
     /// Makes every further run of a job a violation.
     func closeJobs() { state.withLock { $0.areJobsDone = true } }

@@ -8,6 +8,9 @@ extension RedisServer.Options {
     /// `RedisServer` writes a new redis.conf at each start, so that file includes a copy of the edited one. The wildcard allows
     /// the copy to be missing at the first start.
     static let stock = Self(extra: ["save 3600 1", "include ../edited*.conf"])
+
+    /// Like ``stock``, but the server saves nothing.
+    static let unsaved = Self(extra: stock.extra + ["save \"\""])
 }
 
 /// What an operator does to a server with the options `stock`.
@@ -28,6 +31,10 @@ extension RedisServer {
     /// Restarts the server with what an operator, a Sentinel or `CONFIG REWRITE` has left in its redis.conf.
     func restartFromFile(after signal: Int32 = SIGTERM) async throws {
         try await shutDown(by: signal)
+        try await startFromFile()
+    }
+
+    func startFromFile() async throws {
         let text = try configuration(without: "include")
         try text.write(toFile: directoryPath + "/edited.conf", atomically: true, encoding: .utf8)
         try await restart()
@@ -61,12 +68,16 @@ extension RedisServer {
         }
         let conversion = try steps.command("CONFIG SET")
         #expect(try await send(conversion, login: login) == "OK")
-        let query = try steps.command("INFO")
-        let signs = try (1...3).map { _ in try steps.line("aof_") }
-        try await patiently("the first file is written") {
-            let info = try await send(query, login: login)
-            return signs.allSatisfy { info.contains($0) }
-        }
+        try steps.read("3. Wait until the first file is written")
+        try await patiently("the first file is written") { try await showsFirstFile(login: login) }
         try edit("appendonly", to: steps.line("appendonly"))
+    }
+
+    /// Whether the server shows every sign that the manual asks for before `appendonly yes` goes into redis.conf.
+    func showsFirstFile(login: String = "") async throws -> Bool {
+        let query = try PrintedSteps("Persistence", in: "DeployingNodes.md").command("INFO")
+        let signs = try MarkdownArticle("DeployingNodes.md").text.matches(of: /`(aof_\w+:\w+)`/).map { String($0.1) }
+        let info = try await send(query, login: login)
+        return signs.allSatisfy { info.contains($0) }
     }
 }
