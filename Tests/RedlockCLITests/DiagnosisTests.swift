@@ -142,7 +142,7 @@ struct DiagnosisTests {
             Mistake(check: .nodes, level: .warning, nodes: [], says: "the same as 3", count: 4),
             Mistake(check: .distinct, level: .error, nodes: [4], says: "10.0.0.1", change: server(4) { $0.runID = "run1" }),
             Mistake(check: .distinct, level: .error, nodes: [1], says: "behind a proxy") { $0[1].runIDs = ["run2", "run9"] },
-            Mistake(check: .role, level: .error, nodes: [2], says: "`REPLICAOF NO ONE`", change: server(2) { $0.role = "slave" }),
+            Mistake(check: .role, level: .error, nodes: [2], says: "A node was a replica", change: server(2) { $0.role = "slave" }),
             Mistake(check: .role, level: .error, nodes: [2], says: "active-replica", change: server(2) { $0.role = "active-replica" }),
             Mistake(
                 check: .role, level: .error, nodes: [2], says: "is Garnet",
@@ -151,7 +151,7 @@ struct DiagnosisTests {
                     $0.wasReplica = true
                 }),
             Mistake(check: .role, level: .warning, nodes: [2], says: "1 replica,", change: server(2) { $0.replicas = 1 }),
-            Mistake(check: .role, level: .error, nodes: [2], says: "stop the former primary", change: server(2) { $0.wasReplica = true }),
+            Mistake(check: .role, level: .error, nodes: [2], says: "A node was a replica", change: server(2) { $0.wasReplica = true }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "Cluster", change: server(0) { $0.mode = "cluster" }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "Sentinel", change: server(0) { $0.mode = "sentinel" }),
             Mistake(check: .role, level: .warning, nodes: [2], says: "add ?failover=20s", change: server(2) { $0.replicas = 1 }),

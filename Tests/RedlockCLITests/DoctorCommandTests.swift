@@ -52,27 +52,36 @@ extension EndToEnd {
 
         @Test("the suggested commands fix the problems when they are run as printed")
         func commands() async throws {
-            let primary = "REPLICAOF 127.0.0.1 \(LoopbackServer.refusing.split(separator: ":").last ?? "")"
             // Each entry has simultaneous misconfigurations, and the checks that report them.
             let mistakes = [
                 (["maxmemory 100mb maxmemory-policy allkeys-lru", "min-replicas-to-write 1"], ["memory", "writes"]),
-                (["maxmemory 1"], ["memory"]), ([], ["role"]),
+                (["maxmemory 1"], ["memory"]),
             ]
             try await withVotingFleet(1) { fleet, nodes in
                 for (faults, checks) in mistakes {
                     for fault in faults { try await type("CONFIG SET \(fault)", at: fleet[0]) }
-                    if checks == ["role"] { try await type(primary, at: fleet[0]) }
                     let (status, found) = try await problems(nodes)
                     #expect(status == 2)
                     for check in checks {
                         let (remedy, commands, _) = try advice(check, in: found)
                         #expect(!commands.isEmpty, "\(remedy)")
                         for command in commands { try await type(command, at: fleet[0]) }
-                        if remedy.contains("restart it") { try await fleet[0].restart() }
                     }
                     let rest = try await problems(nodes).1
                     #expect(rest.allSatisfy { !checks.contains($0.check) }, "\(found) \(rest)")
                 }
+            }
+        }
+
+        @Test func `a full cache takes writes after its operator has followed the advice`() async throws {
+            try await withVotingFleet(1, .init(extra: ["maxmemory 8mb", "maxmemory-policy allkeys-lru"])) { fleet, nodes in
+                let page = String(repeating: "x", count: 100_000)
+                for number in 0..<100 { try await fleet[0].obey(["SET", "page:\(number)", page]) }
+                let exception = "if it is also a cache, give the locks another server; otherwise"
+                let (remedy, commands, _) = try advice("memory", in: try await problems(nodes).1)
+                for command in commands where !remedy.hasPrefix(exception) { try await type(command, at: fleet[0]) }
+                for number in 100..<200 { try #require(try await fleet[0].cli("SET", "page:\(number)", page) == "OK") }
+                #expect(try await Program(nodes: nodes)("run", "x", "--", "true").errors.contains(exception))
             }
         }
 

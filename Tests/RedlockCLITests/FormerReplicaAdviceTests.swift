@@ -17,9 +17,14 @@ extension EndToEnd {
             case restart = "restart"
         }
 
-        /// The steps that `advice` names, in its order.
-        private func steps(in advice: some StringProtocol) -> [Step] {
-            let text = advice.lowercased().replacing("`", with: "").replacing(/\s+/, with: " ")
+        /// The numbered steps of the runbook's procedure that `advice` names, in their order.
+        private func steps(in advice: some StringProtocol) throws -> [Step] {
+            let words = String(advice).replacing(/\s+/, with: " ")
+            let reference = words.firstMatch(of: /follow "([^"]+)" in the runbook/)
+            let heading = try #require(reference, "\(words)").1
+            let section = try MarkdownArticle("Runbook.md").text.split(separator: "\n## ").first { $0.hasPrefix(heading) }
+            let list = try #require(section?.split(separator: "\n1. ").last)
+            let text = list.lowercased().replacing("`", with: "").replacing(/\s+/, with: " ")
             let found = Step.allCases.compactMap { step in text.firstRange(of: step.rawValue).map { (step: step, at: $0.lowerBound) } }
             return found.sorted { $0.at < $1.at }.map(\.step)
         }
@@ -39,7 +44,7 @@ extension EndToEnd {
                         try await replica.cli("INFO", "replication").contains("master_link_status:up")
                     }
                     let whileReplica = try await Program(trusting: [replica.url])("doctor").output
-                    #expect(steps(in: try remedy(in: whileReplica)) == Step.allCases)
+                    #expect(try steps(in: remedy(in: whileReplica)) == Step.allCases)
                     _ = try await replica.cli("REPLICAOF", "NO", "ONE")
 
                     let holder = try await Holder(program, "--ttl", "\(Self.maxTTL)s", "--wait", "60s", script: Holder.stubborn)
@@ -48,9 +53,9 @@ extension EndToEnd {
                     try FileManager.default.createSymbolicLink(atPath: address, withDestinationPath: replica.unixSocketPath)
 
                     let status = try await program("status").output
-                    #expect(steps(in: try remedy(in: try await program("doctor").output)) == Step.allCases)
-                    #expect(steps(in: try await program("run", "x", "--wait", "2s", "--", "true").errors) == Step.allCases)
-                    for step in steps(in: status) {
+                    #expect(try steps(in: remedy(in: try await program("doctor").output)) == Step.allCases)
+                    #expect(try await steps(in: program("run", "x", "--wait", "2s", "--", "true").errors) == Step.allCases)
+                    for step in try steps(in: status) {
                         switch step {
                         case .stopPrimary: await primary.kill()
                         case .wait: try await Task.sleep(for: .seconds(Self.maxTTL))
@@ -70,11 +75,9 @@ extension EndToEnd {
             try #require(output.firstMatch(of: /(?s)error +role .*?\n +do +(.*?)\n\S/), "\(output)").1
         }
 
-        @Test func `the runbook and the help of admit give the same steps`() async throws {
-            let section = try MarkdownArticle("Runbook.md").text.split(separator: "\n## ").first { $0.hasPrefix("A node was a replica") }
-            #expect(steps(in: try #require(section?.split(separator: "\n1. ").last)) == Step.allCases)
+        @Test func `the help of admit leads to the same steps`() async throws {
             let help = try await Program.help(of: "redlock admit").output
-            #expect(steps(in: try #require(help.split(separator: "\n\n").first { $0.contains("was a replica") })) == Step.allCases)
+            #expect(try steps(in: #require(help.split(separator: "\n\n").first { $0.contains("was a replica") })) == Step.allCases)
         }
     }
 }

@@ -44,6 +44,7 @@ extension EndToEnd {
                 #expect(try await doctor(nodes, "--no-quarantine").text.contains("error persistence"))
                 let report = try await doctor(nodes)
                 #expect(report.status == 0 && report.text.contains("note persistence can lose jobs"), "\(report)")
+                #expect(report.text.contains("change its line"), "a second line for the user keeps Redis from starting")
                 let command = try #require(report.text.firstMatch(of: /`(ACL SETUSER .*?)`/)).1
                 try await fleet[0].obey(command.components(separatedBy: " "))
                 #expect(try await !doctor(nodes).text.contains("note"))
@@ -83,6 +84,14 @@ extension EndToEnd {
                 let report = try await doctor(["redis://admin:s3cret@127.0.0.1:\(proxy.port)"])
                 #expect(report.text.contains("ok persistence") && !report.text.contains("DRYRUN"), "\(report)")
                 #expect(try await doctor(["redis://admin:s3cret@127.0.0.1:\(fleet[0].port)"]).text.contains("DRYRUN"))
+            }
+        }
+
+        @Test func `the manual's check fails if the server has refused to turn persistence on`() async throws {
+            try await withRedisServer(.init(extra: ["user default on nopass ~* &* +@all -config"])) { server in
+                let conversion = try PrintedSteps("Persistence", in: "DeployingNodes.md").command("CONFIG SET")
+                #expect(try await server.command(conversion).hasPrefix("NOPERM"))
+                #expect(try await !server.showsFirstFile())
             }
         }
 

@@ -217,12 +217,12 @@ struct HandshakeTests {
             detail: "is busy running a script (BUSY Redis is busy running a script.)"),
         Failure(
             url: "redis://h", step: 4, error: "OOM command not allowed", kind: .notServing,
-            detail: "is out of memory (OOM command not allowed); raise maxmemory, with maxmemory-policy noeviction"),
+            detail: "is out of memory (OOM command not allowed); raise maxmemory"),
         Failure(
             url: "redis://h", step: 0, error: "DENIED Redis is running in protected mode", kind: .denied,
             detail:
                 "is in protected mode (DENIED Redis is running in protected mode); "
-                + "give its default user a password (requirepass)"
+                + "unless that locks other programs out, give its default user a password (requirepass)"
         ),
         Failure(
             url: "redis://h", step: 0, error: "ERR max number of clients reached", kind: .notServing,

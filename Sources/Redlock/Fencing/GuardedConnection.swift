@@ -60,7 +60,8 @@ final class GuardedConnection: Sendable {
             throw RedlockError(
                 .invalidConfiguration,
                 "the guarded server \(endpoint) may evict the largest fencing token (maxmemory-policy \(NodeFault.safe(policy))), and "
-                    + "would then let old holders write; set maxmemory-policy to noeviction, also in its redis.conf")
+                    + "would then let old holders write; if it is also a cache, keep the guarded data on another server; "
+                    + "otherwise set maxmemory-policy to noeviction, also in its redis.conf")
         }
         return slots
     }

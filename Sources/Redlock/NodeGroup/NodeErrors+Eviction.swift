@@ -23,6 +23,6 @@ extension NodeErrors {
         let evicting = nodes.filter { ($0.evictions.lastRiseAt ?? .distantPast) >= since }
         guard evicting.count > configuration.quorum.spare, let node = evicting.first, let risk = node.evictionRisk else { return nil }
         return "the lock's key was probably evicted, because \(node.endpoint) ran out of memory and evicted keys "
-            + "(maxmemory-policy \(risk.policy); set it to noeviction)"
+            + "(maxmemory-policy \(risk.policy); run `redlock doctor`)"
     }
 }

@@ -31,9 +31,8 @@ extension NodeEndpoint {
         let detail =
             switch failover?.discovery {
             case .sentinel?:
-                "is a replica; if that outlasts a failover, the Sentinels monitor the wrong server: `SENTINEL REMOVE` the name on all, "
-                    + "and only then `SENTINEL MONITOR` the primary that the replica's `ROLE` shows; if no server is a primary, "
-                    + "promote this one with `REPLICAOF NO ONE`, and remove replicaof from its redis.conf"
+                "is a replica; if that outlasts a failover, the Sentinels monitor the wrong server: "
+                    + "follow \"Replace or re-point Sentinels\" in the runbook"
             case .cluster?: "is a replica, because a failover is under way"
             case .address?, nil: "leads to a replica at \(address.text): a failover is under way, or this is the address for readers"
             }

@@ -2,13 +2,15 @@ extension NodeFault {
     /// The advice to operators on how a former replica can vote again without giving a lock to a second holder
     /// (Runbook.md#a-node-was-a-replica).
     ///
-    /// The former primary keeps extending the locks of clients that are still connected to it. Those locks end within
-    /// `maxTTL` after it has stopped. The restart quarantine would cover that time, but it may be turned off.
+    /// The advice only names the procedure, because a restart without its other steps can also erase the node's data.
     ///
     /// The failover rules bind only the clients that apply them (B3), so none may keep the plain URL.
     package static let formerReplicaAdvice =
-        "stop the former primary for good if this node took its place, wait for maxTTL, and only then restart this node; "
+        "follow \"A node was a replica\" in the runbook before any restart; "
         + "or, if its address follows the primary, stop all clients, and then start them with ?failover=20s in its URL"
+
+    /// What comes before any advice to turn eviction off, because a cache without eviction fills up and refuses all writes.
+    package static let cacheAdvice = "if it is also a cache, give the locks another server"
 }
 
 /// The advice for a URL that leads to another kind of server than it says.

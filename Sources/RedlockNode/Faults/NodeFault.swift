@@ -154,19 +154,19 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "READONLY": self.init(.notServing, "is a read-only replica (\(shown)); \(spelling.replicaAdvice)", symptoms: [.replica])
         case "MASTERDOWN":
             self.init(.notServing, "is a replica without its master (\(shown)); \(spelling.replicaAdvice)", symptoms: [.replica])
-        case "OOM":
-            self.init(
-                .notServing, "is out of memory (\(shown)); raise maxmemory, with maxmemory-policy noeviction", symptoms: [.outOfMemory])
+        case "OOM": self.init(.notServing, "is out of memory (\(shown)); raise maxmemory", symptoms: [.outOfMemory])
         case "MISCONF": self.init(.notServing, "refuses writes because it cannot save (\(shown)); check its disk and its log")
         case "NOREPLICAS" where spelling.failsOver:
             self.init(
                 .notServing,
-                "refuses writes because too few replicas follow it (\(shown)); start a replica, or lower min-replicas-to-write on all servers",
+                "refuses writes because too few replicas follow it (\(shown)); start a replica; "
+                    + "or, if no other data needs one, lower min-replicas-to-write on all servers",
                 causes: [.tooFewReplicas])
         case "NOREPLICAS":
             self.init(
                 .notServing,
-                "refuses writes because too few replicas follow it (\(shown)); CONFIG SET min-replicas-to-write 0, and write the same to redis.conf",
+                "refuses writes because too few replicas follow it (\(shown)); if no other data needs a replica, "
+                    + "CONFIG SET min-replicas-to-write 0, and write the same to redis.conf",
                 causes: [.tooFewReplicas])
         case "BUSY": self.init(.notServing, "is busy running a script (\(shown))")
         case "NOAUTH":
@@ -175,12 +175,10 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "WRONGPASS": self.init(refusedLogin: text, of: spelling)
         case _ where Self.indicatesDenial(text):
             self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
-        case "DENIED" where spelling.isOneOfSeveral:
-            self.init(
-                .denied, "is in protected mode (\(shown)); give its default user a password (requirepass), and \(spelling.addPassword)",
-                causes: [.protectedMode])
         case "DENIED":
-            self.init(.denied, "is in protected mode (\(shown)); give its default user a password (requirepass)", causes: [.protectedMode])
+            let remedy = "unless that locks other programs out, give its default user a password (requirepass)"
+            let login = spelling.isOneOfSeveral ? ", and \(spelling.addPassword)" : ""
+            self.init(.denied, "is in protected mode (\(shown)); \(remedy)\(login)", causes: [.protectedMode])
         case "ERR" where text.hasPrefix("ERR max number of clients"):
             self.init(.notServing, "has reached its limit of clients (\(shown)); raise maxclients", causes: [.clientLimit])
         // Redis 7 words the errors of scripts differently, and 6.2 knows every option that the scripts use.
@@ -198,7 +196,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
             self.init(
                 .notServing,
                 "runs in Cluster mode, which cannot keep a lock beside its fencing counter (\(shown)); "
-                    + "\(spelling.clusterAdvice), or set cluster-enabled to no, or lock without fencing tokens")
+                    + "\(spelling.clusterAdvice), or lock without fencing tokens")
         case "MOVED" where spelling.role == .clusterNode:
             self.init(.notServing, "no longer owns the locks' hash slot (\(shown)); the client looks for the new owner")
         case "MOVED":

@@ -77,13 +77,13 @@ package enum Preflight {
             return NodeWarning(
                 .eviction,
                 risk: "hides its maxmemory-policy, so it may evict locks when its memory is full, and two clients can then hold one lock",
-                remedy: "make sure that your provider's settings say noeviction", acceptance: .hiddenEviction)
+                remedy: "\(NodeFault.cacheAdvice); otherwise choose noeviction in your provider's settings", acceptance: .hiddenEviction)
         }
         return NodeWarning(
             .eviction,
             risk: "may evict locks when its memory is full (maxmemory-policy \(risk.policy)), and two clients can then hold one lock",
-            remedy:
-                "choose noeviction in your provider's settings, or CONFIG SET maxmemory-policy noeviction and write the same to redis.conf")
+            remedy: "\(NodeFault.cacheAdvice); otherwise choose noeviction in your provider's settings, "
+                + "or CONFIG SET maxmemory-policy noeviction and write the same to redis.conf")
     }
 
     /// The warning about a server behind a plain URL that has replicas, or may have.

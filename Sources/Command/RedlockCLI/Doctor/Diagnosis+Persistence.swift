@@ -58,7 +58,8 @@ extension Diagnosis {
             let rules = AppendOnlyFile.defaultUserRules
             return .note(
                 .persistence, "can lose jobs and the data of a fencing guard in a restart, because its default user may not write",
-                "once no client logs in as that user, `ACL SETUSER \(rules)`, and write `user \(rules)` to redis.conf or the ACL file",
+                "once no client logs in as that user, `ACL SETUSER \(rules)`, "
+                    + "and change its line in redis.conf or the ACL file to `user \(rules)`",
                 why: "Many versions load the append-only file with that user's rights, and then skip the writes of scripts.")
         }
     }

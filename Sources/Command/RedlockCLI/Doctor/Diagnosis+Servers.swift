@@ -23,9 +23,7 @@ extension Diagnosis {
                 return Finding(
                     .role, .error, "is a replica and does not vote",
                     "use the primary's URL, with ?failover=20s if that address follows the primary; to promote this node instead, "
-                        + "see \"A node was a replica\" in the runbook for its data: stop the former primary for good, wait for maxTTL, "
-                        + "run `REPLICAOF NO ONE`, remove replicaof from redis.conf, and restart it"
-                )
+                        + "follow \"A node was a replica\" in the runbook")
             }
             // Sentinels and Cluster nodes are reported by the mode check.
             if server.mode == "standalone", let refusal = node.refusal {
@@ -40,8 +38,8 @@ extension Diagnosis {
             return Finding(
                 .role, .warning,
                 "has \(replicas) \(replicas == 1 ? "replica" : "replicas"), which a failover could promote",
-                "\(server.spelling.replicatedAdvice); or `REPLICAOF NO ONE` on the replicas, and remove replicaof from their redis.conf"
-            )
+                "\(server.spelling.replicatedAdvice); or, if no other data needs the replicas, `REPLICAOF NO ONE` on them, "
+                    + "and remove replicaof from their redis.conf")
         }
     }
 
@@ -73,7 +71,7 @@ extension Diagnosis {
             guard numbers.count > 1, (numbers[0], numbers[1]) < (6, 2) else { return nil }
             return Finding(
                 .version, .error, "runs redis \(NodeFault.safe(server.version))",
-                "upgrade it to Redis 6.2 or later, or to Valkey")
+                "upgrade it to Redis 6.2 or later, or to Valkey; for that, \(Self.restartRemedy)")
         }
     }
 
@@ -93,7 +91,7 @@ extension Diagnosis {
                 return Finding(
                     .memory, limit > 0 ? .error : .warning,
                     "may evict locks: maxmemory-policy \(NodeFault.safe(policy))\(condition)",
-                    Self.configRemedy("maxmemory-policy noeviction"))
+                    "\(NodeFault.cacheAdvice); otherwise \(Self.configRemedy("maxmemory-policy noeviction"))")
             }
             guard node.memory != nil, server.maxmemory != nil else {
                 return Finding.unknown(.memory, "does not evict; how near it is to its limit is not known")
@@ -105,7 +103,8 @@ extension Diagnosis {
             return Finding(
                 .memory, isFull ? .error : .warning,
                 "\(isFull ? "all" : "\(memory.used / (limit / 100 + 1))%") of its maxmemory (\(limit >> 20) MiB) is in use",
-                "\(Self.configRemedy("maxmemory \(mebibytes * 2 + 1)mb")); or move other data away")
+                "\(NodeFault.cacheAdvice), and then let it evict; otherwise move other data away, or, if its machine has the memory, "
+                    + Self.configRemedy("maxmemory \(mebibytes * 2 + 1)mb"))
         }
     }
 
@@ -115,7 +114,7 @@ extension Diagnosis {
             guard !commands.isEmpty else { return nil }
             return Finding(
                 .rights, .warning, "does not know \(commands.joined(separator: ", "))",
-                "remove the rename-command lines for them from redis.conf, and restart it",
+                "remove the rename-command lines for them from redis.conf, and \(Self.restartRemedy)",
                 why: Self.consequences(ofLacking: node.missing.filter(\.isUnknown)))
         }
         let missing = nodeFindings { node in

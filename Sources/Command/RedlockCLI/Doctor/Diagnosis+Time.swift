@@ -60,7 +60,7 @@ extension Diagnosis {
                 ? "\((clock - median).duration.text) ahead of" : "\((median - clock).duration.text) behind"
             return Finding(
                 .clock, .warning, "its clock is \(distance) the others\(risk)",
-                "check `chronyc tracking` on its machine; before you set the clock, stop the server")
+                "check `chronyc tracking` on its machine; set the clock only while the server is stopped: \(Self.restartRemedy)")
         }
     }
 

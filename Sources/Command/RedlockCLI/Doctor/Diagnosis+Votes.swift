@@ -51,14 +51,15 @@ extension Diagnosis {
     static func serverRemedy(of fault: NodeFault, on node: NodeFacts) -> String {
         let checkProcess = "check its process: it may be frozen, swapping or busy with a slow command"
         let raiseClientLimit = "end some of its clients, then \(configRemedy("maxclients 10000"))"
-        let allowWrites = configRemedy("min-replicas-to-write 0")
+        let allowWrites = "if no other data needs a replica, \(configRemedy("min-replicas-to-write 0"))"
+        let setPassword = "unless that locks other programs out, run on its own machine \(configRemedy("requirepass PASSWORD"))"
         // A fault that quotes others can have several causes. The first one in this list decides.
         let remedies: [(cause: NodeFault.Cause, text: String)] = [
             (.noKnownPrimary, "fix the hosts named above, or wait for the failover to end; then run doctor again"),
-            (.protectedMode, "on its own machine, \(configRemedy("requirepass PASSWORD")); then \(loginRemedy)"),
+            (.protectedMode, "\(setPassword); then \(loginRemedy)"),
             (.login, loginRemedy),
-            (.tooFewReplicas, node.failover == nil ? allowWrites : "start a replica; or, to lock without one, \(allowWrites)"),
-            (.renamedCommand, "remove these lines from redis.conf, and restart it"),
+            (.tooFewReplicas, node.failover == nil ? allowWrites : "start a replica; or, \(allowWrites)"),
+            (.renamedCommand, "remove these lines from redis.conf, and \(restartRemedy)"),
             (.clientLimit, raiseClientLimit),
             (.silence, checkProcess),
             // A server at its client limit sends that error in plain text, before the TLS handshake.

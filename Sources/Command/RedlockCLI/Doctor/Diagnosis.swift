@@ -74,6 +74,9 @@ struct Diagnosis: Sendable {
             "\(list { "`CONFIG SET \($0)`" }), and write \(list { "`\($0)`" }) to redis.conf, because a restart undoes the command"
     }
 
+    /// Stands for a restart in a remedy, because a bare restart erases a server that saves nothing.
+    static let restartRemedy = "follow \"Restart a node\" in the runbook"
+
     /// The node's identity with its remaining quarantine or pause. Nil if the node did not answer.
     func votingStatus(of node: NodeFacts) -> NodeVotingStatus? {
         guard let server = node.server else { return nil }

@@ -59,9 +59,7 @@ struct ConnectedNode: Sendable {
         guard case .error(let text) = reply else { return reply }
         // A renamed command is treated like a missing ACL permission, because locking works without it.
         if text.hasPrefix("ERR unknown command") {
-            throw NodeFault(
-                .denied, "does not know \(command[0]); remove its rename-command from redis.conf, and restart it", causes: [.renamedCommand]
-            )
+            throw NodeFault(.denied, "does not know \(command[0]); look for a rename-command in its redis.conf", causes: [.renamedCommand])
         }
         throw NodeFault(errorReply: text, of: spelling)
     }

@@ -49,12 +49,12 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
         case .otherHistory: "the new primary did not replicate the former one up to the change, as when a Cluster's slot moves"
         case .formerSilent: "the former primary did not answer; in a planned failover, keep it running and its connections open"
         case .formerRestarted: "the former primary has restarted; in a planned failover, restart it only after it follows the new one"
-        case .notFollowing: "the former primary does not replicate the new one; make it a replica of that server"
+        case .notFollowing: "the former primary does not replicate the new one; see \"Change the primary\" in the runbook"
         case .lostWrites: "the former primary had writes that the new one lacks; stop its writes before the promotion, as FAILOVER does"
         case .possibleSnapshot:
             "the former primary may have loaded a snapshot that lacks its last writes; promote the new primary before you demote it"
-        case .formerWritable: "the former primary accepts writes as a replica; set replica-read-only yes"
-        case .shardSilent: "a primary of the Cluster did not say whether it imports the locks' slot; repair it, or CLUSTER FORGET it"
+        case .formerWritable: "the former primary accepts writes as a replica; unless a program needs that, set replica-read-only yes"
+        case .shardSilent: "a primary of the Cluster did not say whether it imports the locks' slot; start it, or run `redlock doctor`"
         case .migration: "the locks' slot was migrating; complete a migration before a failover"
         case .clockUnproved:
             "a client's round trip and the lead of the new primary's clock came to over \(FailoverTiming.greatestLead), summed over "
