@@ -163,7 +163,8 @@ let package = Package(
             ]),
 
         // Helpers that several test targets share.
-        .target(name: "TestSupport", dependencies: ["RedisServers", "RedlockNode", logging], path: "Tests/Support", swiftSettings: settings),
+        .target(
+            name: "TestSupport", dependencies: ["RedisServers", "RedlockNode", logging], path: "Tests/Support", swiftSettings: settings),
         // Tests without servers: of the algorithm, of the node client, and of the tools.
         .testTarget(name: "RedlockCoreTests", dependencies: ["RedlockCore", "TestSupport"], swiftSettings: settings),
         .testTarget(

@@ -112,6 +112,7 @@ import Testing
             }
             for expected in [1, 2] {
                 await fleet.advance(by: .seconds(8))
+                #expect(reports.withLock { $0 } == 1)
                 try await report()
                 #expect(reports.withLock { $0 } == expected)
             }
