@@ -17,30 +17,30 @@ extension EndToEnd {
         func riskSigns() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(nodes: fleet.urls)
-                _ = try await fleet[0].cli("SET", "app:orders/42", "token", "PX", "60000")
+                try await fleet[0].perform("SET", "app:orders/42", "token", "PX", "60000")
                 let held = try await program("admit", "--prefix", "app:")
                 #expect(held.status == 75 && held.errors.contains("\(fleet.urls[0]) has locks, for example orders/42"), "\(held)")
                 #expect(held.errors.contains(/nothing was admitted; wait (1m|5\ds)/), "\(held)")
                 // A lock under another prefix counts too, because all clients will trust these servers.
                 let foreign = String(repeating: "a", count: 32)
-                _ = try await fleet[2].cli("SET", "stock:7", foreign, "PX", "60000")
+                try await fleet[2].perform("SET", "stock:7", foreign, "PX", "60000")
                 let others = try await program("admit", "--prefix", "other:")
                 #expect(others.status == 75 && others.errors.contains("\(fleet.urls[2]) has locks, for example stock:7"), "\(others)")
-                _ = try await fleet[2].cli("DEL", "stock:7")
+                try await fleet[2].perform("DEL", "stock:7")
                 let one = try await program("admit", "--prefix", "other:", "127.0.0.1:\(fleet[1].port)")
                 #expect(one.status == 69, "one of three is no quorum")
                 #expect(
                     try await [marker(of: fleet[0]).isEmpty, marker(of: fleet[1]).isEmpty, marker(of: fleet[2]).isEmpty] == [
                         true, false, true,
                     ])
-                _ = try await fleet[0].cli("DEL", "app:orders/42")
+                try await fleet[0].perform("DEL", "app:orders/42")
                 let mixed = try await program("admit")
                 #expect(mixed.status == 75 && mixed.errors.contains("\(fleet.urls[1]) votes already"), "\(mixed)")
 
                 #expect(try await program("admit", "--yes").status == 0)
 
                 // Without signs of earlier locks, no confirmation is needed.
-                for server in fleet.servers { _ = try await server.cli("DEL", "redlock.admitted") }
+                for server in fleet.servers { try await server.perform("DEL", "redlock.admitted") }
                 let admitted = try await program("admit")
                 #expect(admitted.status == 0 && admitted.output.contains("locks can be taken") && admitted.errors.isEmpty, "\(admitted)")
                 #expect(try await program("run", "x", "--try", "--", "true").status == 0)
@@ -100,7 +100,7 @@ extension EndToEnd {
                 let responses = await NodeConnections(deployment).query { _, _ in Admission.Traces() }
                 try #require(responses[0].votingStatus?.isFirstUse == true)
                 let key = TermMarker.key(prefix: "")
-                _ = try await server.cli("SET", key, server.cli("GET", key).replacing("first", with: "successor"))
+                try await server.perform("SET", key, server.cli("GET", key).replacing("first", with: "successor"))
                 _ = await Admission(deployment: deployment, chosen: [0], responses: responses).admit()
                 #expect(await StatusReport(of: deployment).nodes[0].pauseCause == .failover)
             }
@@ -120,7 +120,7 @@ extension EndToEnd {
         @Test("fails if a server does not vote afterwards, also if the others are a quorum")
         func unread() async throws {
             try await withRedisFleet(3) { fleet in
-                _ = try await fleet[2].cli("ACL", "SETUSER", "default", "-get")
+                try await fleet[2].perform("ACL", "SETUSER", "default", "-get")
                 let result = try await Program(nodes: fleet.urls)("admit", "--yes")
                 #expect(result.status == 69 && result.output.contains("locks can be taken"), "\(result)")
                 #expect(result.errors.contains("\(fleet.urls[2]) still does not vote: it restarted since"), "\(result)")

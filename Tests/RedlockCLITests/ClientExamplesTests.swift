@@ -39,8 +39,8 @@ extension EndToEnd {
             let certificate = try await CertificateAuthority().certificate()
             let options = RedisServer.Options(password: "filed", username: "locks", tls: certificate)
             try await withRedisFleet(3, options) { fleet in
-                _ = try await fleet[2].cli("ACL", "SETUSER", "locks3", "on", ">exported", "~*", "&*", "+@all")
-                _ = try await fleet[2].cli("ACL", "SETUSER", "locks", "off")
+                try await fleet[2].perform("ACL", "SETUSER", "locks3", "on", ">exported", "~*", "&*", "+@all")
+                try await fleet[2].perform("ACL", "SETUSER", "locks", "off")
                 var yaml = try MarkdownArticle("ChoosingSettings.md").block("yaml", containing: "nodes:")
                 yaml = try replacing("/run/secrets/redlock", with: "secret", in: yaml)
                 for index in 0..<3 {

@@ -92,15 +92,15 @@ extension EndToEnd {
             try await withRedisFleet(3) { fleet in
                 let program = Program(nodes: fleet.urls)
                 for server in fleet.servers {
-                    _ = try await server.cli("SET", "nightly", cooldown, "EX", "84600")
-                    _ = try await server.cli("SET", "redlock.job:report", "redlock.job 1")
-                    _ = try await server.cli("SET", "other:redlock.job:report", "redlock.job 1")
+                    try await server.perform("SET", "nightly", cooldown, "EX", "84600")
+                    try await server.perform("SET", "redlock.job:report", "redlock.job 1")
+                    try await server.perform("SET", "other:redlock.job:report", "redlock.job 1")
                 }
-                _ = try await fleet[0].cli("SET", "greeting", "hello")
-                _ = try await fleet[0].cli("SET", "session", "alice", "EX", "3600")
+                try await fleet[0].perform("SET", "greeting", "hello")
+                try await fleet[0].perform("SET", "session", "alice", "EX", "3600")
                 let admitted = try await program("admit")
                 #expect(admitted.status == 0 && admitted.errors.contains("has the cooldown of nightly"), "\(admitted)")
-                _ = try await fleet[0].cli("DEL", "greeting", "session")
+                try await fleet[0].perform("DEL", "greeting", "session")
 
                 let summary = "ran at 2026-03-01 03:00:02 UTC (web-1:42), and stays blocked for 23 h 2"
                 let list = try await program("list")

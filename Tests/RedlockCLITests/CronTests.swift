@@ -13,8 +13,8 @@ extension EndToEnd {
 
         /// Makes the server evict every key that has a ttl, and leaves it with free memory.
         private func evictAll(on server: RedisServer) async throws {
-            _ = try await server.cli("SETRANGE", "ballast", "16000000", "x")
-            _ = try await server.cli("DEL", "ballast")
+            try await server.perform("SETRANGE", "ballast", "16000000", "x")
+            try await server.perform("DEL", "ballast")
         }
 
         @Test("outlasts a stall that is longer than the connect timeout, and one that begins after the handshake")
@@ -32,7 +32,7 @@ extension EndToEnd {
                     #expect(end.status == 0 && end.errors.isEmpty, "\(end)")
                 }
                 // The handshake only reads, so the lock request is the first command to be held up.
-                _ = try await server.cli("CLIENT", "PAUSE", "1500", "WRITE")
+                try await server.perform("CLIENT", "PAUSE", "1500", "WRITE")
                 let late = try await program("run", "x", "-nq", "--", "true")
                 #expect(late.status == 0 && late.errors.isEmpty, "\(late)")
             }
@@ -75,7 +75,7 @@ extension EndToEnd {
                     let count = try await server.cli("INFO", "errorstats").firstMatch(of: /NOREPLICAS:count=(\d+)/)
                     return count.flatMap { Int($0.1) } ?? 0 >= 7
                 }
-                _ = try await server.cli("CONFIG", "SET", "min-replicas-to-write", "0")
+                try await server.perform("CONFIG", "SET", "min-replicas-to-write", "0")
                 let end = await run.end
                 #expect(end.status == 0 && !end.errors.contains("release"), "\(end)")
                 #expect(try await server.cli("EXISTS", "x") == "0")
@@ -185,7 +185,7 @@ extension EndToEnd {
                 let program = Program(trusting: [server.url])
                 let grantedAtMs = Int64(Date().timeIntervalSince1970 + 363 * 86_400) * 1000
                 let endsAtMs = grantedAtMs + 23 * 3_600_000
-                _ = try await server.cli("SET", "x", "redlock.cooldown \(grantedAtMs) \(endsAtMs)", "PXAT", "\(endsAtMs)")
+                try await server.perform("SET", "x", "redlock.cooldown \(grantedAtMs) \(endsAtMs)", "PXAT", "\(endsAtMs)")
                 let refused = try await program("run", "x", "-nq", "--at-least", "23h", "--", "true")
                 #expect(refused.status == 75 && refused.errors.contains("clocks were ahead; `redlock release --force`"), "\(refused)")
                 #expect(try await program("release", "x", "--force", "--yes").status == 0)
@@ -220,9 +220,9 @@ extension EndToEnd {
                     var program = Program(trusting: [server.url])
                     program.variables.merge(["HOME": home.path, "SHELL": "/bin/sh"]) { $1 }
                     #expect(try await program.shell("echo 'echo rows' >~/dump.sh; chmod +x ~/dump.sh; \(line)").status == 0)
-                    _ = try await server.cli("SET", "backup", "another holder", "EX", "600")
+                    try await server.perform("SET", "backup", "another holder", "EX", "600")
                     #expect(try await program.shell(line).status == 75)
-                    _ = try await server.cli("DEL", "backup")
+                    try await server.perform("DEL", "backup")
                     #expect(try await program.shell("echo 'exit 3' >~/dump.sh; \(line)").status == 3)
                     #expect(try await program.shell("cat ~/backup.sql").output == "rows\n")
                 }
@@ -264,7 +264,7 @@ extension EndToEnd {
             try await withRedisServer(Self.hosted) { server in
                 let holder = try await Holder(Program(trusting: [server.url]), "-nq", "--ttl", "6s", script: Holder.started("sleep 60"))
                 defer { holder.remove() }
-                if isEvicted { try await evictAll(on: server) } else { _ = try await server.cli("DEL", "x") }
+                if isEvicted { try await evictAll(on: server) } else { try await server.perform("DEL", "x") }
                 let end = await holder.process.end
                 #expect(end.status == 70 && end.errors.contains(isEvicted ? "was probably evicted" : "may have evicted"), "\(end)")
                 #expect(end.errors.contains("by force") != isEvicted, "\(end)")

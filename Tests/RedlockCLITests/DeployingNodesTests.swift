@@ -21,7 +21,7 @@ extension EndToEnd {
         @Test func `the command against eviction changes the policy`() async throws {
             let command = try #require(article).code(containing: "CONFIG SET maxmemory").components(separatedBy: " ")
             try await withRedisServer(.init(extra: ["maxmemory-policy volatile-lru"])) { server in
-                _ = try await server.command(command)
+                try await server.perform(command)
                 let memory = try await server.cli("INFO", "memory")
                 #expect(memory.contains("maxmemory_policy:noeviction"))
             }

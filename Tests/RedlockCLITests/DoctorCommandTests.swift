@@ -123,7 +123,7 @@ extension EndToEnd {
                 for server in fleet.servers {
                     crowds.append(try Program().start(["redis-cli", "-s", server.unixSocketPath, "BLPOP", "nothing", "0"], "/usr/bin/env"))
                     try await eventually("a client") { try await server.cli("CLIENT", "LIST").contains("cmd=blpop") }
-                    _ = try await server.cli("CONFIG", "SET", "maxclients", "1")
+                    try await server.perform("CONFIG", "SET", "maxclients", "1")
                 }
                 let full = try await unreachable(fleet.urls)
                 #expect(full.flatMap(\.nodes).count == 2, "\(full)")
@@ -149,7 +149,7 @@ extension EndToEnd {
         @Test("the suggested ACL rules grant all missing permissions")
         func rights() async throws {
             try await withVotingFleet(1) { fleet, _ in
-                _ = try await fleet[0].cli("ACL", "SETUSER", "locks", "on", ">s3cret", "~locks:*", "+get", "+set", "+info", "+ping")
+                try await fleet[0].perform("ACL", "SETUSER", "locks", "on", ">s3cret", "~locks:*", "+get", "+set", "+info", "+ping")
                 let url = "redis://locks:s3cret@127.0.0.1:\(fleet[0].port)"
                 let prefix = ["--prefix", "locks:"]
                 let (status, found) = try await problems([url], prefix)
@@ -190,7 +190,7 @@ extension EndToEnd {
             try await withVotingFleet(1) { fleet, _ in
                 let url = "redis://locks:s3cret@127.0.0.1:\(fleet[0].port)/1"
                 _ = try await Program(nodes: ["\(fleet.urls[0])/1"])("admit", "--yes")
-                _ = try await fleet[0].cli("ACL", "SETUSER", "locks", "on", ">s3cret", "~*", "resetchannels", "-@all")
+                try await fleet[0].perform("ACL", "SETUSER", "locks", "on", ">s3cret", "~*", "resetchannels", "-@all")
                 let commands = try advice("rights", in: try await problems([url]).1).1
                 #expect(commands.first?.contains("+select") == true && commands.first?.contains("+evalsha") == true, "\(commands)")
                 for command in commands { try await type(command, at: fleet[0]) }
@@ -221,9 +221,9 @@ extension EndToEnd {
                     ("ACL SETUSER default resetkeys ~x ~redlock.trial:* ~redlock.admitted", "ACL SETUSER default allkeys", "NOPERM"),
                     ("ACL SETUSER default -evalsha", "ACL SETUSER default +@all", "NOPERM"),
                 ] {
-                    _ = try await server.command(breaks.split(separator: " ").map(String.init))
+                    try await server.perform(breaks.split(separator: " ").map(String.init))
                     try await check(false, reason)
-                    _ = try await server.command(heals.split(separator: " ").map(String.init))
+                    try await server.perform(heals.split(separator: " ").map(String.init))
                 }
                 try await check(true, "locks can be taken")
                 // The probe lock leaves no keys behind.
@@ -238,7 +238,7 @@ extension EndToEnd {
                 #expect(healthy == 0 && none.isEmpty, "\(none)")
                 #expect(try await fleet[0].cli("KEYS", "*") == "redlock.admitted")
 
-                for key in ["locks:old", "other"] { _ = try await fleet[0].cli("SET", key, "x") }
+                for key in ["locks:old", "other"] { try await fleet[0].perform("SET", key, "x") }
                 let (strict, leftover) = try await problems(urls, ["--prefix", "locks:", "--strict"])
                 #expect(strict == 1 && leftover.map(\.check) == ["leftovers", "leftovers"], "\(leftover)")
                 #expect(leftover[0].detail.contains("1 of 1 keys under the prefix"), "\(leftover)")
@@ -305,7 +305,7 @@ extension EndToEnd {
                 // Even a Cluster node with all slots cannot vote, because a lock and its fencing counter hash to
                 // different slots.
                 let cluster = fleet[0]
-                _ = try await cluster.cli("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+                try await cluster.perform("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
                 try await eventually("a Cluster") { try await cluster.cli("CLUSTER", "INFO").contains("cluster_state:ok") }
                 #expect(try await problems([cluster.url]).1.contains { $0.check == "mode" && $0.level == "error" })
                 let refused = try await Program(trusting: [cluster.url])("status")

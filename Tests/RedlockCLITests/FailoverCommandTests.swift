@@ -36,10 +36,10 @@ extension EndToEnd {
             #expect(try await program("release", "x", "--force", "--yes", "--json")["verdict"] == "released")
             #expect(await holder.process.end.status == 70)
 
-            _ = try await primary.cli("CONFIG", "SET", "min-replicas-to-write", "9")
+            try await primary.perform("CONFIG", "SET", "min-replicas-to-write", "9")
             let refused = try await program("status", "--json")
             #expect(refused.output.contains("start a replica"), "\(refused)")
-            _ = try await primary.cli("CONFIG", "SET", "min-replicas-to-write", "0")
+            try await primary.perform("CONFIG", "SET", "min-replicas-to-write", "0")
         }
 
         @Test("behind Sentinels", .long)

@@ -39,13 +39,13 @@ extension EndToEnd {
                     try FileManager.default.createSymbolicLink(atPath: address, withDestinationPath: primary.unixSocketPath)
                     let settings = ["REDLOCK_QUARANTINE": "\(quarantine)", "REDLOCK_MAX_TTL": "\(Self.maxTTL)s"]
                     let program = Program(nodes: ["redis+unix://\(address)"], variables: settings)
-                    _ = try await replica.cli("REPLICAOF", "127.0.0.1", "\(primary.port)")
+                    try await replica.perform("REPLICAOF", "127.0.0.1", "\(primary.port)")
                     try await eventually("a synchronised replica") {
                         try await replica.cli("INFO", "replication").contains("master_link_status:up")
                     }
                     let whileReplica = try await Program(trusting: [replica.url])("doctor").output
                     #expect(try steps(in: remedy(in: whileReplica)) == Step.allCases)
-                    _ = try await replica.cli("REPLICAOF", "NO", "ONE")
+                    try await replica.perform("REPLICAOF", "NO", "ONE")
 
                     let holder = try await Holder(program, "--ttl", "\(Self.maxTTL)s", "--wait", "60s", script: Holder.stubborn)
                     defer { holder.remove() }

@@ -76,7 +76,7 @@ extension EndToEnd {
                 let redlock = try Redlock(configuration: configuration, logger: log.logger)
                 for _ in 0..<2 {
                     await (try await redlock.acquire("x", ttl: .seconds(30), waiting: .seconds(60))).release()
-                    _ = try await server.cli("CLIENT", "KILL", "TYPE", "normal")
+                    try await server.perform("CLIENT", "KILL", "TYPE", "normal")
                 }
                 try await eventually("the last warning is logged") { log.count("quarantine is off") > 0 }
                 await redlock.shutdown()

@@ -38,7 +38,7 @@ extension EndToEnd {
         func semaphore() async throws {
             try await withRedisFleet(1) { fleet in
                 let program = Program(trusting: fleet.urls)
-                for key in ["pool#0", "pool#999"] { _ = try await fleet[0].cli("SET", key, "taken", "PX", "600000") }
+                for key in ["pool#0", "pool#999"] { try await fleet[0].perform("SET", key, "taken", "PX", "600000") }
                 let text = try await program("inspect", "pool").output
                 #expect(text.contains("a semaphore with 2 permits taken") && !text.contains("free"), "\(text)")
                 #expect(try await inspect(program, "pool")["locks.0.permits_taken"] == 2)
@@ -47,7 +47,7 @@ extension EndToEnd {
                 try await eventually("the waiter shows", within: .seconds(60)) {
                     try await program("inspect", "pool", "--permits", "1").output.contains("waiting for pool: 1 (web")
                 }
-                _ = try await fleet[0].cli("DEL", "pool#0")
+                try await fleet[0].perform("DEL", "pool#0")
                 #expect(await waiter.end.status == 0)
                 #expect(try await fleet[0].cli("EXISTS", "pool#turnstile-1") == "0")
             }
@@ -56,8 +56,8 @@ extension EndToEnd {
         @Test("ends with a summary of each semaphore, which calls a permit free only if it is")
         func permitSummary() async throws {
             try await withRedisServer { server in
-                _ = try await server.cli("SET", "pool#0", "taken", "PX", "600000")
-                _ = try await server.cli("SET", "pool#2", "redlock.cooldown 900 7000000000000", "PXAT", "7000000000000")
+                try await server.perform("SET", "pool#0", "taken", "PX", "600000")
+                try await server.perform("SET", "pool#2", "redlock.cooldown 900 7000000000000", "PXAT", "7000000000000")
                 let arguments = ["inspect", "pool", "idle", "--permits", "3", "--timeout", "20s", "--max-ttl", "10m"]
                 let text = try await Program(trusting: [server.url]).start(arguments).end.output
                 let summaries = "\npool: 1 of 3 permits held, 1 free, 1 in cooldown\n\nidle: 0 of 3 permits held, 3 free\n"
@@ -71,7 +71,7 @@ extension EndToEnd {
         func listedNames() async throws {
             try await withRedisFleet(1) { fleet in
                 let program = Program(trusting: fleet.urls)
-                _ = try await fleet.servers[0].cli("SET", "a b\n\u{1B}c", "3fa94c01d2e84b7c9a5501f2e3d4c5b6", "PX", "600000")
+                try await fleet.servers[0].perform("SET", "a b\n\u{1B}c", "3fa94c01d2e84b7c9a5501f2e3d4c5b6", "PX", "600000")
                 let shown = #""a b\n\u{1B}c""#
                 #expect(try await program("list").output.contains(shown))
                 for name in [shown, #"a b\n\u{1B}c"#, "a…c"] {
@@ -84,7 +84,7 @@ extension EndToEnd {
         @Test("neither list nor doctor takes a guard's fence for a lock")
         func fence() async throws {
             try await withRedisServer { server in
-                _ = try await server.cli("SET", "redlock.guard:stock", "7")
+                try await server.perform("SET", "redlock.guard:stock", "7")
                 let program = Program(trusting: [server.url])
                 #expect(try await program("list", "--json")["counts.locks"] == 0)
                 #expect(try await !program("doctor", "--json").output.contains("redlock.guard"))
@@ -110,7 +110,7 @@ extension EndToEnd {
 
                 let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
                 for server in fleet.servers {
-                    _ = try await server.cli("SET", "hostile", "\(token) \u{1B}[2J\u{202E}\nredis", "PX", "60000")
+                    try await server.perform("SET", "hostile", "\(token) \u{1B}[2J\u{202E}\nredis", "PX", "60000")
                 }
                 for command in [["inspect", "hostile"], ["list"], ["release", "hostile", "--token", "x"]] {
                     let text = try await program.start(command).end.output
@@ -124,7 +124,7 @@ extension EndToEnd {
         func waiters() async throws {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
-                for server in fleet.servers { _ = try await server.cli("SET", "x", "first-holder-value", "PX", "60000") }
+                for server in fleet.servers { try await server.perform("SET", "x", "first-holder-value", "PX", "60000") }
                 func start(_ name: String) throws -> Program.Running {
                     try program.start(["run", "x", "--wait", "1m", "--name", name, "--", "true"])
                 }
@@ -147,7 +147,7 @@ extension EndToEnd {
                 waiters[1].signal(SIGKILL)
                 #expect(await waiters[1].end.status == 137)
                 while try await inspect(program, "x")["locks.0.waiting_names"] != ["b"] { try await Task.sleep(for: .milliseconds(600)) }
-                for server in fleet.servers { _ = try await server.cli("DEL", "x") }
+                for server in fleet.servers { try await server.perform("DEL", "x") }
                 #expect(await waiters[2].end.status == 0)
                 try await wait(for: 0)
             }
@@ -157,11 +157,11 @@ extension EndToEnd {
         func states() async throws {
             try await withRedisFleet { fleet in
                 let program = Program(trusting: fleet.urls)
-                for index in 0..<2 { _ = try await fleet[index].cli("SET", "split", "first-holder-value", "PX", "60000") }
-                for index in 2..<4 { _ = try await fleet[index].cli("SET", "split", "other-holder-value", "PX", "60000") }
-                _ = try await fleet[0].cli("SET", "app:orphan", "first-holder-value", "PX", "60000")
-                for index in 0..<5 { _ = try await fleet[index].cli("HSET", "hash", "uuid:1", "1") }
-                for index in 0..<4 { _ = try await fleet[index].cli("SET", "app:x", "first-holder-value", "PX", "60000") }
+                for index in 0..<2 { try await fleet[index].perform("SET", "split", "first-holder-value", "PX", "60000") }
+                for index in 2..<4 { try await fleet[index].perform("SET", "split", "other-holder-value", "PX", "60000") }
+                try await fleet[0].perform("SET", "app:orphan", "first-holder-value", "PX", "60000")
+                for index in 0..<5 { try await fleet[index].perform("HSET", "hash", "uuid:1", "1") }
+                for index in 0..<4 { try await fleet[index].perform("SET", "app:x", "first-holder-value", "PX", "60000") }
 
                 let all = try await inspect(program, "split", "app:orphan", "hash", "app:x", "none")
                 #expect(all.status == 0 && all["locks.verdict"] == ["split", "split", "split", "held", "free"], "\(all)")
@@ -181,8 +181,8 @@ extension EndToEnd {
                 let young = try await inspect(Program(nodes: fleet.urls), "x")
                 #expect(young.status == 0 && young["locks.verdict"] == ["quarantined"], "\(young)")
 
-                for server in fleet.servers.prefix(2) { _ = try await server.cli("SET", "x", "first-holder-value", "PX", "60000") }
-                _ = try await fleet[4].cli("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
+                for server in fleet.servers.prefix(2) { try await server.perform("SET", "x", "first-holder-value", "PX", "60000") }
+                try await fleet[4].perform("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
                 let replica = try await inspect(Program(trusting: fleet.urls), "x")
                 #expect(replica.status == 69 && replica["locks.verdict"] == ["unknown"], "the replica's copy is no third vote")
                 #expect(replica["locks.0.nodes.4.state"] == "unfit", "\(replica)")

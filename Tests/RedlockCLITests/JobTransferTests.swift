@@ -37,8 +37,8 @@ extension EndToEnd {
 
         @Test func `an import replaces older states, and undoes no later run, change or release`() async throws {
             try await withRedisServer { server in
-                _ = try await server.cli("SET", "redlock.job:purge", "redlock.job 900 1 completed 0")
-                _ = try await server.cli("SET", "backup", "redlock.cooldown 900 7000000000000", "PXAT", "7000000000000")
+                try await server.perform("SET", "redlock.job:purge", "redlock.job 900 1 completed 0")
+                try await server.perform("SET", "backup", "redlock.cooldown 900 7000000000000", "PXAT", "7000000000000")
                 #expect(try await importSample([server.url]).status == 0)
                 #expect(try await server.cli("GET", "redlock.job:purge").contains("retired=1"))
                 #expect(try await server.cli("GET", "backup").contains("8000000000000"))
@@ -48,8 +48,8 @@ extension EndToEnd {
                 #expect(try await program("jobs", "purge", "--resume").status == 0)
                 #expect(try await program("release", "café \"eu\" 🔒", "--force", "--yes").status == 0)
                 let laterRun = "redlock.job 1790086400000 1 failed 0 began=1790086400020 success=1790000060000"
-                _ = try await server.cli("SET", "redlock.job:backup", laterRun)
-                _ = try await server.cli("DEL", "backup")
+                try await server.perform("SET", "redlock.job:backup", laterRun)
+                try await server.perform("DEL", "backup")
                 let again = try await importSample([server.url])
                 #expect(again.status == 0 && again["jobs.result"] == ["kept", "left_out", "kept"], "\(again)")
                 #expect(try await server.cli("EXISTS", "backup", "café \"eu\" 🔒") == "0")
@@ -61,11 +61,11 @@ extension EndToEnd {
         @Test func `an import replaces no held lock and no foreign key, and fails until they are gone`() async throws {
             try await withRedisFleet(3) { fleet in
                 for server in fleet.servers.prefix(2) {
-                    _ = try await server.cli("SET", "backup", Self.token, "EX", "600")
-                    _ = try await server.cli("LPUSH", "café \"eu\" 🔒", "data")
+                    try await server.perform("SET", "backup", Self.token, "EX", "600")
+                    try await server.perform("LPUSH", "café \"eu\" 🔒", "data")
                 }
-                _ = try await fleet[0].cli("SET", "redlock.job:purge", "")
-                _ = try await fleet[1].cli("SET", "redlock.job:purge", "data")
+                try await fleet[0].perform("SET", "redlock.job:purge", "")
+                try await fleet[1].perform("SET", "redlock.job:purge", "data")
                 let blocked = try await importSample(fleet.urls)
                 #expect(blocked.status == 75 && blocked["jobs.result"] == ["lacking", "lacking", "lacking"], "\(blocked)")
                 #expect(blocked.output.contains("its lock is held") && blocked.output.contains("another program's key"), "\(blocked)")
@@ -75,12 +75,12 @@ extension EndToEnd {
                 // The holder must be able to restore its key on the third node.
                 #expect(try await fleet[2].cli("EXISTS", "backup") == "0")
 
-                for server in fleet.servers.prefix(2) { _ = try await server.cli("FLUSHALL") }
-                _ = try await fleet[0].cli("CONFIG", "SET", "maxmemory", "1")
+                for server in fleet.servers.prefix(2) { try await server.perform("FLUSHALL") }
+                try await fleet[0].perform("CONFIG", "SET", "maxmemory", "1")
                 let partial = try await importSample(fleet.urls)
                 #expect(partial.status == 0 && partial["nodes.lacking_jobs"] == [3, 0, 0], "\(partial)")
                 #expect(partial.output.contains("out of memory") && partial.output.contains("repeat the import"), "\(partial)")
-                _ = try await fleet[0].cli("CONFIG", "SET", "maxmemory", "0")
+                try await fleet[0].perform("CONFIG", "SET", "maxmemory", "0")
                 #expect(try await !importSample(fleet.urls).output.contains("repeat the import"))
             }
         }
@@ -90,10 +90,10 @@ extension EndToEnd {
                 try await withRedisFleet(3) { fleet in
                     // The last two names are equal as Swift strings.
                     for name in ["a", "\u{E9}", "e\u{301}"] {
-                        _ = try await fleet[0].cli("SET", "redlock.job:\(name)", "redlock.job 900 1 completed 0")
+                        try await fleet[0].perform("SET", "redlock.job:\(name)", "redlock.job 900 1 completed 0")
                     }
-                    _ = try await fleet[1].cli("SET", "redlock.job:a", "redlock.job 1000 1 failed 0")
-                    _ = try await fleet[2].cli("SET", "a", "redlock.cooldown 1000 8000000000000", "EX", "600")
+                    try await fleet[1].perform("SET", "redlock.job:a", "redlock.job 1000 1 failed 0")
+                    try await fleet[2].perform("SET", "a", "redlock.cooldown 1000 8000000000000", "EX", "600")
                     let path = folder.appending(path: "jobs.json").path
                     let program = Program(nodes: fleet.urls, variables: ["REDLOCK_TIMEOUT": "20s"])
                     #expect(try await program("jobs", "--export", path, "--json")["counts.jobs"] == 3)
@@ -115,7 +115,7 @@ extension EndToEnd {
             try await withVotingFleet { fleet, nodes in
                 let program = Program(nodes: nodes, variables: ["REDLOCK_TIMEOUT": "20s"])
                 #expect(try await !program("doctor").output.contains("appendonly"))
-                for server in fleet.servers { _ = try await server.cli("SET", "redlock.job:a", "redlock.job 900 1 completed 0") }
+                for server in fleet.servers { try await server.perform("SET", "redlock.job:a", "redlock.job 900 1 completed 0") }
                 let retired = try await program("jobs", "a", "--retire")
                 #expect(retired.status == 0 && retired.output.contains("note:") && retired.output.contains(nodes[2]), "\(retired)")
                 let noted = try await program("doctor", "--strict")
@@ -159,7 +159,7 @@ extension EndToEnd {
                     #expect(try await program.shell("printf good >'\(path)'; chmod 640 '\(path)'").status == 0)
                     #expect(try await program("jobs", "--export", "-").status == 75)
 
-                    _ = try await server.cli("SET", "own", "redlock.cooldown 1000 8000000000000", "EX", "600")
+                    try await server.perform("SET", "own", "redlock.cooldown 1000 8000000000000", "EX", "600")
                     #expect(try await program("jobs", "--export", "-").output.contains("\"own\""))
                     let refused = try await program("jobs", "--export", path, "--prefix", "my")
                     #expect(refused.status == 75, "\(refused)")
@@ -172,7 +172,7 @@ extension EndToEnd {
                     #expect(try await program.shell("ls -l '\(path)'").output.hasPrefix("-rw-r-----"))
                     #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == ["jobs.json"])
 
-                    _ = try await server.cli("SET", "redlock.job:own", "redlock.job 900 1 completed 0")
+                    try await server.perform("SET", "redlock.job:own", "redlock.job 900 1 completed 0")
                     let partial = try await program("jobs", "--export", path, "--json")
                     #expect(partial.status == 0 && partial.output.contains(option), "\(partial)")
                 }
@@ -198,7 +198,7 @@ extension EndToEnd {
                     // The run needed only a quorum, so any node may lack the cooldown.
                     var holders: [RedisServer] = []
                     for server in fleet.servers where try await server.cli("GET", "a").contains("cooldown") { holders.append(server) }
-                    for server in fleet.servers where server.port != holders.first?.port { _ = try await server.cli("DEL", "a") }
+                    for server in fleet.servers where server.port != holders.first?.port { try await server.perform("DEL", "a") }
                     try await followRemedy(of: "only 1 of 3 nodes")
                     #expect(try await program.shell(cronLine).status == 75)
 
@@ -207,11 +207,11 @@ extension EndToEnd {
                     #expect(release.status == 0 && release.output.contains("repeat this"), "\(release)")
                     try await fleet[0].restart()
                     // A run holds the lock on the other two nodes, of which one cannot be read.
-                    _ = try await fleet[1].cli("SET", "a", String(repeating: "7", count: 32), "EX", "50")
+                    try await fleet[1].perform("SET", "a", String(repeating: "7", count: 32), "EX", "50")
                     await fleet[2].kill()
                     #expect(try await !program("jobs").output.contains("--force"))
                     try await fleet[2].restart()
-                    _ = try await fleet[1].cli("DEL", "a")
+                    try await fleet[1].perform("DEL", "a")
                     try await followRemedy(of: "released cooldown")
                     #expect(try await fleet[0].cli("EXISTS", "a") == "0")
                 }
@@ -221,12 +221,12 @@ extension EndToEnd {
         @Test func `a record that no change can outrank is called damaged, until it is deleted`() async throws {
             try await withVotingFleet(1) { fleet, nodes in
                 let program = Self.terminal(nodes)
-                _ = try await fleet[0].cli("SET", "redlock.job:NAME", "redlock.job 900 1 completed 0 revision=1000000000000000 retired=1")
+                try await fleet[0].perform("SET", "redlock.job:NAME", "redlock.job 900 1 completed 0 revision=1000000000000000 retired=1")
                 #expect(try await program("jobs").status == 2)
                 let resumed = try await program("jobs", "NAME", "--resume")
                 #expect(resumed.status == 75 && resumed.output.contains("is damaged"), "\(resumed)")
                 #expect(try await program("jobs", "--export", "-").errors.contains("is damaged"))
-                _ = try await fleet[0].command(PrintedSteps("A job does not run").command("DEL"))
+                try await fleet[0].perform(PrintedSteps("A job does not run").command("DEL"))
                 #expect(try await program("run", "NAME", "--once-per=1h", "--", "true").status == 0)
                 #expect(try await program("jobs", "NAME", "--retire").status == 0)
             }

@@ -68,8 +68,8 @@ extension EndToEnd {
         func wrongClock() async throws {
             try await withRedisServer { server in
                 let futureMs = Int64(Date().timeIntervalSince1970 + 3000) * 1000
-                _ = try await server.cli("SET", "redlock.job:report", "redlock.job \(futureMs) 1 completed 0")
-                _ = try await server.cli("SET", "cron", "redlock.cooldown \(futureMs) \(futureMs + 1000)", "PXAT", "\(futureMs + 1000)")
+                try await server.perform("SET", "redlock.job:report", "redlock.job \(futureMs) 1 completed 0")
+                try await server.perform("SET", "cron", "redlock.cooldown \(futureMs) \(futureMs + 1000)", "PXAT", "\(futureMs + 1000)")
                 try await withService([server.url], period: .seconds(2)) { program, counter in
                     let jobs = try await program("jobs", "--json")
                     #expect(jobs.status == 2 && jobs["jobs.state"] == ["cooldown", "wrong_clock"], "\(jobs)")
@@ -127,7 +127,7 @@ extension EndToEnd {
         @Test("prints a remedy that a shell can run as it is", arguments: ["Ann's $HOME  report", "-x", "a'\u{301}b"])
         func copiedRemedy(job: String) async throws {
             try await withRedisServer { server in
-                _ = try await server.cli("SET", "redlock.job:\(job)", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
+                try await server.perform("SET", "redlock.job:\(job)", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
                 let program = Program(trusting: [server.url])
                 let shown = try await program("jobs").output
                 let arguments = try #require(shown.firstMatch(of: /`redlock ([^`]*--retire[^`]*)`/), "\(shown)").1
@@ -141,7 +141,7 @@ extension EndToEnd {
         func copiedRemedy(prefix: String) async throws {
             try await withRedisServer { server in
                 for owner in [prefix, "other:"] {
-                    _ = try await server.cli("SET", "\(owner)redlock.job:x", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
+                    try await server.perform("SET", "\(owner)redlock.job:x", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
                 }
                 var program = Program(trusting: [server.url])
                 program.variables["REDLOCK_PREFIX"] = "other:"
@@ -180,7 +180,7 @@ extension EndToEnd {
                     program, "-nq", "--once-per=24h", "--at=02:00", "--ttl=8s", "--timeout=20s", "--on-lost=kill", script: Self.gatedJob)
                 defer { holder.remove() }
                 // The outcome is written before the release, so paused writes hold `redlock` up between the two.
-                _ = try await server.cli("CLIENT", "PAUSE", "600000", "WRITE")
+                try await server.perform("CLIENT", "PAUSE", "600000", "WRITE")
                 holder.log.append("go")
                 try await eventually("redlock to reap its command") { kill(holder.group, 0) != 0 }
                 try await eventually("a blocked write") { try await !server.cli("INFO", "clients").contains("blocked_clients:0") }
@@ -203,7 +203,7 @@ extension EndToEnd {
             arguments: [["LPUSH", "data"], ["SET", "redlock.job 0 1 completed 0 revision=1 retired=1"]])
         func unusableRecord(write: [String]) async throws {
             try await withRedisServer { server in
-                _ = try await server.cli(write[0], "redlock.job:x", write[1])
+                try await server.perform(write[0], "redlock.job:x", write[1])
                 let before = try await server.cli("GET", "redlock.job:x")
                 let end = try await cron([server.url]).start(Self.nightly).end
                 #expect(end.status == 0 && end.output == "ran\n", "\(end)")
@@ -217,8 +217,8 @@ extension EndToEnd {
         @Test("blames full memory for a job that is overdue or has never run", arguments: ["report", "new"])
         func fullMemory(job: String) async throws {
             try await withRedisServer { server in
-                _ = try await server.cli("SET", "redlock.job:report", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
-                _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+                try await server.perform("SET", "redlock.job:report", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
+                try await server.perform("CONFIG", "SET", "maxmemory", "1")
                 let shown = try await Program(trusting: [server.url])("jobs", job, "--json")
                 #expect(shown.status == 2 && shown.output.contains("out of memory") && !shown.output.contains("a process"), "\(shown)")
             }

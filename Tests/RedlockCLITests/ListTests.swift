@@ -107,11 +107,11 @@ extension EndToEnd {
             try await withRedisFleet(5) { fleet in
                 let script =
                     "for i = 1, 1200 do redis.call('SET', 'l:n/' .. i, 'token' .. i, 'PX', 600000) end redis.call('SET', 'l:[x]', 'y', 'PX', 600000)"
-                for server in fleet.servers { _ = try await server.cli("EVAL", script, "0") }
-                _ = try await fleet[0].cli("SET", "l:orphan", "z", "PX", "600000")
-                _ = try await fleet[0].cli("HSET", "l:hash", "a", "b")
-                _ = try await fleet[0].cli("SET", "redlock.fence:l:n/1", "7", "PX", "600000")
-                _ = try await fleet[0].cli("ZADD", "redlock.line:l:n/1", "7", "somebody")
+                for server in fleet.servers { try await server.perform("EVAL", script, "0") }
+                try await fleet[0].perform("SET", "l:orphan", "z", "PX", "600000")
+                try await fleet[0].perform("HSET", "l:hash", "a", "b")
+                try await fleet[0].perform("SET", "redlock.fence:l:n/1", "7", "PX", "600000")
+                try await fleet[0].perform("ZADD", "redlock.line:l:n/1", "7", "somebody")
                 func list(_ arguments: String...) async throws -> Program.Result {
                     try await Program(trusting: fleet.urls).start(["list", "--json", "--timeout", "2s"] + arguments).end
                 }

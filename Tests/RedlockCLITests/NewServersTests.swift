@@ -66,9 +66,9 @@ extension EndToEnd {
             try await withTemporaryFolder { folder in
                 let script = try #require(services.admit.command.last).replacing("$$", with: "$").replacing("/admitted", with: folder.path)
                 try await withRedisFleet(3) { fleet in
-                    _ = try await fleet[1].cli("ACL", "SETUSER", "default", "-eval")
+                    try await fleet[1].perform("ACL", "SETUSER", "default", "-eval")
                     #expect(try await run(script, fleet, in: folder).status != 0)
-                    _ = try await fleet[1].cli("ACL", "SETUSER", "default", "+eval")
+                    try await fleet[1].perform("ACL", "SETUSER", "default", "+eval")
                     #expect(try await run(script, fleet, in: folder).status == 0)
                     #expect(try await Program(nodes: fleet.urls)("run", "x", "--try", "--", "true").status == 0)
                     for server in fleet.servers { try await server.restart() }

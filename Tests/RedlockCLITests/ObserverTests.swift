@@ -43,7 +43,7 @@ extension EndToEnd {
             let identity = try ServerIdentity(ServerInfo(try await server.cli("INFO")), readAt: BootClock.now())
             let now = Int(Date.now.timeIntervalSince1970)
             let marker = "\(identity.runID) \(identity.replicationID ?? "") 0 \(now - seconds)000000 \(now - 5)000000 reset"
-            _ = try await server.cli("SET", Self.key, marker)
+            try await server.perform("SET", Self.key, marker)
             return marker
         }
     }

@@ -9,7 +9,7 @@ extension EndToEnd {
         private static let token = "3fa94c01d2e84b7c9a5501f2e3d4c5b6"
 
         private func put(_ value: String, _ key: String = "x", on servers: [RedisServer]) async throws {
-            for server in servers { _ = try await server.cli("SET", key, value, "PX", "60000") }
+            for server in servers { try await server.perform("SET", key, value, "PX", "60000") }
         }
 
         private func expectFree(_ fleet: RedisFleet, sourceLocation: SourceLocation = #_sourceLocation) async throws {
@@ -65,7 +65,7 @@ extension EndToEnd {
                 let other = "07d2c6aa10934f5b8e22b1a09f8e7d6c"
                 let end = "\(Int(Date().timeIntervalSince1970 + 600) * 1000)"
                 for server in fleet.servers {
-                    _ = try await server.cli("ZADD", "redlock.readers:x", end, "\(Self.token) nightly@web-3:4711", end, other)
+                    try await server.perform("ZADD", "redlock.readers:x", end, "\(Self.token) nightly@web-3:4711", end, other)
                 }
                 try await put("redlock.shared", on: fleet.servers)
                 let stranger = try await program("release", "x", "--token", "another-token-0000")
@@ -151,7 +151,7 @@ extension EndToEnd {
         func trouble() async throws {
             try await withRedisFleet { fleet in
                 let program = Program(trusting: fleet.urls)
-                _ = try await fleet[0].cli("HSET", "y", "uuid:1", "1")
+                try await fleet[0].perform("HSET", "y", "uuid:1", "1")
                 let foreign = try await program("release", "y", "--force", "--yes")
                 #expect(foreign.status == 75 && foreign.output.contains("hash"))
                 #expect(try await fleet[0].cli("EXISTS", "y") == "1")

@@ -54,7 +54,7 @@ extension EndToEnd {
             try await withRedisFleet(1) { fleet in
                 let url = fleet.urls[0]
                 try "nodes: [{url: \"\(url)\", password-env: SECRET}]\n".write(toFile: file.path, atomically: true, encoding: .utf8)
-                _ = try await fleet[0].cli("CONFIG", "SET", "requirepass", "s3cret")
+                try await fleet[0].perform("CONFIG", "SET", "requirepass", "s3cret")
                 var program = Program(trusting: [url])
                 program.variables.merge(["SECRET": "s3cret", "REDLOCK_CONFIG": "/dev/null", "KEPT": "kept"]) { $1 }
                 let print = "echo \"${REDLOCK_NODES-none} ${REDLOCK_CONFIG-none} ${SECRET-none} $KEPT\""
@@ -134,7 +134,7 @@ extension EndToEnd {
         func held() async throws {
             try await withRedisFleet(3) { fleet in
                 func hold(_ command: String...) async throws {
-                    for server in fleet.servers { _ = try await server.command(command) }
+                    for server in fleet.servers { try await server.perform(command) }
                 }
                 let value = "5ac01d2e84b7c9a5501f2e3d4c5b63fa nightly@web-3:4711"
                 try await hold("SET", "x", value, "PX", "60000")
@@ -203,7 +203,7 @@ extension EndToEnd {
                 try await Task.sleep(for: .seconds(1))
                 for index in 0..<2 { fleet[index].resume() }
                 #expect(await patient.end.status == 0)
-                for server in fleet.servers { _ = try await server.cli("SET", "x", "another", "PX", "60000") }
+                for server in fleet.servers { try await server.perform("SET", "x", "another", "PX", "60000") }
                 let taken = try await program("run", "x", "--try", "--wait-for-nodes", "10m", "--", "true")
                 #expect(taken.status == 75 && taken.errors.contains("is held by"), "\(taken)")
             }

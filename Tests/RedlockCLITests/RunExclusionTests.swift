@@ -54,7 +54,7 @@ extension EndToEnd {
         func unresolvedTie() async throws {
             try await withRedisFleet(3) { fleet in
                 for (index, server) in fleet.servers.enumerated() {
-                    _ = try await server.cli("SET", "x", "rival-\(index)", "PX", "600000")
+                    try await server.perform("SET", "x", "rival-\(index)", "PX", "600000")
                 }
                 let result = try await Program(trusting: fleet.urls)("run", "x", "--try", "--quiet", "--on-held", "0", "--", "true")
                 #expect(result.status == 75)

@@ -131,7 +131,7 @@ extension EndToEnd {
         func signalWhileWaiting() async throws {
             try await withRedisFleet(3) { fleet in
                 // Another library holds a quorum, so the waiter's attempts can only take the third node.
-                for index in 0..<2 { _ = try await fleet[index].cli("SET", "x", "another-library", "PX", "60000") }
+                for index in 0..<2 { try await fleet[index].perform("SET", "x", "another-library", "PX", "60000") }
                 let waiter = try Program(trusting: fleet.urls).start(["run", "x", "--wait", "60s", "--", "echo", "never"])
                 try await eventually("a client in line") { try await fleet[0].cli("ZCARD", "redlock.line:x") == "1" }
                 waiter.signal(SIGTERM)

@@ -13,7 +13,7 @@ extension EndToEnd {
             defer { web.stop() }
             try await withRedisServer(.init(extra: ["cluster-enabled yes"])) { cluster in
                 try await withRedisFleet(2) { fleet in
-                    for server in fleet.servers { _ = try await server.cli("SET", "x", "3fa94c01d2e84b7c", "PX", "600000") }
+                    for server in fleet.servers { try await server.perform("SET", "x", "3fa94c01d2e84b7c", "PX", "600000") }
                     // With the second name counted, three of five would hold it.
                     let nodes = fleet.urls + ["redis://localhost:\(fleet[0].port)", cluster.url, "redis://127.0.0.1:\(web.port)"]
                     let program = Program(trusting: nodes)
@@ -46,7 +46,7 @@ extension EndToEnd {
         @Test("a lock on a server with two names is released once")
         func releasedOnce() async throws {
             try await withRedisFleet(2) { fleet in
-                for server in fleet.servers { _ = try await server.cli("SET", "x", "3fa94c01d2e84b7c", "PX", "600000") }
+                for server in fleet.servers { try await server.perform("SET", "x", "3fa94c01d2e84b7c", "PX", "600000") }
                 let program = Program(nodes: [fleet.urls[0], "redis://localhost:\(fleet[0].port)", fleet.urls[1]])
                 let release = try await program("release", "x", "--token", "3fa94c01d2e84b7c", "--json")
                 #expect(release.status == 0 && release["verdict"] == "released", "\(release)")

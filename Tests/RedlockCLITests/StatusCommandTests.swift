@@ -40,7 +40,7 @@ extension EndToEnd {
                 #expect(reasons[0].contains("answer") && reasons[1].contains("refused"), "\(reasons)")
 
                 await fleet[1].kill()
-                _ = try await fleet[3].cli("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
+                try await fleet[3].perform("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
                 let replica = try await status()
                 #expect(replica.status == 69 && replica["nodes.3.state"] == "unfit" && replica["nodes.3.role"] == "slave", "\(replica)")
             }

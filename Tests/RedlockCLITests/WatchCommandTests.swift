@@ -23,10 +23,10 @@ extension EndToEnd {
             try await withRedisFleet { fleet in
                 let program = Program(trusting: fleet.urls)
                 for server in fleet.servers {
-                    _ = try await server.cli("SET", "app:x", "first-holder-value", "PX", "60000")
-                    _ = try await server.cli("SET", "app:setting", "a value that never expires")
-                    _ = try await server.cli("SET", "other", "first-holder-value", "PX", "60000")
-                    _ = try await server.cli("HSET", "app:hash", "field", "value")
+                    try await server.perform("SET", "app:x", "first-holder-value", "PX", "60000")
+                    try await server.perform("SET", "app:setting", "a value that never expires")
+                    try await server.perform("SET", "other", "first-holder-value", "PX", "60000")
+                    try await server.perform("HSET", "app:hash", "field", "value")
                 }
                 await fleet[4].kill()
                 let log = EventLog()
@@ -38,7 +38,7 @@ extension EndToEnd {
                     try await eventually(text) { log.lines.contains { $0.contains(text) } }
                 }
                 try await wait("\"voting\":4")
-                for server in fleet.servers.prefix(4) { _ = try await server.cli("DEL", "app:x") }
+                for server in fleet.servers.prefix(4) { try await server.perform("DEL", "app:x") }
                 try await wait("\"event\":\"released\"")
                 fleet[3].pause()
                 try await wait("\"voting\":3")
@@ -60,7 +60,7 @@ extension EndToEnd {
         func limit() async throws {
             try await withRedisFleet(3) { fleet in
                 for server in fleet.servers {
-                    _ = try await server.cli(
+                    try await server.perform(
                         "EVAL", "for i = 1, 30 do redis.call('SET', 'n/' .. i, 'token' .. i, 'PX', i % 2 == 0 and 600000 or 1000) end", "0")
                 }
                 // Half of the locks expire soon, and others take their places among the ten that are tracked.
@@ -77,14 +77,14 @@ extension EndToEnd {
         func unseen() async throws {
             try await withRedisFleet(3) { fleet in
                 for server in fleet.servers {
-                    _ = try await server.cli("SET", "x", "first-holder-value", "PX", "60000")
-                    _ = try await server.cli(
+                    try await server.perform("SET", "x", "first-holder-value", "PX", "60000")
+                    try await server.perform(
                         "ACL", "SETUSER", "clients", "on", ">s3cret", "~*", "+get", "+set", "+del", "+pttl", "+pexpire", "+time", "+info",
                         "+@scripting", "+client|setname")
                 }
                 // Only the third node allows reading locks. SCAN alone is not enough.
-                _ = try await fleet[1].cli("ACL", "SETUSER", "clients", "+scan")
-                _ = try await fleet[2].cli("ACL", "SETUSER", "clients", "+scan", "+getrange")
+                try await fleet[1].perform("ACL", "SETUSER", "clients", "+scan")
+                try await fleet[2].perform("ACL", "SETUSER", "clients", "+scan", "+getrange")
                 let program = Program(trusting: fleet.servers.map { "redis://clients:s3cret@127.0.0.1:\($0.port)" })
                 let result = try await program("watch", "--json", "--count", "2", "--interval", "200ms")
                 let all = try lines(result.output)
@@ -101,7 +101,7 @@ extension EndToEnd {
             .enabled(if: Machine.hasTerminals, "needs script(1) of util-linux"))
         func terminal() async throws {
             try await withRedisFleet(3) { fleet in
-                for server in fleet.servers { _ = try await server.cli("SET", "orders/42", "first-holder-value", "PX", "60000") }
+                for server in fleet.servers { try await server.perform("SET", "orders/42", "first-holder-value", "PX", "60000") }
                 var program = Program(trusting: fleet.urls)
                 program.variables.merge(["TERM": "xterm", "NO_COLOR": "1"]) { $1 }
                 // script(1) gives it a terminal; the modes before and after are compared.

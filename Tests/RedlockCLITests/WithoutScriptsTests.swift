@@ -78,7 +78,7 @@ extension EndToEnd {
 
         private func watchServerWithoutScripting() async throws -> Program.Result {
             try await withRedisServer { server in
-                _ = try await server.cli("ACL", "SETUSER", "default", "-@scripting")
+                try await server.perform("ACL", "SETUSER", "default", "-@scripting")
                 return try await program([server.url])("watch", "--json", "--count", "1")
             }
         }

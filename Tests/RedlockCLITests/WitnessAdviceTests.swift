@@ -197,15 +197,15 @@ extension EndToEnd {
 
                 let other = try #require(cluster.servers.first { $0 !== owner })
                 // The owner must not fail over on a busy machine, once the timeout is short.
-                _ = try await cluster.replica(of: owner).cli("CONFIG", "SET", "cluster-replica-no-failover", "yes")
+                try await cluster.replica(of: owner).perform("CONFIG", "SET", "cluster-replica-no-failover", "yes")
                 try await cluster.replica(of: other).kill()
                 await other.kill()
                 let survivors = cluster.servers.filter { $0.pid != nil }
-                for server in survivors { _ = try await server.cli("CONFIG", "SET", "cluster-node-timeout", "2000") }
+                for server in survivors { try await server.perform("CONFIG", "SET", "cluster-node-timeout", "2000") }
                 try await eventually("the Cluster to give up the shard") {
                     try await owner.cli("CLUSTER", "NODES").matches(of: /,fail\s/).count >= 2
                 }
-                for server in survivors { _ = try await server.cli("CONFIG", "SET", "cluster-node-timeout", "60000") }
+                for server in survivors { try await server.perform("CONFIG", "SET", "cluster-node-timeout", "60000") }
                 let down = try await doctor(program)
                 #expect(down.status == 2, "\(down)")
                 let setting = try problem("all locks stop while any other shard has no primary", in: down).quotes[0]

@@ -15,7 +15,7 @@ import Testing
         _ body: (RedisServer, Redlock) async throws -> Void
     ) async throws {
         try await withRedisServer(.init(password: "admin", username: "admin")) { server in
-            _ = try await server.cli("ACL", "SETUSER", "locks", "on", ">" + password, "~*", "&*", "+@all")
+            try await server.perform("ACL", "SETUSER", "locks", "on", ">" + password, "~*", "&*", "+@all")
             let change = { (configuration: inout RedlockConfiguration) in
                 configuration.nodes = [.init(host: "127.0.0.1", port: server.port, authentication: .provider(provider))]
                 configuration.connection.timeout = timeout
@@ -43,10 +43,10 @@ import Testing
         }
         try await withProvider(provider) { server, redlock in
             try await redlock.withLock("r", ttl: .seconds(10)) { _ in }
-            _ = try await server.cli("ACL", "SETUSER", "locks", "resetpass", ">second")
+            try await server.perform("ACL", "SETUSER", "locks", "resetpass", ">second")
             password.withLock { $0 = "second" }
             let before = calls.load(ordering: .relaxed)
-            _ = try await server.cli("CLIENT", "KILL", "USER", "locks")
+            try await server.perform("CLIENT", "KILL", "USER", "locks")
             try await redlock.withLock("r", ttl: .seconds(10)) { _ in }
             #expect(calls.load(ordering: .relaxed) > before)
         }
@@ -61,10 +61,10 @@ import Testing
         try await withProvider(provider) { server, redlock in
             try await redlock.withLock("r", ttl: .seconds(10)) { _ in }
             isSealed.store(true, ordering: .relaxed)
-            _ = try await server.cli("CLIENT", "KILL", "USER", "locks")
+            try await server.perform("CLIENT", "KILL", "USER", "locks")
             try await redlock.withLock("r", ttl: .seconds(10)) { _ in }
-            _ = try await server.cli("ACL", "SETUSER", "locks", "resetpass", ">second")
-            _ = try await server.cli("CLIENT", "KILL", "USER", "locks")
+            try await server.perform("ACL", "SETUSER", "locks", "resetpass", ">second")
+            try await server.perform("CLIENT", "KILL", "USER", "locks")
             try await eventually("the provider's error") { try await reason(redlock)?.contains("threw VaultIsSealed") == true }
         }
     }

@@ -65,7 +65,7 @@ import Testing
 
     @Test func `a user who may not list clients is served all the same`() async throws {
         try await withRedisFleet(3) { fleet in
-            for server in fleet.servers { _ = try await server.cli("ACL", "SETUSER", "locks", "on", ">pw", "~*", "+@all", "-client|list") }
+            for server in fleet.servers { try await server.perform("ACL", "SETUSER", "locks", "on", ">pw", "~*", "+@all", "-client|list") }
             #expect(try await warnings(fleet, user: "locks:pw@") { $0.maxTTL = .seconds(30) }.isEmpty)
         }
     }

@@ -63,16 +63,16 @@ extension RedisCluster {
         let replica = try await replica(of: former)
         try await replica.fallBehind(former)
         try await failOver(slot: slot, .force)
-        _ = try await replica.cli("CONFIG", "SET", "masterauth", replica.options.password ?? "")
+        try await replica.perform("CONFIG", "SET", "masterauth", replica.options.password ?? "")
     }
 }
 
 extension RedisServer {
     /// Keeps this replica from synchronizing, and advances its primary's replication offset.
     func fallBehind(_ primary: RedisServer) async throws {
-        _ = try await cli("CONFIG", "SET", "masterauth", "wrong")
-        _ = try await cli("CLIENT", "KILL", "TYPE", "master")
-        _ = try await primary.cli("SET", "{redlock}unreplicated", "1", "PX", "1000")
+        try await perform("CONFIG", "SET", "masterauth", "wrong")
+        try await perform("CLIENT", "KILL", "TYPE", "master")
+        try await primary.perform("SET", "{redlock}unreplicated", "1", "PX", "1000")
     }
 }
 

@@ -63,7 +63,7 @@ import Testing
                 try await node.admit()
                 let lease = try await mine.acquire("r", ttl: .seconds(5))
                 // As if the lock and its counter had not been replicated.
-                _ = try await node.primary().cli("DEL", "\(node.prefix)r", "redlock.fence:\(node.prefix)r")
+                try await node.primary().perform("DEL", "\(node.prefix)r", "redlock.fence:\(node.prefix)r")
                 try await node.crash()
                 let next = try await theirs.acquire("r", ttl: .seconds(5))
                 #expect(!lease.isValid && next.fencingToken > lease.fencingToken)

@@ -56,7 +56,7 @@ import Testing
             #expect(try await primary.cli("CLIENT", "PAUSE", "60000", "WRITE") == "OK")
             let error = try await #require(throws: RedlockError.self) { try await shop.set("stock", to: "9", fencingToken: 8) }
             #expect(error.code == .unreachable && error.message.hasSuffix("did not answer within 1 s"), "\(error.message)")
-            _ = try await primary.cli("CLIENT", "UNPAUSE")
+            try await primary.perform("CLIENT", "UNPAUSE")
             try await retrying { try await shop.set("stock", to: "8", fencingToken: 9) }
             #expect(try await primary.cli("GET", "stock") == "8")
         }

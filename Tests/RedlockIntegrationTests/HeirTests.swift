@@ -49,7 +49,7 @@ import Testing
 
     /// Stops the primary's writes, and waits until both replicas have them all.
     private func catchUp(_ group: ReplicatedServers) async throws {
-        _ = try await group[0].cli("CLIENT", "PAUSE", "120000", "WRITE")
+        try await group[0].perform("CLIENT", "PAUSE", "120000", "WRITE")
         for replica in group.servers.dropFirst() { try await replica.waitUntilSynced(with: group[0]) }
     }
 
@@ -57,7 +57,7 @@ import Testing
     private func overflowBacklog(of server: RedisServer, through primary: RedisServer) async throws {
         let start = try #require(try await server.replicationInfo()["master_repl_offset"].flatMap { Int($0) })
         try await eventually("the backlog is trimmed") {
-            _ = try await primary.cli("EVAL", "return redis.call('SET', KEYS[1], string.rep('x', 1000000))", "1", "filler")
+            try await primary.perform("EVAL", "return redis.call('SET', KEYS[1], string.rep('x', 1000000))", "1", "filler")
             return try await server.replicationInfo()["repl_backlog_first_byte_offset"].flatMap { Int($0) } ?? 0 > start + 1
         }
     }
@@ -69,7 +69,7 @@ import Testing
             try await catchUp(group)
             try await group[1].promoteToPrimary()
             try await group[0].replicate(group[1])
-            _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            try await group[0].perform("CLIENT", "UNPAUSE")
             try await group[0].waitUntilSynced(with: group[1])
             if isBusy { try await overflowBacklog(of: group[0], through: group[1]) }
             await link.forwardNewConnections(to: group[1].port)
@@ -85,11 +85,11 @@ import Testing
     func `a failover that only looks lossless pauses, and the marker says why`(mishap: Mishap) async throws {
         try await withHolder { group, link, theirs, _ in
             if mishap == .lostWrite { try await group[1].fallBehind(group[0]) } else { try await catchUp(group) }
-            if mishap == .writableReplica { _ = try await group[0].cli("CONFIG", "SET", "replica-read-only", "no") }
+            if mishap == .writableReplica { try await group[0].perform("CONFIG", "SET", "replica-read-only", "no") }
             try await group[1].promoteToPrimary()
             if mishap == .twin { try await group[2].promoteToPrimary() }
             try await group[0].replicate(group[mishap == .twin ? 2 : 1])
-            _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            try await group[0].perform("CLIENT", "UNPAUSE")
             await link.forwardNewConnections(to: group[1].port)
             let obstacle: HeirObstacle = mishap == .lostWrite ? .lostWrites : mishap == .twin ? .notFollowing : .formerWritable
             try await waitFor(.candidate(obstacle), on: group[1])
@@ -103,14 +103,14 @@ import Testing
         try await withHolder { group, link, theirs, _ in
             await group[2].kill()
             let stream = try await FaultProxy(clients: 1, nodePorts: [group[0].port])
-            _ = try await group[1].cli("REPLICAOF", "127.0.0.1", "\(stream.links[0][0].port)")
-            _ = try await group[0].cli("SET", "replicated", "1")
+            try await group[1].perform("REPLICAOF", "127.0.0.1", "\(stream.links[0][0].port)")
+            try await group[0].perform("SET", "replicated", "1")
             try await eventually("the replica has all data") { try await group[1].cli("EXISTS", "replicated") == "1" }
             await stream.links[0][0].begin(1, .partitioned)
             let lease = try await theirs.acquire("lost", ttl: Self.maxTTL)
             try await group[0].replicate(group[1])
             try await group[0].waitUntilSynced(with: group[1])
-            if resetsStatistics { _ = try await group[0].cli("CONFIG", "RESETSTAT") }
+            if resetsStatistics { try await group[0].perform("CONFIG", "RESETSTAT") }
             try await group[1].promoteToPrimary()
             await stream.stop()
             #expect(try await group[1].cli("EXISTS", "lost") == "0" && lease.isValid)
@@ -123,11 +123,11 @@ import Testing
     @Test func `a replica that has restarted from its snapshot as a primary is no heir`() async throws {
         try await withHolder { group, link, _, _ in
             try await catchUp(group)
-            _ = try await group[1].cli("SAVE")
+            try await group[1].perform("SAVE")
             try await group[1].restart()
             #expect(try await group[1].replicationInfo()["master_replid2"] == group[0].replicationInfo()["master_replid"])
             try await group[0].replicate(group[1])
-            _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            try await group[0].perform("CLIENT", "UNPAUSE")
             await link.forwardNewConnections(to: group[1].port)
             try await waitFor(.candidate(.otherHistory), on: group[1])
         }
@@ -142,9 +142,9 @@ import Testing
                 """
             try await catchUp(group)
             try await group[1].promoteToPrimary()
-            _ = try await group[1].cli("EVAL", restartPause, "1", TermMarker.key(prefix: ""))
+            try await group[1].perform("EVAL", restartPause, "1", TermMarker.key(prefix: ""))
             try await group[0].replicate(group[1])
-            _ = try await group[0].cli("CLIENT", "UNPAUSE")
+            try await group[0].perform("CLIENT", "UNPAUSE")
             await link.forwardNewConnections(to: group[1].port)
             try await waitFor(.successor(.formerPaused), on: group[1])
             try await outage(of: theirs, says: "failed over")
@@ -181,11 +181,11 @@ import Testing
                 let owner = try await cluster.owner(ofSlot: slot)
                 // A slot without an owner takes the Cluster down, as a failed shard does.
                 let otherSlot = String(slot + 1)
-                _ = try await owner.cli("CLUSTER", "DELSLOTS", otherSlot)
+                try await owner.perform("CLUSTER", "DELSLOTS", otherSlot)
                 try await eventually("the Cluster is down") { try await owner.cli("CLUSTER", "INFO").contains("cluster_state:fail") }
                 await lease.release()
                 #expect(try await owner.cli("CLUSTER", "GETKEYSINSLOT", String(slot), "100").contains("{redlock}held"))
-                _ = try await owner.cli("CLUSTER", "ADDSLOTS", otherSlot)
+                try await owner.perform("CLUSTER", "ADDSLOTS", otherSlot)
                 try await eventually("the key is gone", within: .seconds(60)) {
                     try await owner.cli("CLUSTER", "GETKEYSINSLOT", String(slot), "100").split(whereSeparator: \.isNewline)
                         .allSatisfy { $0 != "{redlock}held" }

@@ -44,7 +44,7 @@ import Testing
                 let former = try await node.primary()
                 let crash: @Sendable () async throws -> Void = {
                     // As if the record had not been replicated.
-                    _ = try await former.cli("DEL", Self.key)
+                    try await former.perform("DEL", Self.key)
                     try await node.crash()
                 }
                 try await withJob(on: mine, myRuns, work: { if crashesDuringRun { try await crash() } }) {
@@ -92,8 +92,8 @@ import Testing
     @Test(.long) func `a job says that an application's key is in its way, and then runs without the permission for EVAL`() async throws {
         try await withRedisFleet(1) { fleet in
             let server = fleet.servers[0]
-            _ = try await server.cli("SET", "report", "data")
-            _ = try await server.cli("ACL", "SETUSER", "default", "-eval")
+            try await server.perform("SET", "report", "data")
+            try await server.perform("ACL", "SETUSER", "default", "-eval")
             let log = RecordedLog(from: .warning)
             try await withClients(fleet.urls, maxTTL: .seconds(1), log: log) { mine, _ in
                 let runs = Counter()
@@ -102,7 +102,7 @@ import Testing
                 try await eventually("the warning") {
                     log.lines.contains { $0.contains("a job is overdue") && $0.contains("another program") }
                 }
-                _ = try await server.cli("DEL", "report")
+                try await server.perform("DEL", "report")
                 try await eventually("the completion") { try await server.cli("GET", Self.key).contains(" completed ") }
                 #expect(runs.count > 0)
             }

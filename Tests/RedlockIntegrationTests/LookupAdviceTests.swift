@@ -12,8 +12,8 @@ import Testing
 
     private func monitor(port: Int, in group: SentinelGroup) async throws {
         for sentinel in group.sentinels {
-            _ = try await sentinel.cli("SENTINEL", "REMOVE", group.options.name)
-            _ = try await sentinel.cli("SENTINEL", "MONITOR", group.options.name, "127.0.0.1", "\(port)", "2")
+            try await sentinel.perform("SENTINEL", "REMOVE", group.options.name)
+            try await sentinel.perform("SENTINEL", "MONITOR", group.options.name, "127.0.0.1", "\(port)", "2")
         }
     }
 
@@ -46,8 +46,8 @@ import Testing
         try await withSentinelGroup(Self.withoutFailovers) { group in
             let proxy = try await FaultProxy(clients: 1, nodePorts: [group.servers[0].port])
             await group.sentinels[0].kill()
-            _ = try await group.sentinels[1].cli("SENTINEL", "REMOVE", group.options.name)
-            _ = try await group.sentinels[1].cli("SENTINEL", "MONITOR", group.options.name, "127.0.0.1", "\(proxy.links[0][0].port)", "2")
+            try await group.sentinels[1].perform("SENTINEL", "REMOVE", group.options.name)
+            try await group.sentinels[1].perform("SENTINEL", "MONITOR", group.options.name, "127.0.0.1", "\(proxy.links[0][0].port)", "2")
             try await withClients([group.url]) { mine, _ in try await expectLock(from: mine, on: group) }
             await proxy.stop()
         }
@@ -77,7 +77,7 @@ import Testing
                 try await eventually("the client names the cause", within: .seconds(90)) {
                     guard let own = TermMarker(try await server.cli("GET", TermMarker.key(prefix: "")))?.term else { return false }
                     let throughSentinels = Term(runID: own.runID, replicationID: own.replicationID, epoch: 5)
-                    _ = try await server.command(TermMarker.command(recording: throughSentinels, TermMarker.Evidence(), prefix: ""))
+                    try await server.perform(TermMarker.command(recording: throughSentinels, TermMarker.Evidence(), prefix: ""))
                     return log.lines.contains { $0.contains("give all clients with this prefix the same URL") }
                 }
                 try await mine.withLock("r", ttl: .seconds(4)) { #expect($0.isValid) }

@@ -27,12 +27,12 @@ import Testing
     @Test(arguments: LongChecks.cases(["-@scripting", "-@write", "-evalsha", "-get", "-time", "-info", "resetkeys"]))
     func `the loss of a permission that all locks need is an outage, which ends without a call`(rule: String) async throws {
         try await withUser { server, redlock in
-            _ = try await server.cli("ACL", "SETUSER", "locks", rule)
+            try await server.perform("ACL", "SETUSER", "locks", rule)
             // A grant needs no `INFO` while the server's last proof of its role is good, which is for 10 ms.
             try await Task.sleep(for: .milliseconds(20))
             await expectDenial(of: "a", by: redlock)
             try await waitForOutage(of: redlock)
-            _ = try await server.cli("ACL", "SETUSER", "locks", "allkeys", "+@all")
+            try await server.perform("ACL", "SETUSER", "locks", "allkeys", "+@all")
             try await eventually("the end of the outage") { redlock.outage == nil }
             try await redlock.withLock("a") {}
         }
@@ -42,21 +42,21 @@ import Testing
     func `a forbidden name is no outage, but the loss of the last allowed one is`(keys: String) async throws {
         try await withUser(keys: keys) { server, redlock in
             let onlyA = ["ACL", "SETUSER", "locks", "resetkeys", "~a", "~redlock.fence:a"]
-            _ = try await server.command(onlyA)
+            try await server.perform(onlyA)
             // Each call is answered after the check that the one before has caused.
             for name in ["b", "c", "b"] { await expectDenial(of: name, by: redlock) }
             #expect(redlock.outage?.message.contains("does not allow") != true)
-            _ = try await server.cli("ACL", "SETUSER", "locks", "resetkeys")
+            try await server.perform("ACL", "SETUSER", "locks", "resetkeys")
             try await waitForOutage(of: redlock)
-            _ = try await server.command(onlyA)
+            try await server.perform(onlyA)
             try await eventually("the end of the outage") { redlock.outage == nil }
         }
     }
 
     @Test func `an idle client notices a lost permission after the server has forgotten its scripts`() async throws {
         try await withUser { server, redlock in
-            _ = try await server.cli("SCRIPT", "FLUSH")
-            _ = try await server.cli("ACL", "SETUSER", "locks", "-get")
+            try await server.perform("SCRIPT", "FLUSH")
+            try await server.perform("ACL", "SETUSER", "locks", "-get")
             try await waitForOutage(of: redlock)
         }
     }
@@ -67,7 +67,7 @@ import Testing
             var configuration = RedlockConfiguration(nodes: [server.url.replacing("//", with: "//locks:secret@")])
             configuration.quarantinesRestartedNodes = false
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
-            _ = try await server.cli("ACL", "SETUSER", "locks", "-del")
+            try await server.perform("ACL", "SETUSER", "locks", "-del")
             for name in ["b", "c"] { try await redlock.withLock(name) {} }
             await redlock.shutdown()
             try await eventually("the warning") { log.count("a node denies releases") > 0 }

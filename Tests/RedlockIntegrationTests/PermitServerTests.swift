@@ -10,7 +10,7 @@ import Testing
     ])
     func `a user that may take permits needs no further rights to wait for them`(rules: [String]) async throws {
         try await withRedisFleet(1) { fleet in
-            _ = try await fleet[0].cli("ACL", "SETUSER", "locks", "on", ">secret", "&*", "+@all", rules[0], rules[1])
+            try await fleet[0].perform("ACL", "SETUSER", "locks", "on", ">secret", "&*", "+@all", rules[0], rules[1])
             let urls = ["redis://locks:secret@127.0.0.1:\(fleet[0].port)"]
             try await withRedlock(urls) { one in
                 try await withRedlock(urls) { other in
@@ -58,12 +58,12 @@ import Testing
     @Test func `a lock whose release into a cooldown has reached only part of its quorum is not free`() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls, { $0.holderName = "billing" }) { redlock in
-                _ = try await fleet[2].cli("SET", "ran", "another holder")
+                try await fleet[2].perform("SET", "ran", "another holder")
                 let lease = try await redlock.acquire("ran", options: .extending(atLeast: .seconds(600)))
                 let held = try await fleet[0].cli("GET", "ran")
                 await lease.release()
                 for node in 0...1 { try await eventually("the cooldown") { try await fleet[node].cli("GET", "ran") != held } }
-                _ = try await fleet[0].cli("SET", "ran", held)
+                try await fleet[0].perform("SET", "ran", held)
                 #expect(try await redlock.status(of: "ran") == .coolingDown(after: "billing"))
             }
         }
@@ -80,7 +80,7 @@ import Testing
                 let permit = try await pool.acquire(ttl: .seconds(60))
                 let reader = try await redlock.acquire("read", .shared, ttl: .seconds(60))
                 try await redlock.withLock("ran", options: .extending(atLeast: .seconds(600))) {}
-                _ = try await fleet[0].cli("HSET", "foreign", "a", "b")
+                try await fleet[0].perform("HSET", "foreign", "a", "b")
                 let before = try await changes()
                 var statuses: [Redlock.LockStatus] = []
                 for name in [permit.lease.resource, "read", "ran", "foreign", "unused"] {

@@ -35,7 +35,7 @@ import Testing
                 try FileManager.default.createSymbolicLink(atPath: name, withDestinationPath: fleet[2].unixSocketPath)
                 // Redis and Valkey write the address of a Unix socket differently, but both give its clients the flag U.
                 for client in try await fleet[0].cli("CLIENT", "LIST").matches(of: /(?m)^id=(\d+) .* flags=\w*U/) {
-                    _ = try await fleet[0].cli("CLIENT", "KILL", "ID", String(client.1))
+                    try await fleet[0].perform("CLIENT", "KILL", "ID", String(client.1))
                 }
                 try await eventually("all three servers are asked") {
                     let lease = try await redlock.acquire("r", ttl: .seconds(10))
@@ -50,7 +50,7 @@ import Testing
     @Test func `a replica is refused`() async throws {
         // A primary waits some seconds for more replicas before it begins to synchronize.
         try await withRedisFleet(2) { fleet in
-            _ = try await fleet[1].cli("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
+            try await fleet[1].perform("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
             try await eventually("replicates", every: .milliseconds(100)) {
                 try await fleet[1].cli("INFO", "replication").contains("master_link_status:up")
             }
@@ -61,8 +61,8 @@ import Testing
 
     @Test func `a node of a Cluster is refused unless it serves every slot itself`() async throws {
         try await withRedisFleet(3, RedisServer.Options(extra: ["cluster-enabled yes"])) { fleet in
-            _ = try await fleet.servers[1].cli("CLUSTER", "ADDSLOTSRANGE", "0", "8191")
-            _ = try await fleet.servers[2].cli("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+            try await fleet.servers[1].perform("CLUSTER", "ADDSLOTSRANGE", "0", "8191")
+            try await fleet.servers[2].perform("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
             try await eventually("the Cluster of one node is up", every: .milliseconds(100)) {
                 try await fleet.servers[2].cli("CLUSTER", "INFO").contains("cluster_state:ok")
             }

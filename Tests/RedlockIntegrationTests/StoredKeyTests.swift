@@ -32,7 +32,7 @@ import Testing
                     try await fleet[0].wipe()
                 } else {
                     // The next extension shows that the key is lost.
-                    _ = try await fleet[0].cli("DEL", key)
+                    try await fleet[0].perform("DEL", key)
                     try await lease.extend(to: .seconds(50))
                 }
                 for server in fleet.servers {
@@ -51,7 +51,7 @@ import Testing
                 "SET library redlock-py-value PX 60000", "SET setting blue", "HSET hash field 1", "RPUSH list blue", "EXPIRE list 60",
             ]
             for server in fleet.servers {
-                for command in commands { _ = try await server.command(command.split(separator: " ").map(String.init)) }
+                for command in commands { try await server.perform(command.split(separator: " ").map(String.init)) }
             }
             for fencing in [true, false] {
                 try await withRedlock(fleet.urls, { $0.fencing = fencing }) { redlock in
@@ -73,13 +73,13 @@ import Testing
             // A foreign key that replaces a held lock ends the lease at the next extension.
             try await withRedlock(fleet.urls) { redlock in
                 let lease = try await redlock.acquire("r", ttl: .seconds(60))
-                for server in fleet.servers.prefix(2) { _ = try await server.cli("SET", "r", "x", "EX", "60") }
+                for server in fleet.servers.prefix(2) { try await server.perform("SET", "r", "x", "EX", "60") }
                 #expect(await #expect(throws: RedlockError.self) { try await lease.extend() }?.code == .lost)
                 await lease.release()
                 for server in fleet.servers.prefix(2) { #expect(try await server.cli("GET", "r") == "x") }
             }
             // A foreign key on only one node blocks nobody.
-            for server in fleet.servers.dropFirst() { _ = try await server.cli("DEL", "setting") }
+            for server in fleet.servers.dropFirst() { try await server.perform("DEL", "setting") }
             try await withRedlock(fleet.urls) { try await $0.withLock("setting", ttl: .seconds(5)) { _ in } }
         }
     }
@@ -115,12 +115,12 @@ import Testing
         try await withRedisServer { server in
             try await withRedlock([server.url]) { redlock in
                 let lease = try await redlock.acquire("r", ttl: .seconds(30))
-                _ = try await server.cli("SCRIPT", "FLUSH")
+                try await server.perform("SCRIPT", "FLUSH")
                 try await lease.extend()
-                _ = try await server.cli("SCRIPT", "FLUSH")
+                try await server.perform("SCRIPT", "FLUSH")
                 await lease.release()
                 try await eventually("released") { try await server.cli("EXISTS", "r") == "0" }
-                _ = try await server.cli("SCRIPT", "FLUSH")
+                try await server.perform("SCRIPT", "FLUSH")
                 try await redlock.withLock("r", ttl: .seconds(30)) { _ in }
             }
         }

@@ -26,7 +26,7 @@ import Testing
                     unlink(file)
                     close(writer)
                 }
-                _ = try await server.cli("CLIENT", "KILL", "TYPE", "normal")
+                try await server.perform("CLIENT", "KILL", "TYPE", "normal")
                 try await eventually("an extension on a new connection", within: .seconds(60)) { (try? await lease.extend()) != nil }
                 #expect(access(file, F_OK) == 0, "the extension had to wait for the file")
                 stall.cancel()

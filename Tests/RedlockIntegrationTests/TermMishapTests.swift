@@ -17,7 +17,7 @@ import Testing
             let link = proxy.links[0][0]
             try await withClients(["redis://127.0.0.1:\(link.port)?failover=100ms"]) { mine, theirs in
                 let term = try await marker(on: fleet[0]).term
-                _ = try await fleet[0].command(TermMarker.command(admitting: term, prefix: ""))
+                try await fleet[0].perform(TermMarker.command(admitting: term, prefix: ""))
                 for client in [mine, theirs] { try await client.withLock("ready") { _ in } }
                 try await body(fleet, link, mine, theirs)
             }
@@ -44,7 +44,7 @@ import Testing
     @Test func `after a flush, a holder is told to stop although the node pauses`() async throws {
         try await withAddress { fleet, _, mine, _ in
             let lease = try await mine.acquire("r", ttl: .seconds(60))
-            _ = try await fleet[0].cli("FLUSHALL")
+            try await fleet[0].perform("FLUSHALL")
             try await outage(of: mine, says: "paused")
             await #expect(throws: RedlockError.self) { try await lease.extend() }
             #expect(await lease.waitForLoss() == .refused)
@@ -55,7 +55,7 @@ import Testing
     @Test(.long) func `a holder survives the deletion of the marker alone`() async throws {
         try await withAddress { fleet, _, mine, _ in
             let lease = try await mine.acquire("r", ttl: .seconds(60))
-            _ = try await fleet[0].cli("DEL", Self.markerKey)
+            try await fleet[0].perform("DEL", Self.markerKey)
             try await outage(of: mine, says: "paused")
             try await extendSoon(lease)
             await lease.release()
@@ -65,7 +65,7 @@ import Testing
     @Test(.long) func `a holder survives a failover to a server that is full and lacks its key`() async throws {
         try await withAddress { fleet, link, mine, _ in
             let lease = try await mine.acquire("r", ttl: .seconds(60))
-            _ = try await fleet[1].cli("CONFIG", "SET", "maxmemory", "1")
+            try await fleet[1].perform("CONFIG", "SET", "maxmemory", "1")
             await link.divert(to: fleet[1].port)
             // The clients know an earlier term, so the empty server does not pass for a new node.
             #expect(try await !marker(on: fleet[1]).isFirst)
@@ -79,12 +79,12 @@ import Testing
         try await withAddress { fleet, link, mine, _ in
             let lease = try await mine.acquire("r", ttl: .seconds(60))
             let probe = try await mine.acquire("probe", ttl: .seconds(60))
-            _ = try await fleet[1].cli("SET", "r", String(repeating: "0", count: 32), "PX", "600000")
+            try await fleet[1].perform("SET", "r", String(repeating: "0", count: 32), "PX", "600000")
             await link.divert(to: fleet[1].port)
             _ = try await marker(on: fleet[1])
             try await extendSoon(probe)
             await #expect(throws: RedlockError.self) { try await lease.extend() }
-            _ = try await fleet[1].cli("DEL", "r")
+            try await fleet[1].perform("DEL", "r")
             try await extendSoon(lease)
             await lease.release()
             await probe.release()
@@ -108,7 +108,7 @@ import Testing
             try await withClients([url]) { _, _ in _ = try await marker(on: server) }
             let old = try await marker(on: server)
             let inAnHour = (old.since + .seconds(3600)).count / 1_000
-            _ = try await server.cli("SET", Self.markerKey, "\(old.term.runID) \(old.term.replicationID) 0 \(inAnHour) 0 first")
+            try await server.perform("SET", Self.markerKey, "\(old.term.runID) \(old.term.replicationID) 0 \(inAnHour) 0 first")
             try await withClients([url], maxTTL: .seconds(4)) { mine, _ in
                 try await mine.withLock("r", ttl: .seconds(4)) { #expect($0.isValid) }
             }

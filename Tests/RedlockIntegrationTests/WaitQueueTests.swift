@@ -226,7 +226,7 @@ import Testing
 
     @Test func `a key of another type under the wait queue's name is left alone`() async throws {
         try await withRedisServer { server in
-            _ = try await server.cli("SET", Self.key, "somebody's")
+            try await server.perform("SET", Self.key, "somebody's")
             try await withRedlock([server.url]) { redlock in
                 let lease = try await redlock.acquire("r", ttl: .seconds(60))
                 let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }

@@ -10,7 +10,7 @@ import Testing
     private func withClientWithoutScripts(_ body: (RedisFleet, Redlock) async throws -> Void) async throws {
         try await withRedisFleet(3) { fleet in
             let permissions = ["reset", "on", "nopass", "~locks:*", "-@all", "+set", "+get", "+info", "+acl"]
-            for server in fleet.servers { _ = try await server.command(["ACL", "SETUSER", "default"] + permissions) }
+            for server in fleet.servers { try await server.perform(["ACL", "SETUSER", "default"] + permissions) }
             func configure(_ configuration: inout RedlockConfiguration) {
                 configuration.usesScripts = false
                 configuration.fencing = false
@@ -30,7 +30,7 @@ import Testing
             let next = try #require(try await redlock.tryAcquire("a", ttl: .seconds(10)), "a released lock is free at once")
 
             // Neither an extension nor a release touches the key of another holder.
-            for server in fleet.servers { _ = try await server.cli("SET", "locks:a", "somebody else") }
+            for server in fleet.servers { try await server.perform("SET", "locks:a", "somebody else") }
             await #expect(throws: RedlockError.self) { try await next.extend() }
             await next.release()
             for server in fleet.servers {

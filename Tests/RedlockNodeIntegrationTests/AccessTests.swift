@@ -64,18 +64,18 @@ struct AccessTests {
     func missingRights() async throws {
         try await withRedisServer { server async throws in
             let url = "redis://locker:secret@127.0.0.1:\(server.port)"
-            _ = try await server.cli("ACL", "SETUSER", "locker", "on", ">secret", "~*", "+@all", "-info")
+            try await server.perform("ACL", "SETUSER", "locker", "on", ">secret", "~*", "+@all", "-info")
             // Redis 7.0 says "this user", and later servers name the user.
             let dryRun = try await server.cli("ACL", "DRYRUN", "locker", "INFO")
             let denial = "NOPERM \(dryRun.contains("locker") ? "User locker" : "this user") has no permissions to run the"
             try await expectFault(url, .denied, "does not answer INFO (\(denial) 'info' command); grant the user +info")
-            _ = try await server.cli("ACL", "SETUSER", "locker", "+info", "-@scripting")
+            try await server.perform("ACL", "SETUSER", "locker", "+info", "-@scripting")
             let alternative = try await RedisServer.supportsConditionalSet() ? ", or turn scripts off in all clients" : ""
             try await expectFault(
                 url, .denied,
                 "does not let this user run scripts (\(denial) 'script|load' command); grant the user +@scripting\(alternative)")
             // The permission for CLIENT SETNAME is optional.
-            _ = try await server.cli("ACL", "SETUSER", "locker", "+@scripting", "-client")
+            try await server.perform("ACL", "SETUSER", "locker", "+@scripting", "-client")
             try await withNode(url) { try await $0.waitUntilUp() }
         }
     }
@@ -84,8 +84,8 @@ struct AccessTests {
     func leastRights() async throws {
         try await withRedisServer { server async throws in
             let rights = ["+info", "+@scripting", "+set", "+get", "+del", "+pttl", "+pexpire", "+time"]
-            _ = try await server.cli("ACL", "SETUSER", "locker", "on", ">secret", "~lock/*", "~redlock.fence:lock/*")
-            for right in rights { _ = try await server.cli("ACL", "SETUSER", "locker", right) }
+            try await server.perform("ACL", "SETUSER", "locker", "on", ">secret", "~lock/*", "~redlock.fence:lock/*")
+            for right in rights { try await server.perform("ACL", "SETUSER", "locker", right) }
             try await withNode("redis://locker:secret@127.0.0.1:\(server.port)") { node async throws in
                 try await node.waitUntilUp()
                 let token = LockToken.random()
@@ -136,17 +136,17 @@ struct AccessTests {
     @Test("a replica, a full server and one that cannot save fail a request and say why")
     func notServing() async throws {
         try await withServerAndNode { server, node async throws in
-            _ = try await server.cli("SET", "filler", String(repeating: "x", count: 10_000))
-            _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+            try await server.perform("SET", "filler", String(repeating: "x", count: 10_000))
+            try await server.perform("CONFIG", "SET", "maxmemory", "1")
             #expect(try await node.ask(.acquire("k", .random())) == .failed)
             #expect(try await node.fault?.detail.hasPrefix("is out of memory (OOM command not allowed") == true)
             #expect(try await node.ask(.fencedAcquire("k", .random())) == .failed)
             #expect(try await node.fault?.detail.hasPrefix("is out of memory (OOM ") == true)
-            _ = try await server.cli("CONFIG", "SET", "maxmemory", "0")
+            try await server.perform("CONFIG", "SET", "maxmemory", "0")
 
             // That primary does not exist, but the server is a replica all the same.
             let master = try HeldPort()
-            _ = try await server.cli("REPLICAOF", "127.0.0.1", "\(master.number)")
+            try await server.perform("REPLICAOF", "127.0.0.1", "\(master.number)")
             #expect(try await node.ask(.acquire("k", .random())) == .failed)
             // The request fails with READONLY. The handshake of the next connection finds the replica a moment later.
             try await node.waitForFault("it is called a replica") { $0.detail.hasPrefix("is a replica, which may lose locks") }

@@ -34,7 +34,7 @@ struct AcquireTests {
     @Test("a key of another type is refused and left alone, with fencing and without")
     func otherType() async throws {
         try await withServerAndNode { server, node async throws in
-            _ = try await server.cli("RPUSH", "k", "theirs")
+            try await server.perform("RPUSH", "k", "theirs")
             #expect(try await node.ask(.acquire("k", .random())) == .refused)
             #expect(try await node.ask(.fencedAcquire("k", .random())) == .refused)
             #expect(try await server.cli("LRANGE", "k", "0", "-1") == "theirs")
@@ -72,7 +72,7 @@ struct AcquireTests {
                     try await server.cli(
                         "EVALSHA", LockScripts.acquire.digest, "2", "k", "redlock.fence:k", "other", "1000", "0", "1000000", "1000")))
             #expect(answer <= -1 && answer >= -30_001)
-            _ = try await server.cli("PERSIST", "k")
+            try await server.perform("PERSIST", "k")
             #expect(try await node.ask(.fencedAcquire("k", .random())) == .refused)
         }
     }
@@ -91,11 +91,11 @@ struct AcquireTests {
     @Test("a counter that Lua cannot increase exactly is an error, and nothing is stored")
     func counterTooLarge() async throws {
         try await withServerAndNode { server, node async throws in
-            _ = try await server.cli("SET", "redlock.fence:last", "9007199254740990")
+            try await server.perform("SET", "redlock.fence:last", "9007199254740990")
             #expect(try await node.fence(.fencedAcquire("last", .random())) == 9_007_199_254_740_991)
             // Nanoseconds since 1970, and what Lua reads as numbers, too.
             for counter in ["9007199254740991", "1763700000123456789", "inf", "nan"] {
-                _ = try await server.cli("SET", "redlock.fence:k", counter)
+                try await server.perform("SET", "redlock.fence:k", counter)
                 #expect(try await node.ask(.fencedAcquire("k", .random())) == .failed, "\(counter)")
                 #expect(try await node.fault?.detail.contains("2^53") == true)
                 #expect(try await server.cli("EXISTS", "k") == "0")
@@ -114,7 +114,7 @@ struct AcquireTests {
                 #expect(fence > last, "hint \(hint)")
                 last = fence
                 if hint == 0 {
-                    _ = try await server.cli("DEL", "k")
+                    try await server.perform("DEL", "k")
                 } else {
                     #expect(try await node.ask(.release("k", token)) == .granted())
                 }
@@ -126,7 +126,7 @@ struct AcquireTests {
     func counterAhead() async throws {
         try await withServerAndNode { server, node async throws in
             let ahead = try await server.microseconds() + 3_600_000_000
-            _ = try await server.cli("SET", "redlock.fence:k", "\(ahead)")
+            try await server.perform("SET", "redlock.fence:k", "\(ahead)")
             let fence = try await node.fence(.fencedAcquire("k", .random(), hint: .max))
             #expect(fence == UInt64(ahead + 1))
             #expect(try await server.cli("GET", "redlock.fence:k") == "\(ahead + 1)")
@@ -152,9 +152,9 @@ struct AcquireTests {
     @Test("a counter that is not a number counts as absent, and one of another type fails the request")
     func strangeCounter() async throws {
         try await withServerAndNode { server, node async throws in
-            _ = try await server.cli("SET", "redlock.fence:a", "not a number")
+            try await server.perform("SET", "redlock.fence:a", "not a number")
             #expect(try await node.fence(.fencedAcquire("a", .random())) > 1_000_000_000_000_000)
-            _ = try await server.cli("RPUSH", "redlock.fence:b", "theirs")
+            try await server.perform("RPUSH", "redlock.fence:b", "theirs")
             #expect(try await node.ask(.fencedAcquire("b", .random())) == .failed, "no other client has the lock")
             // Everything is checked before the first write, so nothing of ours is stored.
             #expect(try await server.cli("EXISTS", "b") == "0")

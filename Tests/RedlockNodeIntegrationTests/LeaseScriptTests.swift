@@ -38,11 +38,11 @@ struct LeaseScriptTests {
     @Test("without the ACL permission for GET, an extension and a release are failures, not refusals", arguments: forms)
     func withoutPermission(form: CommandBatch.ScriptForm) async throws {
         try await withRedisServer { server async throws in
-            _ = try await server.cli("ACL", "SETUSER", "locker", "on", ">secret", "~*", "+@all", "-get")
+            try await server.perform("ACL", "SETUSER", "locker", "on", ">secret", "~*", "+@all", "-get")
             try await withNode("redis://locker:secret@127.0.0.1:\(server.port)") { node async throws in
                 try await node.waitUntilUp()
                 let token = LockToken.random()
-                _ = try await server.cli("SET", "k", token.wireForm, "PX", "30000")
+                try await server.perform("SET", "k", token.wireForm, "PX", "30000")
                 var extend = TestNode.Request.extend("k", token, ttl: .seconds(90))
                 var release = TestNode.Request.release("k", token)
                 var acquire = TestNode.Request.fencedAcquire("k", .random())

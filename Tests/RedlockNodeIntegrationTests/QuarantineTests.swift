@@ -76,7 +76,7 @@ struct QuarantineTests {
         try await withServerAndNode(options: Self.options(quarantine: .seconds(60))) { server, node async throws in
             #expect(try await node.ask(.acquire("k", .random())) == .ignored)
             let admittedRun = try #require(try await node.onLoop(\.identity))
-            _ = try await server.command(AdmissionMark.command(admitting: admittedRun))
+            try await server.perform(AdmissionMark.command(admitting: admittedRun))
             try await eventually("a grant that counts") { try await node.ask(.acquire("a", .random())) != .ignored }
             #expect(node.changes == [true])
             try await withNode(server.url, options: Self.options(quarantine: .seconds(60))) { second async throws in
@@ -86,7 +86,7 @@ struct QuarantineTests {
 
             try await server.restart()
             // The admission marker as if it was loaded from disk.
-            _ = try await server.command(AdmissionMark.command(admitting: admittedRun))
+            try await server.perform(AdmissionMark.command(admitting: admittedRun))
             try await eventually("another connection") { node.changes.filter { $0 }.count == 2 }
             #expect(try await node.ask(.acquire("c", .random())) == .ignored)
         }
@@ -96,15 +96,15 @@ struct QuarantineTests {
     func mark() async throws {
         try await withRedisServer { server async throws in
             let runID = try #require(try await server.cli("INFO", "server").firstMatch(of: /run_id:(\w+)/)?.1)
-            _ = try await server.cli("SET", "redlock.admitted", String(runID))
-            _ = try await server.cli("ACL", "SETUSER", "locks", "on", ">pw", "~k*", "~redlock.fence:*", "+@all")
+            try await server.perform("SET", "redlock.admitted", String(runID))
+            try await server.perform("ACL", "SETUSER", "locks", "on", ">pw", "~k*", "~redlock.fence:*", "+@all")
             let url = "redis://locks:pw@127.0.0.1:\(server.port)"
             try await withNode(url, options: Self.options(quarantine: .seconds(60))) { node async throws in
                 try await node.waitUntilUp()
                 #expect(try await node.ask(.acquire("k", .random())) == .ignored)
                 #expect(try await node.fault?.kind == .quarantined)
             }
-            _ = try await server.cli("FLUSHALL")
+            try await server.perform("FLUSHALL")
             try await withNode(server.url, options: Self.options(quarantine: .seconds(60))) { node async throws in
                 try await node.waitUntilUp()
                 #expect(try await node.ask(.acquire("k", .random())) == .ignored)

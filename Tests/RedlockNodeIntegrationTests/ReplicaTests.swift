@@ -8,7 +8,7 @@ import Testing
 @Suite("Former replicas", .takesTurns, .timeLimit(.minutes(2)))
 struct ReplicaTests {
     private static func follow(_ primary: RedisServer, by server: RedisServer) async throws {
-        _ = try await server.cli("REPLICAOF", "127.0.0.1", "\(primary.port)")
+        try await server.perform("REPLICAOF", "127.0.0.1", "\(primary.port)")
         try await eventually("a synchronised replica") {
             try await server.cli("INFO", "replication").contains("master_link_status:up")
         }
@@ -27,7 +27,7 @@ struct ReplicaTests {
                 // The node replies READONLY, so the client connects again.
                 #expect(try await Self.grant(from: node) == .failed)
                 try await eventually("another handshake") { try await node.onLoop(\.refusal)?.kind == .unfit }
-                _ = try await server.cli("REPLICAOF", "NO", "ONE")
+                try await server.perform("REPLICAOF", "NO", "ONE")
 
                 try await withNode(server.url) { newcomer async throws in
                     try await newcomer.waitUntilUp()
@@ -37,10 +37,10 @@ struct ReplicaTests {
                     let marker = AdmissionMark.command(admitting: identity)
                     // A former replica votes only because it is admitted, so its marker must not expire.
                     #expect(!marker.contains("EX"))
-                    _ = try await server.command(marker)
+                    try await server.perform(marker)
                     try await eventually("a vote after the admission") { try await Self.grant(from: newcomer) == .granted() }
                 }
-                _ = try await server.cli("DEL", "redlock.admitted")
+                try await server.perform("DEL", "redlock.admitted")
                 try await server.restart()
                 try await withNode(server.url) { newcomer async throws in
                     try await newcomer.waitUntilUp()
@@ -60,16 +60,16 @@ struct ReplicaTests {
                 try await Self.follow(server, by: replica)
                 let connected = try ServerIdentity(ServerInfo(try await server.cli("INFO")), readAt: identity.readAt)
                 let markers = [AdmissionMark.command(admitting: connected)[2], identity.runID]
-                _ = try await server.cli("SET", "redlock.admitted", markers[0])
+                try await server.perform("SET", "redlock.admitted", markers[0])
                 try await withNode(server.url, options: options) { node async throws in
                     try await node.waitUntilUp()
                     #expect(try await Self.grant(from: node) == .granted())
                 }
                 try await eventually("a copy") { try await replica.cli("GET", "redlock.admitted") == markers[0] }
 
-                _ = try await replica.cli("REPLICAOF", "NO", "ONE")
+                try await replica.perform("REPLICAOF", "NO", "ONE")
                 try await Self.follow(replica, by: server)
-                _ = try await server.cli("REPLICAOF", "NO", "ONE")
+                try await server.perform("REPLICAOF", "NO", "ONE")
                 for marker in markers {
                     #expect(try await server.cli("GET", "redlock.admitted") == marker)
                     try await withNode(server.url, options: options) { node async throws in
@@ -77,7 +77,7 @@ struct ReplicaTests {
                         #expect(try await Self.grant(from: node) == .ignored)
                     }
                     // The marker in the format of earlier versions and scripts.
-                    _ = try await server.cli("SET", "redlock.admitted", markers[1])
+                    try await server.perform("SET", "redlock.admitted", markers[1])
                 }
             }
         }
@@ -93,7 +93,7 @@ struct ReplicaTests {
                 try await withNode(server.url, options: options) { node async throws in
                     try await node.waitUntilUp()
                     #expect(try await node.onLoop { $0.refusal?.detail.hasPrefix("is a replica") == true && !$0.acceptsLeaseRequests })
-                    _ = try await server.cli("REPLICAOF", "NO", "ONE")
+                    try await server.perform("REPLICAOF", "NO", "ONE")
                     try await eventually("a node that takes requests") { try await node.onLoop(\.acceptsLeaseRequests) }
                     #expect(!node.changes.contains(false))
                 }

@@ -72,7 +72,7 @@ struct RestartTests {
             let requests: [TestNode.Request] = [
                 .fencedAcquire("k", token), .raise("k", token, fence: 5), .extend("k", token), .release("k", token),
             ]
-            _ = try await server.cli("SCRIPT", "FLUSH")
+            try await server.perform("SCRIPT", "FLUSH")
             for request in requests { #expect(try await node.ask(request) == nil) }
             #expect(try await server.cli("DBSIZE") == "0")
             // An acquire without fencing needs no script.
@@ -95,7 +95,7 @@ struct RestartTests {
     func clientKill() async throws {
         try await withServerAndNode { server, node async throws in
             let before = try #require(try await node.onLoop(\.identity))
-            _ = try await server.cli("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
+            try await server.perform("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
             try await eventually("down and up again") { node.changes.filter { $0 }.count == 2 }
             let after = try #require(try await node.onLoop(\.identity))
             #expect(after.runID == before.runID)

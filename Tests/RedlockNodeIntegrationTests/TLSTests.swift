@@ -205,7 +205,7 @@ struct TLSTests {
             try await withNode(server.url) { node async throws in
                 try await node.waitUntilUp()
                 try FileManager.default.moveItem(atPath: file, toPath: elsewhere)
-                _ = try await server.cli("CLIENT", "KILL", "TYPE", "normal")
+                try await server.perform("CLIENT", "KILL", "TYPE", "normal")
                 try await eventually("it has connected again") { node.changes == [true, false, true] }
             }
         }

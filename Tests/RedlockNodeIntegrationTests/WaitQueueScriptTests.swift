@@ -30,7 +30,7 @@ struct WaitQueueScriptTests {
     /// A server on which another client holds "k".
     private func withHeldLock(_ body: (RedisServer) async throws -> Void) async throws {
         try await withRedisServer { server async throws in
-            _ = try await server.cli("SET", "k", Self.holder, "PX", "30000")
+            try await server.perform("SET", "k", Self.holder, "PX", "30000")
             try await body(server)
         }
     }
@@ -74,7 +74,7 @@ struct WaitQueueScriptTests {
     @Test("a server whose memory is full gives neither the lock nor a queue entry, and still releases the lock")
     func fullMemory() async throws {
         try await withHeldLock { server async throws in
-            _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+            try await server.perform("CONFIG", "SET", "maxmemory", "1")
             func enqueue() async throws -> String {
                 try await server.cli(
                     "EVAL", LockScripts.enqueue.source, "1", "k", a.token, "30000", a.member, a.since, "", "5", "1", "1000000", "60000")
@@ -92,8 +92,8 @@ struct WaitQueueScriptTests {
         try await withRedisServer { server async throws in
             let own = b.token
             #expect(try await server.cli("EVAL", LockScripts.acquireShared.source, "1", "k", a.token, "20000") == "1")
-            _ = try await server.cli("SET", "own", own, "PX", "30000")
-            _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+            try await server.perform("SET", "own", own, "PX", "30000")
+            try await server.perform("CONFIG", "SET", "maxmemory", "1")
             #expect(try await server.cli("SET", "new", "1").contains("OOM"))
             #expect(try await server.cli("EVAL", LockScripts.extendShared.source, "1", "k", a.token, "40000") == "1")
             #expect(try await server.cli("EVAL", LockScripts.raise.source, "2", "own", "fence", own, "7", "60000") == "1")
@@ -106,7 +106,7 @@ struct WaitQueueScriptTests {
     @Test("a lock that cannot be handed over is deleted, so that others can take it")
     func cannotHandOver() async throws {
         try await withHeldLock { server async throws in
-            _ = try await server.cli("LPUSH", "redlock.fence:k", "no counter")
+            try await server.perform("LPUSH", "redlock.fence:k", "no counter")
             try await enqueue(a, on: server, hint: 1_700_000_000_000_000)
             #expect(try await release(Self.holder, on: server) == "1")
             #expect(try await server.cli("EXISTS", "k") == "0")
@@ -141,7 +141,7 @@ struct WaitQueueScriptTests {
             try await enqueue(b, on: server)
             _ = try await release(Self.holder, on: server)
             #expect(try await server.cli("GET", "k") == b.token)
-            _ = try await server.cli("CLIENT", "KILL", "TYPE", "pubsub")
+            try await server.perform("CLIENT", "KILL", "TYPE", "pubsub")
             _ = await monitor.value
         }
     }
@@ -168,8 +168,8 @@ struct WaitQueueScriptTests {
             func handOver(kind: String) async throws -> Handover {
                 let token = LockToken.random().wireForm
                 let member = LockToken(high: 7, low: 9).wireForm
-                _ = try await server.cli("SET", "k", Self.holder, "PX", "30000")
-                _ = try await server.cli(
+                try await server.perform("SET", "k", Self.holder, "PX", "30000")
+                try await server.perform(
                     "EVAL", LockScripts.enqueue.withEntryLifetime(), "1", "k", token, "30000", member, "1", "", kind, "0", "1", "1")
                 _ = try await release(Self.holder, on: server)
                 try await eventually("a message") { listener.handover?.token.wireForm == token }
@@ -185,9 +185,9 @@ struct WaitQueueScriptTests {
             #expect(try await handOver(kind: "1").proof == nil, "an earlier version understands three words only")
 
             try await withRedisServer { other async throws in
-                _ = try await server.cli("REPLICAOF", "127.0.0.1", "\(other.port)")
+                try await server.perform("REPLICAOF", "127.0.0.1", "\(other.port)")
                 try await eventually("lost keys") { try await server.cli("EXISTS", "k") == "0" }
-                _ = try await server.cli("REPLICAOF", "NO", "ONE")
+                try await server.perform("REPLICAOF", "NO", "ONE")
             }
             let later = try #require(try await handOver(kind: "5").proof)
             #expect(try await node.onLoop { !$0.confirms(later) })

@@ -18,7 +18,7 @@ extension EndToEnd {
                 let replicationID = try #require(info["master_replid"])
                 for line in lines {
                     let command = line.replacing("RUNID", with: runID).replacing("REPLID", with: replicationID)
-                    _ = try await server.command(command.split(separator: "\t").map(String.init))
+                    try await server.perform(command.split(separator: "\t").map(String.init))
                 }
             }
         }
@@ -109,7 +109,7 @@ extension EndToEnd {
                 #expect(try await program("run", "pool", "--permits", "1", "--try", "--", "true").status == 75)
                 let waiting = try program.start(["run", "pool", "--permits", "1", "--wait", "60s", "--", "true"])
                 try await eventually("it queues") { try await server.cli("EXISTS", "redlock.line:pool#turnstile-1") == "1" }
-                _ = try await server.cli("DEL", "pool#0", "pool#turnstile-1")
+                try await server.perform("DEL", "pool#0", "pool#turnstile-1")
                 #expect(await waiting.end.status == 0)
             }
         }

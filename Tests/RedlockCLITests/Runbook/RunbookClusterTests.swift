@@ -25,7 +25,7 @@ extension EndToEnd {
                     for (primary, replica) in shards {
                         try await cluster.waitUntilSettled()
                         try await patiently("the replica is promoted") {
-                            _ = try await replica.command(failOver)
+                            try await replica.perform(failOver)
                             return try await replica.takesOver()
                         }
                         try await patiently("the former primary is a replica") { try await !primary.hasPrimaryRole() }

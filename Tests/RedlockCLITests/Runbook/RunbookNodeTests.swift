@@ -185,7 +185,7 @@ extension EndToEnd {
 
                     for server in fleet.servers[...(count / 2)] {
                         // The damage costs a job that only an export or the intact node can give back.
-                        _ = try await server.cli("DEL", Scene.finishedJob, "redlock.job:\(Scene.finishedJob)")
+                        try await server.perform("DEL", Scene.finishedJob, "redlock.job:\(Scene.finishedJob)")
                         try await damageAndRepair(server, in: scene)
                     }
                     let steps = try PrintedSteps("Repair a node")

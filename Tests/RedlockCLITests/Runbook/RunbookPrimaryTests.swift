@@ -41,7 +41,7 @@ extension EndToEnd {
                     try writeRoles(former: former, successor: successor)
                     try await scene.waitForVotes(steps.line("redlock status"))
                     try steps.read("5. On the former primary")
-                    _ = try await former.command(steps.command("CLIENT KILL"))
+                    try await former.perform(steps.command("CLIENT KILL"))
                     try await former.obey(steps.command("CLIENT UNPAUSE"))
 
                     // These checks come before the restart, which would also close the application's connection.
@@ -192,7 +192,7 @@ extension EndToEnd {
                 for server in group.servers {
                     try await server.obey(["ACL", "SETUSER", "shop", "<PASSWORD"])
                     // A connection outlasts its password.
-                    _ = try await server.cli("CLIENT", "KILL", "USER", "shop")
+                    try await server.perform("CLIENT", "KILL", "USER", "shop")
                 }
                 try await group.failOver()
                 try await group.waitUntilSettled()

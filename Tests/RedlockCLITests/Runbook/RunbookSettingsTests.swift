@@ -188,7 +188,7 @@ extension EndToEnd {
             try await SceneSite.with(.oneServer) { site, settings in
                 try await Scene.play(SceneSettings(nodes: settings.nodes, maxTTLSeconds: 60), expecting: violations) { scene in
                     // A real token leads the clock by a second or so, which a stall would hide.
-                    _ = try await site.servers[0].cli("INCRBY", "redlock.fence:\(SceneService.busyLock)", "600000000")
+                    try await site.servers[0].perform("INCRBY", "redlock.fence:\(SceneService.busyLock)", "600000000")
                     try await scene.exportJobs()
                     scene.settings.prefix = "shop:"
                     try await scene.importJobs()

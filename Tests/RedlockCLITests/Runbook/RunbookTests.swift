@@ -56,7 +56,7 @@ extension EndToEnd {
         @Test func `a job does not run`() async throws {
             defer { try? FileManager.default.removeItem(atPath: settings) }
             try await withRedisServer { server in
-                _ = try await server.cli("SET", "redlock.job:report", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
+                try await server.perform("SET", "redlock.job:report", "redlock.job 0 1 completed 0 from=0 until=60000 due=60000")
                 let result = try await terminal([server.url]).shell(commands("A job does not run")[0])
                 #expect(result.status == 2)
                 try expect(result.output, of: "A job does not run")

@@ -90,7 +90,7 @@ enum SceneSite {
     private func cuttingOff(_ replica: RedisServer, during body: () async throws -> Void) async throws {
         try await replica.waitUntilSynced(with: servers[0])
         try await replica.obey(["CONFIG", "SET", "masterauth", "wrong"])
-        _ = try await replica.cli("CLIENT", "KILL", "TYPE", "master")
+        try await replica.perform("CLIENT", "KILL", "TYPE", "master")
         try await body()
         try await replica.obey(["CONFIG", "SET", "masterauth", ""])
     }

@@ -65,7 +65,7 @@ struct IncidentSite {
                 try await eventually("the client has its standing connection") {
                     try await group[0].cli("CLIENT", "LIST").split(separator: "\n").count { $0.contains("name=redlock;") } >= 2
                 }
-                _ = try await group[0].cli("FAILOVER")
+                try await group[0].perform("FAILOVER")
                 try await group[0].waitUntilSynced(with: group[1])
                 await link.forwardNewConnections(to: group[1].port)
             },

@@ -50,13 +50,13 @@ import Testing
 
     private func begin(_ refusal: WriteRefusal, on server: RedisServer) async throws {
         switch refusal {
-        case .tooFewReplicas: _ = try await server.cli("CONFIG", "SET", "min-replicas-to-write", "1")
-        case .outOfMemory: _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+        case .tooFewReplicas: try await server.perform("CONFIG", "SET", "min-replicas-to-write", "1")
+        case .outOfMemory: try await server.perform("CONFIG", "SET", "maxmemory", "1")
         case .cannotSave:
             // A snapshot cannot take the place of a directory.
             try FileManager.default.createDirectory(atPath: server.directoryPath + "/data/dump.rdb", withIntermediateDirectories: false)
-            _ = try await server.cli("CONFIG", "SET", "save", "3600 1")
-            _ = try await server.cli("BGSAVE")
+            try await server.perform("CONFIG", "SET", "save", "3600 1")
+            try await server.perform("BGSAVE")
             try await eventually("a failed snapshot") { try await server.cli("INFO", "persistence").contains("rdb_last_bgsave_status:err") }
         }
     }
@@ -99,11 +99,11 @@ import Testing
             let key = LockKey("k")
             _ = try await run(.setIfAbsent(key, token: Self.other, ttl: Self.ttl), on: real)
             _ = try await run(Self.enqueue(key, isShared: isShared), on: real)
-            _ = try await server.command(["ACL", "SETUSER", "default"] + rules.split(separator: " ").map(String.init))
+            try await server.perform(["ACL", "SETUSER", "default"] + rules.split(separator: " ").map(String.init))
             let release: NodeCommand =
                 isShared ? .releaseShared(key, token: Self.mine, member: Self.member) : .release(key, token: Self.mine, member: Self.member)
             let isConfirmed = try await run(release, on: real) == .integer(0)
-            _ = try await server.cli("ACL", "SETUSER", "default", "allkeys", "+@all")
+            try await server.perform("ACL", "SETUSER", "default", "allkeys", "+@all")
             _ = try await run(.release(key, token: Self.other, member: nil), on: real)
             #expect(try await server.cli("EXISTS", "k") == (isConfirmed ? "0" : "1"))
         }
@@ -115,7 +115,7 @@ import Testing
             let key = LockKey("k")
             _ = try await run(.setIfAbsent(key, token: Self.other, ttl: Self.ttl), on: real)
             _ = try await run(Self.enqueue(key), on: real)
-            _ = try await server.command(["ACL", "SETUSER", "default"] + rules.split(separator: " ").map(String.init))
+            try await server.perform(["ACL", "SETUSER", "default"] + rules.split(separator: " ").map(String.init))
             #expect(try await run(.release(key, token: Self.other, member: Self.other), on: real) == .integer(1))
             #expect(try await run(.get(.lock(key)), on: real) == .null)
         }

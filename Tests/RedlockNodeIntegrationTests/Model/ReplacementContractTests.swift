@@ -18,7 +18,7 @@ import Testing
             for step in steps {
                 let old = step.old.map { Array($0.utf8) }
                 for command in LockScripts.commands(replacing: old, with: Array(step.new.utf8), in: key, usesScripts: usesScripts) {
-                    _ = try await server.command(command.map { String(decoding: $0, as: UTF8.self) })
+                    try await server.perform(command.map { String(decoding: $0, as: UTF8.self) })
                     _ = model.reply(to: command, at: now)
                 }
                 #expect(try await server.cli("GET", "k") == step.stored)
@@ -40,9 +40,9 @@ import Testing
 
     @Test func `the script writes to a server whose memory is full`() async throws {
         try await withRedisServer { server in
-            _ = try await server.cli("CONFIG", "SET", "maxmemory", "1")
+            try await server.perform("CONFIG", "SET", "maxmemory", "1")
             for command in LockScripts.commands(replacing: nil, with: Array("a".utf8), in: Array("k".utf8), usesScripts: true) {
-                _ = try await server.command(command.map { String(decoding: $0, as: UTF8.self) })
+                try await server.perform(command.map { String(decoding: $0, as: UTF8.self) })
             }
             #expect(try await server.cli("GET", "k") == "a")
         }

@@ -28,7 +28,7 @@ import Testing
             var model = NodeServer(SimulatedNode(startedAt: Instant(nanoseconds: 0)), number: 0)
             var previous: TermMarker?
             for (step, command) in commands.enumerated() {
-                _ = try await server.command(command)
+                try await server.perform(command)
                 let real = try #require(TermMarker(try await server.cli("GET", Self.key)))
                 // The model runs at the server's time if that begins a term, and otherwise at a time that no marker has.
                 let beginsTerm = real.since != previous?.since && real.since > .zero
@@ -69,7 +69,7 @@ import Testing
             ]
             var model = NodeServer(SimulatedNode(startedAt: Instant(nanoseconds: 0)), number: 0)
             for (index, step) in steps.enumerated() {
-                _ = try await server.command(step.command)
+                try await server.perform(step.command)
                 _ = model.reply(to: step.command.map { Array($0.utf8) }, at: Instant(nanoseconds: (Self.recentLookup + 1) * 1_000))
                 for marker in [TermMarker(try await server.cli("GET", Self.key)), model.termMarker()] {
                     #expect(marker?.origin == step.origin, "step \(index)")
@@ -84,7 +84,7 @@ import Testing
         try await withRedisServer { server in
             var model = NodeServer(SimulatedNode(startedAt: Instant(nanoseconds: 0)), number: 0)
             func markers(after command: [String]) async throws -> [TermMarker?] {
-                _ = try await server.command(command)
+                try await server.perform(command)
                 _ = model.reply(to: command.map { Array($0.utf8) }, at: Instant(nanoseconds: (Self.recentLookup + 9) * 1_000))
                 return [TermMarker(try await server.cli("GET", Self.key)), model.termMarker()]
             }

@@ -52,7 +52,7 @@ struct RedisServerTests {
     @Test("a killed server is gone, and comes back on the same port without its data")
     func killAndRestart() async throws {
         try await withRedisServer { server in
-            _ = try await server.cli("SET", "key", "value")
+            try await server.perform("SET", "key", "value")
             let pid = try #require(server.pid)
             await server.kill()
             #expect(server.pid == nil)
