@@ -49,11 +49,8 @@ final class LogQueue: Sendable {
         guard let queue, pendingCount.load(ordering: .acquiring) > 0 else { return }
         // A test's own thread waits, because a suspension would let its clock move, and its tasks run in another order.
         if environment.isInVirtualTime { return queue.waitForEarlierJobs(atMost: Self.longestFlush) }
-        await withCheckedContinuation { caller in
-            environment.runUserCode {
-                queue.waitForEarlierJobs(atMost: Self.longestFlush)
-                caller.resume()
-            }
-        }
+        let limit = Task { _ = try? await Task.sleep(for: Self.longestFlush.duration) }
+        queue.run { limit.cancel() }
+        await limit.value
     }
 }
