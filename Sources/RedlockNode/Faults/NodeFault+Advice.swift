@@ -10,7 +10,8 @@ extension NodeFault {
         + "or, if its address follows the primary, stop all clients, and then start them with ?failover=20s in its URL"
 
     /// What comes before any advice to turn eviction off, because a cache without eviction fills up and refuses all writes.
-    package static let cacheAdvice = "if it is also a cache, give the locks another server"
+    /// It names the procedure, because clients that move one after another would each get the same lock.
+    package static let cacheAdvice = "if it is also a cache, give the locks another server (\"Change a shared setting\" in the runbook)"
 }
 
 /// The advice for a URL that leads to another kind of server than it says.

@@ -186,7 +186,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
             self.init(
                 .notServing,
                 "runs a Redis older than 6.2, which lacks commands that shared locks need (ERR syntax error in a script); "
-                    + "upgrade it to Redis 6.2 or later, or to Valkey")
+                    + "upgrade it to Redis 6.2 or later, or to Valkey (\"Restart a node\" in the runbook)")
         case "COUNTER":
             self.init(
                 .notServing,

@@ -61,7 +61,7 @@ extension EndToEnd {
                 try await scene.startApplication { link.port }
                 let steps = try PrintedSteps("Change the primary")
                 try steps.read("One address that you switch")
-                try await group[0].obey(steps.command("FAILOVER"))
+                try await group[0].obey(steps.command("FAILOVER", ["HOST": "127.0.0.1", "PORT": "\(group[1].port)"]))
                 try await group[0].waitUntilSynced(with: group[1])
                 try steps.read("switch the address, and leave open connections alone")
                 await link.forwardNewConnections(to: group[1].port)
