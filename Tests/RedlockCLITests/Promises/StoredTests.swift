@@ -18,7 +18,7 @@ extension EndToEnd {
                 let replicationID = try #require(info["master_replid"])
                 for line in lines {
                     let command = line.replacing("RUNID", with: runID).replacing("REPLID", with: replicationID)
-                    try await server.perform(command.split(separator: "\t").map(String.init))
+                    _ = try await server.command(command.split(separator: "\t").map(String.init))
                 }
             }
         }

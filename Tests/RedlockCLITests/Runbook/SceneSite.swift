@@ -103,7 +103,11 @@ extension RedisServer {
         try #require(reply.hasPrefix("OK"), "\(words)", sourceLocation: sourceLocation)
     }
 
-    func hasPrimaryRole() async throws -> Bool { try await cli("ROLE").hasPrefix("master") }
+    func hasPrimaryRole() async throws -> Bool {
+        if let role = try? await cli("ROLE") { return role.hasPrefix("master") }
+        // A Sentinel that changes a server's role also closes its clients' connections, including the one that has just asked.
+        return try await cli("ROLE").hasPrefix("master")
+    }
 
     /// Whether this replica becomes a primary before Redis must have given up the failover that was just begun.
     func takesOver() async throws -> Bool {
