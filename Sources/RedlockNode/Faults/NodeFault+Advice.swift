@@ -10,7 +10,7 @@ extension NodeFault {
         + "or, if its address follows the primary, stop all clients, and then start them with ?failover=20s in its URL"
 
     /// What comes before any advice to turn eviction off, because a cache without eviction fills up and refuses all writes.
-    /// It names the procedure, because clients that move one after another would each get the same lock.
+    /// The advice names the procedure, because clients that move one after another would each get the same lock.
     package static let cacheAdvice = "if it is also a cache, give the locks another server (\"Change a shared setting\" in the runbook)"
 }
 
