@@ -99,9 +99,9 @@ struct Candidate {
     private func logDeparture(after error: any Error, from request: LockRequest) {
         guard runtime.outage?.code != .shutDown else { return }
         let logger = runtime.coordinator(of: request.key).logger
+        let remedy = "to stay a candidate, catch the error in the body, and begin that catch with `try Task.checkCancellation()`"
         logger.log(
-            .error, "a leader has left the election, because its body threw; to stay a candidate, catch the error in the body",
-            resource: request.resource, reason: "\(error)")
+            .error, "a leader has left the election, because its body threw; \(remedy)", resource: request.resource, reason: "\(error)")
         // As for a job, an error's details may hold private data.
         logger.log(.debug, "a leader's error in detail", resource: request.resource, reason: String(reflecting: error))
     }
