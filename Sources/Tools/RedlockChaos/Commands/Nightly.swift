@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandOutput
+import Foundation
 
 struct Nightly: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -33,6 +34,8 @@ struct Nightly: AsyncParsableCommand {
         var rows: [(name: String, code: ExitCode?, elapsed: Duration, isOfSuite: Bool)] = []
         for (name, arguments) in parts {
             print("\n\(name)")
+            // A log that reads from a pipe shows the previous part's result now, and not after this part's hour.
+            fflush(nil)
             let start = ContinuousClock.now
             var code: ExitCode?
             do {

@@ -45,8 +45,8 @@ struct SuiteRow: Encodable, Sendable {
     /// The table's header. Each row is printed when its run ends, so the padded titles fix the column widths in
     /// advance.
     private static let table = Table(
-        "RUN          ", "VERDICT        ", .right("  SEED"), .right("SECONDS"), .right("GRANTS"), .right("FAULTS"), .right("LONGEST WAIT"),
-        .right("TURNED AWAY"), .right("VIOLATIONS"), .right("OUTSIDE"), .right("NOT CHECKED"))
+        "RUN           ", "VERDICT        ", .right("  SEED"), .right("SECONDS"), .right("GRANTS"), .right("FAULTS"),
+        .right("LONGEST WAIT"), .right("TURNED AWAY"), .right("VIOLATIONS"), .right("OUTSIDE"), .right("NOT CHECKED"))
 
     static var titles: String { table.lines()[0] }
 
