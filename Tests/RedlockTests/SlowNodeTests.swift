@@ -38,4 +38,26 @@ import Testing
             #expect(call.outcome == .granted)
         }
     }
+
+    /// With these delays, each lookup succeeds, but only after the last one has expired. A grant that arrives in between is void (F1),
+    /// although its connection lives.
+    @Test(arguments: [250, 350, 450])
+    func `a waiter goes on after a late lookup has voided its grant`(delayInMilliseconds: Int) async throws {
+        try await TestFleet.inVirtualTime(nodes: 1) { fleet in
+            let redlock = try await fleet.connectedClient { configuration in
+                configuration.failover = .zero
+                configuration.maxTTL = .seconds(4)
+            }
+            await fleet.take("r")
+            let call = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(4), waiting: .seconds(60)) }
+            await fleet.advance(by: .seconds(1))
+            await fleet.delay(node: 1, by: .milliseconds(delayInMilliseconds))
+            await fleet.advance(by: .milliseconds(1_600))
+            await fleet.free("r")
+            await fleet.advance(by: .seconds(2))
+            await fleet.delay(node: 1, by: .zero)
+            await fleet.advance(by: .seconds(3))
+            #expect(call.outcome == .granted)
+        }
+    }
 }

@@ -76,8 +76,9 @@ extension CoordinatorState {
             let index = record.loopState.releases.firstIndex(where: { $0.number.number == ticket.round })
         else { return }
         switch vote {
-        case .failed where ticket.kind.isEnqueue:
-            // The enqueue script did not run, but a plain release may.
+        case .failed where ticket.kind.isEnqueue, .unknown where ticket.kind.isEnqueue:
+            // The enqueue request has not confirmed the release, but a plain release may. That cannot wait for a reconnection,
+            // because a grant is also `unknown` on a live connection, as after its lookup has expired (F1).
             addToBatch(record.loopState.releases[index], of: record, to: NodeSet([node]))
         case nil:
             addToBatch(record.loopState.releases[index], of: record, as: .source, to: NodeSet([node]))

@@ -10,7 +10,7 @@ package enum Vote: Hashable, Sendable {
     case failed
     /// The node is quarantined or paused, so no client counts its vote. It may have stored our key.
     case ignored
-    /// The node did not answer, or the connection broke. It may execute the request, even later.
+    /// The node did not answer, the connection broke, or its grant could not be verified. It may execute the request, even later.
     case unknown
     /// The answer to `NodeRequest.probeHolder`: a hash of the value of the lock's key, or 0 if the node has no such key.
     case found(UInt64)
