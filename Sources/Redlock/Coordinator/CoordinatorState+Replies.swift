@@ -83,7 +83,7 @@ extension CoordinatorState {
         case nil:
             addToBatch(record.loopState.releases[index], of: record, as: .source, to: NodeSet([node]))
         case .unknown, .found:
-            // The release stays pending, and is resent when the node has reconnected.
+            // A plain release is `unknown` only if its connection has ended. It is resent when the node has reconnected.
             break
         default:
             if ticket.kind == .coolDown, vote == .granted() { record.cooldown?.recordStored(on: node) }

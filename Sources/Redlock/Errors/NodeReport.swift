@@ -14,7 +14,7 @@ extension Redlock {
             case refused
             /// The node could not serve the request, or its vote was ignored. The report's `reason` says why.
             case failed
-            /// The node did not answer in time, or its connection broke. It may have stored the lock.
+            /// The node did not answer in time, its connection broke, or its grant could not be verified. It may have stored the lock.
             case unknown
             /// No request was sent to the node, because it was down, or because too many other nodes were.
             case notAsked
