@@ -4,14 +4,14 @@ on:
   workflow_dispatch:
 permissions: {contents: read}
 # A check with `!cancelled()` also runs after another has failed, so that one failure hides no other.
+# Keep each job's timeout at twice the time that it takes on two cores, or more.
 jobs:
   proofs:
     runs-on: ubuntu-latest
     container: swift:6.3-bookworm
-    timeout-minutes: 300
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with: {fetch-depth: 0}
       - run: ./cluster.sh setup
       # The date selects new seeds every night.
       - if: ${{ !cancelled() }}
@@ -22,12 +22,28 @@ jobs:
           Fixtures/proof/run check.py "$PWD"/.build/steps-*
       - if: ${{ !cancelled() }}
         run: swift run -c release redlock-bench --quick
+  mutants:
+    strategy:
+      fail-fast: false
+      matrix: {group: [core, node, client, chaos]}
+    runs-on: ubuntu-latest
+    container: swift:6.3-bookworm
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - run: ./cluster.sh setup
+      - run: Fixtures/mutants/run ${{ matrix.group }}
+  # The programs and data of earlier versions, and a service that depends on the package.
+  dependents:
+    runs-on: ubuntu-latest
+    container: swift:6.3-bookworm
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with: {fetch-depth: 0}
+      - run: ./cluster.sh setup
       - if: ${{ !cancelled() }}
         run: git config --global --add safe.directory "$PWD" && Fixtures/promises/run
-      - if: ${{ !cancelled() }}
-        run: Fixtures/mutants/run
-      - if: ${{ !cancelled() }}
-        run: Fixtures/mutants/run chaos
       - if: ${{ !cancelled() }}
         run: swift test --package-path Fixtures/service --disable-xctest
   # Other versions of Redis and Valkey from conda-forge, and the lock libraries of Python.
@@ -50,7 +66,7 @@ jobs:
       image: swift:6.3-bookworm
       # The sanitizer may have to turn off address randomization, which Docker's default profile forbids.
       options: --security-opt seccomp=unconfined
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       - run: ./cluster.sh setup
