@@ -76,14 +76,17 @@ extension CoordinatorState {
             let index = record.loopState.releases.firstIndex(where: { $0.number.number == ticket.round })
         else { return }
         switch vote {
-        case .failed where ticket.kind.isEnqueue, .unknown where ticket.kind.isEnqueue:
-            // The enqueue request has not confirmed the release, but a plain release may. That cannot wait for a reconnection,
-            // because a grant is also `unknown` on a live connection, as after its lookup has expired (F1).
+        case .failed where ticket.kind.isEnqueue:
+            // The enqueue script did not run, but a plain release may.
+            addToBatch(record.loopState.releases[index], of: record, to: NodeSet([node]))
+        case .unknown where ticket.kind.isEnqueue && !record.loopState.releases[index].repeatedOn.contains(node):
+            // A grant is also `unknown` on a live connection, as after its lookup has expired (F1). No reconnection would resend
+            // the release then, and the lease would put off its retries for a node that seems to owe a reply.
             addToBatch(record.loopState.releases[index], of: record, to: NodeSet([node]))
         case nil:
             addToBatch(record.loopState.releases[index], of: record, as: .source, to: NodeSet([node]))
         case .unknown, .found:
-            // A plain release is `unknown` only if its connection has ended. It is resent when the node has reconnected.
+            // The request's connection has ended, and the next one resends the release.
             break
         default:
             if ticket.kind == .coolDown, vote == .granted() { record.cooldown?.recordStored(on: node) }

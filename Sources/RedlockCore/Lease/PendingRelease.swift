@@ -28,7 +28,7 @@ package struct PendingRelease: Hashable, Sendable {
     /// The nodes in `owed` that have answered with an error, and get the release again at `resendAt`.
     package private(set) var rejectedBy = NodeSet.empty
     /// The nodes that may execute the release twice, and then lack the token because of the first time.
-    private var repeatedOn = NodeSet.empty
+    package private(set) var repeatedOn = NodeSet.empty
     /// The nodes that have shown that they lacked the token before this release.
     private var missingOn = NodeSet.empty
     package private(set) var resendAt = Instant.distantFuture
