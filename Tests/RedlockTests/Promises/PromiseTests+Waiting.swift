@@ -102,6 +102,8 @@ extension PromiseTests {
     func `cancellation ends a wait at once, and leaves the holder alone`(kind: LockKind, areNodesFrozen: Bool) async throws {
         try await PromiseCell.run(kind) { cell in
             let blocker = try await cell.block()
+            // A grant needs only two nodes, so the call could otherwise reach the third before the blocker does.
+            await cell.settle()
             let call = await cell.call(.extending(atLeast: .seconds(30)))
             await cell.fleet.advance(by: .milliseconds(50))
             if areNodesFrozen { await cell.freezeNodes() }
