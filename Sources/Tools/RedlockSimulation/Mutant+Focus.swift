@@ -27,6 +27,14 @@ extension Mutant {
             // Only a client that did not know the server before goes by its uptime.
             restartsOften(&options, &random)
             options.faults = [.powerCut, .amnesia, .kill, .kill]
+        case .deadConnectionKept:
+            // Checkers excuse what a dead connection costs, unless the run is quiet (`Simulator.isQuiet`).
+            options = SimulationOptions()
+            options.faults = [.forget]
+            options.faultCount = 3
+            options.shortestTTL = options.maxTTL
+            options.hostile = options.maxTTL * 20
+            options.extendsItself = 12
         case .arbiterIsNearest:
             options.spreadOverRegions(drawing: &random)
         case .turnstileSkipped:

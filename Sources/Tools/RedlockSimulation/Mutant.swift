@@ -8,6 +8,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case markOutlivesRestart
     case clockStopsInSuspend, leaseClockCorrected, staleNowWhileVoting, staleNowWhileExtending
     case tokenReused
+    case deadConnectionKept
     case arbiterIsNearest, turnstileSkipped
     case refusalCounted, extendNotQuarantined, raiseNotQuarantined, uptimeOfOldConnection
     case lostKeyIgnored
@@ -46,6 +47,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .staleNowWhileVoting: ("time: validity is not tested after the last vote", nil)
         case .staleNowWhileExtending: ("C6: an extension is accepted after the old validity", nil)
         case .tokenReused: ("C2: a token serves several attempts", 900)
+        case .deadConnectionKept: ("connections: a dead one is replaced only after it was closed", 10)
         case .arbiterIsNearest: ("ties: each client takes its own node for the arbiter, so only chance breaks a tie", 20)
         case .turnstileSkipped: ("permits: waiting calls do not pass the turnstile", 10)
         case .refusalCounted: ("states: a refusal counts as a grant", 10)

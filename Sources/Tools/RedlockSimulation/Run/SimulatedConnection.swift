@@ -26,9 +26,15 @@ extension SimulatedProcess: NodeTransport {
     /// - Parameter destination: nil if nobody answers there, so that the client gives up after its timeout.
     private func dial(_ connection: NodeConnection, to destination: Destination?) {
         guard let destination else { return }
+        if simulator.mutant == .deadConnectionKept, hasDeadConnection(to: destination.node) { return }
         let wire = SimulatedConnection(connection, process: self, node: destination.node, server: destination.server)
         connections.append(wire)
         simulator.connect(wire)
+    }
+
+    /// Whether this process still sends lock requests to `node` on a connection whose packets the network drops.
+    private func hasDeadConnection(to node: Int) -> Bool {
+        connections.contains { $0.node == node && $0.isOpen && $0.isForgotten && $0.inbox == nil }
     }
 }
 
