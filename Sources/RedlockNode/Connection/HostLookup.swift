@@ -54,11 +54,8 @@ final class HostLookup: Resolver, Sendable {
 
     private static func key(host: String, port: Int) -> String { "\(host) \(port)" }
 
-    /// Whether a DNS query for the endpoint's host name is still running.
-    static func isUnderWay(for endpoint: NodeEndpoint) -> Bool {
-        guard case .host(let host, let port) = endpoint.address else { return false }
-        return queries.withLock { $0.isUnderWay(key(host: host, port: port)) }
-    }
+    /// Whether this lookup's query is still running. A later query for the same name, by another connection, does not count.
+    var isUnderWay: Bool { Self.queries.withLock { $0.start(of: key) } == queryStartedAt }
 
     /// Fails this DNS lookup and detaches it from the shared resolver query, which may outlive the event loop.
     /// Called on the event loop.

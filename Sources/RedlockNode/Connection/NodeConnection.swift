@@ -32,7 +32,8 @@ package final class NodeConnection {
     private(set) var fault: NodeFault?
     /// When the DNS query began that gave this connection its address; `distantFuture` if it needed none.
     private(set) var dnsQueryStartedAt = Instant.distantFuture
-    private var cancelConnecting: (() -> Void)?
+    /// The lookup of the host name, until the connection is accepted; nil if it needs none.
+    private var hostLookup: HostLookup?
     private var isClosed = false
 
     // Properties that are used for every reply skip the run-time check for overlapping accesses.
@@ -62,6 +63,8 @@ package final class NodeConnection {
 
     private var now: Instant { link.access.environment.now() }
 
+    /// Whether the connection still waits for the address of its host.
+    var awaitsDNS: Bool { hostLookup?.isUnderWay == true }
     /// Whether the server has accepted the connection, so that there is a socket to close.
     var isAccepted: Bool { stage != .connecting }
     /// Whether bytes can be written.
@@ -79,7 +82,7 @@ package final class NodeConnection {
     func end(_ fault: NodeFault) {
         link.eventLoop.assertInEventLoop()
         if self.fault == nil { self.fault = fault }
-        if wire == nil { cancelConnecting?() }
+        if let hostLookup { link.eventLoop.execute { hostLookup.cancelQueries() } }
         if fault.kind == .closed {
             wire?.close()
         } else {
@@ -150,15 +153,15 @@ package final class NodeConnection {
     /// this before `accepted(over:)`.
     package func reliesOnDNSQuery(startedAt: Instant) { dnsQueryStartedAt = startedAt }
 
-    /// Reports that the transport can give up before the connection is accepted, by calling `cancel`.
-    func canBeCancelled(by cancel: @escaping () -> Void) { cancelConnecting = cancel }
+    /// Reports the lookup that resolves the host name, which is cancelled if the connection ends before it is accepted.
+    func resolvesHost(with lookup: HostLookup) { hostLookup = lookup }
 
     /// Reports that the server has accepted the connection. Nothing is written to `wire` before `ready()`.
     package func accepted(over wire: any NodeWire) {
         link.eventLoop.assertInEventLoop()
         self.wire = wire
         stage = .accepted
-        cancelConnecting = nil
+        hostLookup = nil
         // The link may have abandoned this connection in the meantime.
         if !link.isUsing(self) { wire.close() }
     }

@@ -230,7 +230,7 @@ package final class NodeLink: @unchecked Sendable {
         let processRanLate = elapsed > timeout * 3 / 2
         if processRanLate {
             connection.end(.tooBusy)
-        } else if HostLookup.isUnderWay(for: connection.target) {
+        } else if connection.awaitsDNS {
             connection.end(.slowLookup)
         } else {
             let detail = "did not finish connecting within \(timeout)\(connection.connectTimeoutHint)"
@@ -250,7 +250,7 @@ package final class NodeLink: @unchecked Sendable {
         let slow = NodeFault(
             .notConnected, "is not connected yet\(cause); if it is only slow or far away, wait longer for the nodes", causes: [.silence],
             symptoms: [connection.silence])
-        let fault = HostLookup.isUnderWay(for: connection.target) ? .slowLookup : slow
+        let fault = connection.awaitsDNS ? .slowLookup : slow
         return endpoint.fault(fault, ofPrimaryAt: connection.location?.address)
     }
 

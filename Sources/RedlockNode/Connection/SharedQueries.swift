@@ -25,7 +25,8 @@ package struct SharedQueries<Waiter> {
     /// Removes waiters from the query for `name`, which goes on.
     mutating func leave(_ name: String, where isLeaving: (Waiter) -> Bool) { queries[name]?.waiters.removeAll(where: isLeaving) }
 
-    func isUnderWay(_ name: String) -> Bool { queries[name] != nil }
+    /// When the query for `name` began; nil if none is under way.
+    func start(of name: String) -> Instant? { queries[name]?.startedAt }
 }
 
 extension SharedQueries: Sendable where Waiter: Sendable {}

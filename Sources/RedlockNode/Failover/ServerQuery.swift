@@ -41,7 +41,7 @@ final class ServerQuery: NodeLinkOwner {
     }
 
     private func timeOut(after timeout: Nanoseconds) {
-        if HostLookup.isUnderWay(for: link.endpoint) {
+        if link.connection?.awaitsDNS == true {
             finish(.failure(.slowLookup))
         } else {
             let hint = link.connection?.connectTimeoutHint ?? ""
