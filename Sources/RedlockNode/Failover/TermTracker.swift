@@ -172,7 +172,8 @@ struct TermTracker {
     /// repeated (F5b), or because they connected after a clock step, and found it over.
     func isPauseDoubtful(at now: Instant) -> Bool { isPauseRepeated || now < doubtsPauseUntil }
 
-    /// Doubt outlasts the distrust of the clock by a whole pause, because a pause that was first read meanwhile does too.
+    /// Until when a clock step makes a pause doubtful. While this client distrusts the server's clock, it waits out each pause
+    /// that it finds in full. The last such pause can begin at `distrustsClockUntil`, and so ends one whole pause later.
     private var doubtsPauseUntil: Instant { distrustsClockUntil + timing.clientTime(forServerTime: timing.pause) }
 
     /// Whether this client should look up the node's primary again, because no client has confirmed it recently.
