@@ -20,6 +20,9 @@ final class PrintedSteps {
         unread = String(unread[end...])
     }
 
+    /// Whether `words` come before `end`. A test that takes a step only then shows the harm of leaving it out.
+    func says(_ words: String, before end: String) -> Bool { unread.components(separatedBy: end)[0].contains(words) }
+
     /// The words of the next command that begins with `start`, with `values` for its placeholders.
     func command(_ start: String, _ values: [String: String] = [:]) throws -> [String] {
         try read("`" + start)

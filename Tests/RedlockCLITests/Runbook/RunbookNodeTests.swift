@@ -238,11 +238,11 @@ extension EndToEnd {
                     try server.edit("appendonly", to: steps.line("appendonly"))
                     try steps.read("4. Start the server")
                     try await server.startFromFile()
+                    if steps.says("import the jobs", before: "5. ") { try await scene.importJobs() }
+                    // The remaining steps can outlast the pause, and a supervisor restarts the services meanwhile.
+                    try await scene.tempt()
                     try steps.read("[turn on persistence]")
                     try await server.turnOnPersistence()
-                    try steps.read("6. Import the jobs")
-                    try await scene.importJobs()
-                    try scene.startServices()
                     try await scene.waitForVotes(steps.line("redlock status"))
                 }
                 try await OtherData(on: server).expectAfterRestart()

@@ -55,6 +55,28 @@ extension EndToEnd {
             }
         }
 
+        @Test func `give up a failover to a replica that the primary cannot reach`() async throws {
+            let closedPort = try HeldPort()
+            try await SceneSite.with(.managedAddress) { site, settings in
+                let (primary, replica) = (site.servers[0], site.servers[1])
+                try await replica.obey(["CONFIG", "SET", "replica-announce-port", "\(closedPort.number)"])
+                try await replica.perform("CLIENT", "KILL", "TYPE", "master")
+                try await Scene.play(settings, keeping: OtherData(url: settings.nodes[0], servers: site.servers)) { scene in
+                    try await scene.startApplication { primary.port }
+                    let steps = try PrintedSteps("Change the primary")
+                    try steps.read("One address that you switch")
+                    let failover = try steps.command("FAILOVER", ["HOST": "127.0.0.1", "PORT": "\(closedPort.number)"])
+                    try await patiently("the primary has stepped down") {
+                        _ = try? await primary.command(failover)
+                        return try await !primary.hasPrimaryRole()
+                    }
+                    try #require(try await !replica.takesOver())
+                    if steps.says("`FAILOVER ABORT`", before: "end here") { try await primary.obey(["FAILOVER", "ABORT"]) }
+                    try #require(try await primary.hasPrimaryRole())
+                }
+            }
+        }
+
         /// Hands the role to the replica while an application writes.
         private func handOver(on site: SceneSite, in scene: Scene) async throws {
             if case .address(let group, let link) = site {
