@@ -78,7 +78,8 @@ extension EndToEnd {
                 let page = String(repeating: "x", count: 100_000)
                 for number in 0..<100 { try await fleet[0].obey(["SET", "page:\(number)", page]) }
                 let exception =
-                    "if it is also a cache, give the locks another server (\"Change a shared setting\" in the runbook); otherwise"
+                    "if it is also a cache, give the locks another server, in all clients together "
+                    + "(\"Change a shared setting\" in the runbook); otherwise"
                 let (remedy, commands, _) = try advice("memory", in: try await problems(nodes).1)
                 for command in commands where !remedy.hasPrefix(exception) { try await type(command, at: fleet[0]) }
                 for number in 100..<200 { try #require(try await fleet[0].cli("SET", "page:\(number)", page) == "OK") }

@@ -78,7 +78,7 @@ import Testing
                     guard let own = TermMarker(try await server.cli("GET", TermMarker.key(prefix: "")))?.term else { return false }
                     let throughSentinels = Term(runID: own.runID, replicationID: own.replicationID, epoch: 5)
                     try await server.perform(TermMarker.command(recording: throughSentinels, TermMarker.Evidence(), prefix: ""))
-                    return log.lines.contains { $0.contains("give all clients with this prefix the same URL") }
+                    return log.lines.contains { $0.contains("use one URL for this prefix, in all clients together") }
                 }
                 try await mine.withLock("r", ttl: .seconds(4)) { #expect($0.isValid) }
             }

@@ -22,7 +22,7 @@ import Testing
     @Test(arguments: [true, false, nil])
     func `a quarantine that is off causes one warning, whatever the server saves`(keepsFile: Bool?) throws {
         let warnings = try Preflight.warnings(about: server { $0.keepsAppendOnlyFile = keepsFile }, isQuarantined: false)
-        #expect(warnings.map(\.remedy) == ["turn the quarantine on"])
+        #expect(warnings.map(\.remedy) == ["turn the quarantine on, \(SharedSettings.inAllClients)"])
     }
 
     @Test func `a replica, a Sentinel and the same server again are refused`() throws {

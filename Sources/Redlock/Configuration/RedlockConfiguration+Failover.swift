@@ -21,10 +21,12 @@ extension RedlockConfiguration {
             }
             if endpoints[index].isThrowaway, endpoints[index].failover != nil {
                 throw RedlockError(
-                    .invalidConfiguration, "node \(index + 1) fails over, but throwaway=true is only for a plain server; remove it")
+                    .invalidConfiguration,
+                    "node \(index + 1) fails over, but throwaway=true is only for a plain server; remove it, \(SharedSettings.inAllClients)"
+                )
             }
             if let fault = endpoints[index].failover?.missingLimit {
-                throw RedlockError(.invalidConfiguration, "node \(index + 1) \(fault)")
+                throw RedlockError(.invalidConfiguration, "node \(index + 1) \(fault); change the URL \(SharedSettings.inAllClients)")
             }
         }
         guard endpoints.contains(where: { $0.failover != nil }) else { return }
@@ -34,7 +36,8 @@ extension RedlockConfiguration {
         guard quarantinesRestartedNodes else {
             throw RedlockError(
                 .invalidConfiguration,
-                "a node that fails over can lose locks however it saves them, so it needs the quarantine; turn it on. "
+                "a node that fails over can lose locks however it saves them, so it needs the quarantine; "
+                    + "turn it on, \(SharedSettings.inAllClients). "
                     + "To lock on new servers at once, as in CI, run `redlock admit --yes --node URL` with the clients' --prefix"
             )
         }
@@ -47,7 +50,9 @@ extension RedlockConfiguration {
         guard let voters = endpoints.lazy.compactMap(\.voters).first else { return }
         guard endpoints.count == 1 else {
             throw RedlockError(
-                .invalidConfiguration, "a URL with voters is a whole quorum, but there are other nodes; remove them, or remove voters")
+                .invalidConfiguration,
+                "a URL with voters is a whole quorum, but there are other nodes; "
+                    + "remove them, or remove voters, \(SharedSettings.inAllClients)")
         }
         endpoints = voters
         keyPrefix = (voters[0].voter?.firstTag ?? "") + keyPrefix
@@ -69,7 +74,7 @@ extension RedlockConfiguration {
             throw RedlockError(
                 .invalidConfiguration,
                 "a Cluster needs a hash tag in keyPrefix, so that a lock's keys share a slot; use a prefix such as "
-                    + "\(Self.defaultClusterPrefix) in all clients")
+                    + "\(Self.defaultClusterPrefix), \(SharedSettings.inAllClients)")
         }
         keyPrefix = Self.defaultClusterPrefix
     }

@@ -76,7 +76,9 @@ struct ValidatedConfiguration: Sendable {
                 throw invalid("node \(index + 1) cannot be used: \(error)")
             }
             if let first = indexByIdentity.updateValue(index, forKey: endpoint.identity) {
-                throw invalid("nodes \(first + 1) and \(index + 1) are the same server (\(endpoint)), which would vote twice; list it once")
+                throw invalid(
+                    "nodes \(first + 1) and \(index + 1) are the same server (\(endpoint)), which would vote twice; "
+                        + "list it once, \(SharedSettings.inAllClients)")
             }
             endpoints.append(endpoint)
         }
@@ -201,7 +203,8 @@ struct ValidatedConfiguration: Sendable {
             ttl >= Self.minTTL, "the ttl is \(duration); it must be 10 ms or more, because clock drift and a round trip are subtracted")
         try Self.require(
             ttl <= maxTTL,
-            "the ttl is \(duration), but maxTTL is \(maxTTL); use a shorter ttl and extend the lease, or raise maxTTL in every client")
+            "the ttl is \(duration), but maxTTL is \(maxTTL); use a shorter ttl and extend the lease, "
+                + "or raise maxTTL, \(SharedSettings.inAllClients)")
         try Self.require(
             drift.validity(of: ttl) > .zero,
             "the ttl is \(duration), but clock drift may use up \(drift.allowance(for: ttl)) of it; use a longer ttl")

@@ -32,7 +32,7 @@ package struct NodeEndpointError: Error, Hashable, CustomStringConvertible {
     package static let severalHosts = Self(
         "it has a comma in its host: write one URL for each independent server, or redis+sentinel:// or redis+cluster://, "
             + "which begin with rediss for TLS")
-    package static let tooManyHosts = Self("it lists more than 16 hosts: list 3 or 5 of them, the same in all clients")
+    package static let tooManyHosts = Self("it lists more than 16 hosts: list 3 or 5 of them, \(SharedSettings.inAllClients)")
     package static let repeatedHost = Self("it lists a host twice, which would count twice towards their majority: list each host once")
     package static let sentinelName = Self(
         "it lacks the name of the primary: write redis+sentinel://host1,host2,host3/name, as in `sentinel monitor name`")

@@ -48,7 +48,9 @@ extension WitnessReport {
 
     private static func clusterFault(_ text: String, of spelling: URLSpelling) -> NodeFault {
         if text.contains("cluster support disabled") || text.hasPrefix("ERR unknown command") {
-            return NodeFault(.unfit, "is not a node of a Redis Cluster; for a single server, leave +cluster out of the URL")
+            return NodeFault(
+                .unfit,
+                "is not a node of a Redis Cluster; for a single server, leave +cluster out of the URL, \(SharedSettings.inAllClients)")
         }
         if text.hasPrefix("NOPERM") {
             return NodeFault(

@@ -14,7 +14,7 @@ struct RivalWatch {
     /// The cause and the remedy if `hasRival`.
     static let warning =
         "is paused again and again, because another client reaches the same server through another URL, and so under another "
-        + "epoch; give all clients with this prefix the same URL"
+        + "epoch; use one URL for this prefix, \(SharedSettings.inAllClients)"
 
     /// Whether another client has found the connected server under another epoch, during the pause that `marked` is in.
     /// Unlike `hasRival`, that may also be a change of the epoch that this client has not seen yet.

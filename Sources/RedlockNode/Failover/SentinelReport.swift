@@ -56,7 +56,7 @@ extension WitnessReport {
             return NodeFault(.unfit, "monitors no primary named \"\(NodeFault.safe(name))\"; `SENTINEL MASTERS` lists the names")
         }
         if text.hasPrefix("ERR unknown command") {
-            return NodeFault(.unfit, "is not a Sentinel; list the Sentinels' ports, 26379 by default")
+            return NodeFault(.unfit, "is not a Sentinel; list the Sentinels' ports, 26379 by default, \(SharedSettings.inAllClients)")
         }
         if text.hasPrefix("NOPERM") {
             return NodeFault(

@@ -17,6 +17,6 @@ struct SentinelWatch {
         guard known.contains(id), !hasWarnedOfSharedName else { return nil }
         hasWarnedOfSharedName = true
         return "lists \(address.text), which leads to several Sentinels in turn, so two clients can hold one lock when those disagree; "
-            + "list each Sentinel under a name of its own, in Kubernetes the pods of a headless Service"
+            + "list each Sentinel under a name of its own, in Kubernetes the pods of a headless Service, \(SharedSettings.inAllClients)"
     }
 }

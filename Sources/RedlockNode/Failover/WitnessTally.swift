@@ -105,7 +105,10 @@ struct WitnessTally {
             } else {
                 "if they are two nodes with a copied nodes.conf, reset one with `CLUSTER RESET HARD`, which erases a replica, and add it again"
             }
-        return NodeFault(.unfit, "has the same id as \(other.text), so it counts once: if they are one host, list it once; \(copy)")
+        return NodeFault(
+            .unfit,
+            "has the same id as \(other.text), so it counts once: "
+                + "if they are one host, list it once, \(SharedSettings.inAllClients); \(copy)")
     }
 
     private var fault: NodeFault {

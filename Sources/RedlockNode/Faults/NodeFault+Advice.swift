@@ -1,17 +1,20 @@
+extension SharedSettings {
+    /// The end of every remedy that changes the list of nodes, where a URL leads, the prefix, `maxTTL` or the quarantine.
+    /// In a rolling deployment, an old and a new client could each get the same lock. Logins and TLS options move no lock.
+    package static let inAllClients = "in all clients together (\"Change a shared setting\" in the runbook)"
+}
+
 extension NodeFault {
     /// The advice to operators on how a former replica can vote again without giving a lock to a second holder
     /// (Runbook.md#a-node-was-a-replica).
     ///
     /// The advice only names the procedure, because a restart without its other steps can also erase the node's data.
-    ///
-    /// The failover rules bind only the clients that apply them (B3), so none may keep the plain URL.
     package static let formerReplicaAdvice =
         "follow \"A node was a replica\" in the runbook before any restart; "
-        + "or, if its address follows the primary, stop all clients, and then start them with ?failover=20s in its URL"
+        + "or, if its address follows the primary, add ?failover=20s to its URL, \(SharedSettings.inAllClients)"
 
     /// What comes before any advice to turn eviction off, because a cache without eviction fills up and refuses all writes.
-    /// The advice names the procedure, because clients that move one after another would each get the same lock.
-    package static let cacheAdvice = "if it is also a cache, give the locks another server (\"Change a shared setting\" in the runbook)"
+    package static let cacheAdvice = "if it is also a cache, give the locks another server, \(SharedSettings.inAllClients)"
 }
 
 /// The advice for a URL that leads to another kind of server than it says.
@@ -19,26 +22,30 @@ extension URLSpelling {
     /// The advice for a primary with replicas behind a plain URL.
     package var replicatedAdvice: String {
         "if its address follows the primary, add ?failover=20s to its URL; under Sentinel, write \(sentinelURL); "
-            + "change all clients together"
+            + "do either \(SharedSettings.inAllClients)"
     }
 
     /// The advice for a URL that names a Sentinel as if it stored keys.
-    package var sentinelAdvice: String { "write \(sentinelURL) with three Sentinels and the name of their primary" }
+    package var sentinelAdvice: String {
+        "write \(sentinelURL) with three Sentinels and the name of their primary, \(SharedSettings.inAllClients)"
+    }
 
     /// The advice for a URL that names one node of a Cluster as if it were a standalone server.
-    package var clusterAdvice: String { "write \(scheme("+cluster"))HOST1,HOST2,HOST3 as one node, in all clients together" }
+    package var clusterAdvice: String { "write \(scheme("+cluster"))HOST1,HOST2,HOST3 as one node, \(SharedSettings.inAllClients)" }
 
     /// The advice for a server that is a replica.
     package var replicaAdvice: String {
         if isOneOfSeveral { return "a failover is under way, and the client looks for the new primary" }
         if failsOver { return "a failover is under way, or this is the address for readers" }
-        return "use the primary's URL, with ?failover=20s if that address follows the primary"
+        return "use the primary's URL, with ?failover=20s if that address follows the primary, \(SharedSettings.inAllClients)"
     }
 
     /// The advice for a server that hangs up during the handshake, as twemproxy does at a command that it does not
     /// know. Nothing on the wire tells it from a server that expects TLS. Nil if the URL cannot mean such a proxy.
     var proxyAdvice: String? {
-        isOneOfSeveral ? nil : "if it is twemproxy or a similar proxy, which cannot serve locks, write the URL of a server behind it"
+        if isOneOfSeveral { return nil }
+        return "if it is twemproxy or a similar proxy, which cannot serve locks, write the URL of a server behind it, "
+            + SharedSettings.inAllClients
     }
 
     /// The advice for a server that does not answer the TLS handshake.

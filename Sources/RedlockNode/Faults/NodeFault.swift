@@ -200,7 +200,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "MOVED" where spelling.role == .clusterNode:
             self.init(.notServing, "no longer owns the locks' hash slot (\(shown)); the client looks for the new owner")
         case "MOVED":
-            self.init(.notServing, "does not own the locks' hash slot (\(shown)); a \(spelling.scheme("+cluster")) URL follows the slot")
+            self.init(.notServing, "does not own the locks' hash slot (\(shown)); \(spelling.clusterAdvice)")
         case "ASK", "TRYAGAIN":
             self.init(.notServing, "is moving the locks' hash slot to another Cluster node (\(shown)); complete the migration")
         case "CLUSTERDOWN":

@@ -37,7 +37,8 @@ extension NodeClient {
         if termKeeper?.hasRival == true { return NodeFault(.quarantined, RivalWatch.warning) }
         guard termKeeper?.suspectsRival == true else { return fault }
         return fault.reworded(
-            "\(fault.detail); or another client reaches the same server through another URL, so give all with this prefix the same one")
+            "\(fault.detail); or another client reaches the same server through another URL, "
+                + "so use one URL for this prefix, \(SharedSettings.inAllClients)")
     }
 
     /// The connected primary, and when its votes begin to count; nil for a plain node, and while the node is down.

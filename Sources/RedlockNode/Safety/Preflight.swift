@@ -9,7 +9,9 @@ package enum Preflight {
         }
         if server.flavour == "garnet" {
             return NodeFault(
-                .unfit, "is Garnet, which may run two scripts at once and so give one lock to two clients; use Redis or Valkey")
+                .unfit,
+                "is Garnet, which may run two scripts at once and so give one lock to two clients; "
+                    + "use Redis or Valkey, \(SharedSettings.inAllClients)")
         }
         if server.role == "slave", server.failsOver {
             return NodeFault(.unfit, "leads to a replica: a failover is under way, or this is the address for readers")
@@ -24,14 +26,14 @@ package enum Preflight {
             return NodeFault(
                 .unfit,
                 "does not say in INFO whether it is a primary or a replica (role unknown); "
-                    + "use a Redis or Valkey server that clients reach without a proxy")
+                    + "use a Redis or Valkey server that clients reach without a proxy, \(SharedSettings.inAllClients)")
         }
         // KeyDB's active replicas copy each other's keys, so a rollback would delete the holder's key on other nodes.
         if server.role != "master" {
             return NodeFault(
                 .unfit,
                 "is not a master, so another server may change its locks (role \(NodeFault.safe(server.role))); "
-                    + "use the URL of an independent server")
+                    + "use the URL of an independent server, \(SharedSettings.inAllClients)")
         }
         if server.mode == "cluster" && server.clusterNodes == nil && server.servedSlots != ClusterSlots.count {
             let served = server.servedSlots.map { "serves \($0) of \(ClusterSlots.count) slots" } ?? "does not say which slots it serves"
@@ -48,7 +50,10 @@ package enum Preflight {
         -> NodeFault?
     {
         guard server.runID == other.runID else { return nil }
-        return NodeFault(.unfit, "is the same server as \(name()) under another name, and would vote twice; list each server once")
+        return NodeFault(
+            .unfit,
+            "is the same server as \(name()) under another name, and would vote twice; "
+                + "list each server once, \(SharedSettings.inAllClients)")
     }
 
     // MARK: Warnings
@@ -103,7 +108,7 @@ package enum Preflight {
             .replication,
             risk: "hides its replication (\(hidden.joined(separator: ", ")) in INFO), so clients cannot see a failover, "
                 + "after which two can hold one lock",
-            remedy: "unless no replica can ever take its place, add ?failover=20s to its URL, in all clients together",
+            remedy: "unless no replica can ever take its place, add ?failover=20s to its URL, \(SharedSettings.inAllClients)",
             acceptance: .hiddenReplication)
     }
 

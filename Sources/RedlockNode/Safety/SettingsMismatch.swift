@@ -25,8 +25,10 @@ package struct SettingsMismatch: Sendable, CustomStringConvertible {
     /// What the mismatch means, and its remedy.
     package var summary: String {
         switch kind {
-        case .conflict: "another client has other settings, so both can hold the same lock; use the same settings in all clients"
-        case .database: "another client uses another database, so the two do not exclude each other; if they should, correct the URL"
+        case .conflict: "another client has other settings, so both can hold the same lock; make them equal, \(SharedSettings.inAllClients)"
+        case .database:
+            "another client uses another database, so the two do not exclude each other; "
+                + "if they should, correct the URL, \(SharedSettings.inAllClients)"
         case .unexplained: "another client has other URLs, which is safe only if its hosts are aliases; compare the URLs"
         case .hosts: "another client names other hosts, which is safe if they are the same servers; run `redlock doctor`"
         }

@@ -89,6 +89,24 @@ extension EndToEnd {
             }
         }
 
+        @Test func `follow the doctor from a shared server to one for locks, and then to three`() async throws {
+            try await withVotingFleet(5, .stock) { fleet, nodes in
+                let moves = [("give locks servers of their own", [nodes[1]]), ("use 3 or 5 independent servers", Array(nodes[2...]))]
+                try await Scene.play(SceneSettings(nodes: [nodes[0]], prefix: "locks:"), keeping: OtherData(on: fleet[0])) { scene in
+                    for (advice, newNodes) in moves {
+                        let remedies: [String]? = try await scene.settings.terminal("doctor", "--json", "--timeout=20s")["checks.remedy"]
+                        let remedy = remedies?.first { $0.hasPrefix(advice) }
+                        if try #require(remedy).contains("\"Change a shared setting\"") {
+                            try await follow(in: scene, to: SceneSettings(nodes: newNodes, prefix: "locks:"))
+                        } else {
+                            try await scene.rollOut(nodes: newNodes)
+                        }
+                        try await scene.tempt()
+                    }
+                }
+            }
+        }
+
         @Test func `change the prefix of a Cluster with voters`() async throws {
             try await SceneSite.with(.clusterWithVoters) { site, old in
                 try await change(old, to: SceneSettings(nodes: old.nodes, prefix: "{shop}:"), on: site)

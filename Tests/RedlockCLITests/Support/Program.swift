@@ -34,7 +34,7 @@ struct Program {
         var end: Result {
             get async {
                 let result = await process.result
-                let warning = /redlock: warning: .*the quarantine is off; turn the quarantine on\n/
+                let warning = /redlock: warning: .*the quarantine is off; turn the quarantine on.*\n/
                 let errors = isTrusting ? result.errors.replacing(warning, with: "") : result.errors
                 return Result(status: result.status, output: result.output, errors: errors)
             }

@@ -67,7 +67,7 @@ struct DoctorCommand: AsyncParsableCommand {
         let longest = deployment.configuration.maxTTL
         try require(
             (.milliseconds(10)...longest).contains(ttl ?? longest),
-            "--ttl is \(ttl?.text ?? ""); it must be 10ms to \(longest.text), which --max-ttl raises")
+            "--ttl is \(ttl?.text ?? ""); it must be 10ms to \(longest.text), the clients' --max-ttl")
         let collector = NodeFactCollector(deployment: deployment)
         let facts = await collector.facts()
         let diagnosis = Diagnosis(

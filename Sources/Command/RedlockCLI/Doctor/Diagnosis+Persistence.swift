@@ -22,7 +22,7 @@ extension Diagnosis {
     /// The server's persistence decides only how urgent the finding is. Nothing replaces the quarantine (A3).
     private static func findingWithoutQuarantine(about node: NodeFacts) -> Finding {
         let risk = "votes at once after a restart, because the quarantine is off"
-        let remedy = "remove --no-quarantine (or set quarantine: true), in all clients together"
+        let remedy = "remove --no-quarantine (or set quarantine: true), \(SharedSettings.inAllClients)"
         if let loss = node.lossInRestart { return Finding(.persistence, .error, "\(risk), and \(loss)", remedy) }
         let hidesSyncs = node.file.syncPolicy == nil || node.file.syncsDuringRewrite == nil
         if let doubt = node.doubtAboutRestart ?? (hidesSyncs ? "does not say how often it saves" : nil) {

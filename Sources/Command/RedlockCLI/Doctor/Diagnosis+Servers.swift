@@ -16,14 +16,13 @@ extension Diagnosis {
                 guard server.mode != "sentinel", let refusal = node.refusal else { return findingOfHidden(.replication, .role, on: node) }
                 // Witnesses choose the address, and the fault of the connection says how to correct them.
                 let hasWitnesses = node.failover?.settings.witnesses.isEmpty == false
-                let remedy = hasWitnesses ? "do what redlock status says" : "use the primary's address"
+                let remedy = hasWitnesses ? "do what redlock status says" : "use the primary's address, \(SharedSettings.inAllClients)"
                 return Finding(.role, .error, refusal.detail, "wait for the failover to end, or \(remedy)")
             }
             if server.role == "slave" {
                 return Finding(
                     .role, .error, "is a replica and does not vote",
-                    "use the primary's URL, with ?failover=20s if that address follows the primary; to promote this node instead, "
-                        + "follow \"A node was a replica\" in the runbook")
+                    "\(server.spelling.replicaAdvice); to promote this node instead, follow \"A node was a replica\" in the runbook")
             }
             // Sentinels and Cluster nodes are reported by the mode check.
             if server.mode == "standalone", let refusal = node.refusal {
@@ -180,7 +179,8 @@ extension Diagnosis {
             guard let foreignKey = node.foreignKey else { return nil }
             return Finding(
                 .leftovers, .warning, "has data that is no lock, for example \(foreignKey)",
-                "give locks servers of their own; a prefix or another database does not help against FLUSHALL",
+                "give locks servers of their own, \(SharedSettings.inAllClients); "
+                    + "a prefix or another database does not help against FLUSHALL",
                 why: "Programs that empty a cache often delete all keys, and the locks with them.")
         }
         let left = nodeFindings { node in
@@ -189,7 +189,8 @@ extension Diagnosis {
                 .leftovers, .warning,
                 "\(left.count) of \(left.seen) keys\(scope) never expire\(left.example.map { ", for example \($0)" } ?? "")",
                 deployment.prefix.isEmpty
-                    ? "keep them if they are other data, and give locks a prefix, in all clients together; `DEL` only an abandoned lock"
+                    ? "keep them if they are other data, and give locks a prefix, \(SharedSettings.inAllClients); "
+                        + "`DEL` only an abandoned lock"
                     : "`redlock inspect` shows who holds it; `DEL` only an abandoned lock")
         }
         return ok(

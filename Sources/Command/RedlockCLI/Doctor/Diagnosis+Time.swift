@@ -75,7 +75,7 @@ extension Diagnosis {
             return Finding(
                 .roundTrip, p50 > deployment.attemptTimeout ? .error : .warning,
                 "p50 \(p50.duration.latency), p99 \(p99.duration.latency) over \(count), of \(deployment.attemptTimeout.duration.text) for a round",
-                "check `redis-cli --latency`; move the server nearer to its clients, or raise attempt-timeout")
+                "check `redis-cli --latency`; raise attempt-timeout, or use a nearer server, \(SharedSettings.inAllClients)")
         }
     }
 
@@ -93,7 +93,8 @@ extension Diagnosis {
         let deadline = min(deployment.attemptTimeout, ttl / 2)
         if left <= .zero || cost > deadline {
             let detail = cost > deadline ? "\(sum); a round may take \(deadline.duration.text)" : sum
-            let remedy = "use a longer ttl (--ttl, max-ttl), raise attempt-timeout, or move the servers nearer"
+            let remedy =
+                "use a longer ttl (--ttl) or attempt-timeout; or raise max-ttl or use nearer servers, \(SharedSettings.inAllClients)"
             // Most locks need only one round trip.
             let isHopeless = left <= .zero || trips[needed - 1] > deadline
             return [Finding(.budget, isHopeless ? .error : .warning, detail, remedy)]

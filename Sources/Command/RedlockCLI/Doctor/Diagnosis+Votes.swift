@@ -10,7 +10,7 @@ extension Diagnosis {
         if count == 1, failsOver { return ok(.nodes, "1 node that fails over: no lock can be taken during a failover") }
         if count < 3 {
             let detail = "\(count) \(count == 1 ? "node" : "nodes"): if one is lost, no lock can be taken"
-            let remedy = "use 3 or 5 independent servers, in the file for --config or in REDLOCK_NODES"
+            let remedy = "use 3 or 5 independent servers, \(SharedSettings.inAllClients)"
             return [Finding(.nodes, .warning, detail, remedy)]
         }
         if !deployment.hasVoters, Set(known.compactMap(\.server?.runID)).count < known.count {
@@ -19,7 +19,7 @@ extension Diagnosis {
         if let finding = shortHostListFinding { return [finding] }
         let survives = "\(count) \(deployment.hasVoters ? "voters" : "nodes") survive the loss of \(count - needed)"
         if count % 2 == 1 { return ok(.nodes, survives) }
-        let remedy = "add or remove one node, in the settings of every client"
+        let remedy = "add or remove one node: follow \"Add or remove a node\" in the runbook"
         return [Finding(.nodes, .warning, "\(survives), the same as \(count - 1)", remedy)]
     }
 
@@ -30,7 +30,7 @@ extension Diagnosis {
         }
         return Finding(
             .nodes, .warning, "\(facts.count) voters, but all stop after the loss of \((hosts + 1) / 2) of the \(hosts) hosts in the URL",
-            "list \(facts.count) hosts on different machines, in all clients together",
+            "list \(facts.count) hosts on different machines, \(SharedSettings.inAllClients)",
             why: "Each voter needs a majority of the listed hosts, even if those are replicas.")
     }
 
@@ -67,11 +67,11 @@ extension Diagnosis {
         ]
         if let remedy = remedies.first(where: { fault.causes.contains($0.cause) }) { return remedy.text }
         return switch fault.kind {
-        case .protocolViolation: "correct the URL, because another program listens there"
+        case .protocolViolation: "another program listens there, so correct the URL, \(SharedSettings.inAllClients)"
         case .denied, .cannotSubscribe, .notServing, .tls, .unfit: "fix the error shown above, then run doctor again"
         case .stalled, .timedOut: checkProcess
         case .tooBusy: "run doctor again when this machine has less to do"
-        case .notConnected, .closed, .overloaded, .quarantined: "start the server, or correct its URL"
+        case .notConnected, .closed, .overloaded, .quarantined: "start the server, or correct its URL, \(SharedSettings.inAllClients)"
         }
     }
 
@@ -108,8 +108,9 @@ extension Diagnosis {
                 return Finding(
                     .distinct, .error, "is several servers: another one answers on each connection, as behind a proxy",
                     node.failover == nil
-                        ? "use the URL of each server itself, in every client"
-                        : "run doctor again if it has just failed over; otherwise use an address that leads only to the primary")
+                        ? "use the URL of each server itself, \(SharedSettings.inAllClients)"
+                        : "run doctor again if it has just failed over; "
+                            + "otherwise use an address that leads only to the primary, \(SharedSettings.inAllClients)")
             }
             guard let server = node.server, let first = facts.first(where: { $0.server?.runID == server.runID }),
                 first.name != node.name
@@ -117,7 +118,7 @@ extension Diagnosis {
             if let voter = node.failover?.settings.voter { return sharedShardFinding(of: voter, with: first) }
             return Finding(
                 .distinct, .error, "is the same server as \(first.name)",
-                "replace it by the URL of another server, in every client")
+                "replace it by the URL of another server, \(SharedSettings.inAllClients)")
         }
     }
 
@@ -137,7 +138,8 @@ extension Diagnosis {
         problems += comparison.namesWithSeveralPrefixes.map { name in
             Finding(
                 .clients, .warning, "clients named \(name) use several prefixes, so they do not exclude each other",
-                "use the same keyPrefix, or give different services a connection.clientName of their own")
+                "use the same keyPrefix, \(SharedSettings.inAllClients); "
+                    + "or give different services a connection.clientName of their own")
         }
         let own = differences(from: comparison)
         if !own.isEmpty {
@@ -146,7 +148,7 @@ extension Diagnosis {
                 && deployment.sharedSettings.quarantines
             let remedy =
                 isThrowaway
-                ? "the clients use throwaway=true or have no quarantine; in production, remove that"
+                ? "the clients use throwaway=true or have no quarantine; in production, remove that, \(SharedSettings.inAllClients)"
                 : "give it the clients' nodes, prefix and max-ttl, for example in the file for --config"
             problems.append(
                 Finding(
@@ -167,10 +169,11 @@ extension Diagnosis {
     private static func finding(about outliers: ClientSettingsComparison.Outliers) -> Finding {
         switch outliers.kind {
         case .conflict:
-            Finding(.clients, .error, "\(outliers)", "use the same settings in all clients; stop those that differ until then")
+            Finding(.clients, .error, "\(outliers)", "stop those that differ, and make the settings equal, \(SharedSettings.inAllClients)")
         case .database:
             Finding(
-                .clients, .warning, "\(outliers)", "if the same locks are meant, correct the database in the URL that is wrong",
+                .clients, .warning, "\(outliers)",
+                "if the same locks are meant, correct the database in the URL that is wrong, \(SharedSettings.inAllClients)",
                 why: "Clients in different databases do not exclude each other.")
         case .hosts, .unexplained:
             Finding(

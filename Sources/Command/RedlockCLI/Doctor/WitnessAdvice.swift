@@ -15,8 +15,8 @@ struct WitnessAdvice {
     /// How to list hosts that each lead to one witness.
     var separateNames: String {
         let witness = sentinelName == nil ? "Cluster node" : "Sentinel"
-        return "list three or more hosts, with a name or address for each \(witness), in all clients together; in Kubernetes, "
-            + "each pod of a StatefulSet has the name POD.SERVICE under its headless Service"
+        return "list three or more hosts, with a name or address for each \(witness), \(SharedSettings.inAllClients); "
+            + "in Kubernetes, each pod of a StatefulSet has the name POD.SERVICE under its headless Service"
     }
 
     /// How to make the primary that a majority names reachable.
@@ -58,7 +58,7 @@ struct WitnessAdvice {
         }
         guard !fault.isRefusal, fault.kind != .tls else { return "fix the error shown above, then run doctor again" }
         let file = sentinelName == nil ? "nodes.conf" : "sentinel.conf"
-        return "start it at this address with its \(file), or correct the host in the URL of all clients"
+        return "start it at this address with its \(file), or correct the host in the URL, \(SharedSettings.inAllClients)"
     }
 
     /// The remedy for a witness that names a primary without belonging to a majority. Nil if only the silence of the

@@ -1,5 +1,6 @@
 import Redlock
 import RedlockCore
+import RedlockNode
 
 /// The two keys of one job on one node.
 struct JobKeys: Sendable {
@@ -107,10 +108,10 @@ struct JobMerge: Sendable {
             return "its lock is held; import again when that run has ended"
         }
         if withoutCooldown.contains(where: { $0.lock.state != .free && $0.cooldown == nil }) {
-            return "another program's key has the name of its lock; choose another prefix"
+            return "another program's key has the name of its lock; choose another prefix, \(SharedSettings.inAllClients)"
         }
         let isRecordBlocked = readNodes.contains { !hasRecord($0) && $0.record == nil && $0.recordValue != [] }
-        return isRecordBlocked ? "another key has the name of its record; choose another prefix" : nil
+        return isRecordBlocked ? "another key has the name of its record; choose another prefix, \(SharedSettings.inAllClients)" : nil
     }
 
     /// The writes for one node. They replace only records and cooldowns.

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandOutput
+import RedlockNode
 
 /// The values of `--on-lost`: what happens to the command if the lock is lost while it runs.
 enum LossPolicy: String, Sendable, Hashable, CaseIterable, ExpressibleByArgument {
@@ -41,7 +42,7 @@ struct RunTiming: Sendable, Hashable {
         try require(
             ttl <= maxTTL,
             "--ttl is \(ttl.text), longer than --max-ttl (\(maxTTL.text)); use a shorter one, because the lock is extended while the command "
-                + "runs, or raise --max-ttl in all clients")
+                + "runs, or raise --max-ttl, \(SharedSettings.inAllClients)")
         try require(
             onLost == .term || grace == nil,
             "--grace is the time from SIGTERM to SIGKILL, and --on-lost \(onLost) sends none; leave one of them out")

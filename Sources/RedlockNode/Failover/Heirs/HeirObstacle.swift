@@ -40,10 +40,11 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
         case .unrecorded: "no client has found the new primary yet, so its pause has not begun to run out; start a client"
         case .formerPaused: "the former primary was still paused itself; let a pause end before the next failover"
         case .tooLate:
-            "no client had confirmed the former primary recently enough; keep a client connected, and maxTTL well above failover"
+            "no client had confirmed the former primary recently enough; keep a client connected, "
+                + "and if maxTTL is not well above failover, raise it, \(SharedSettings.inAllClients)"
         case .skippedEpoch:
             "an epoch was skipped, so there may have been a third primary in between; keep a planned failover short, "
-                + "with three hosts in the URL and no failover="
+                + "with three hosts in the URL and no failover=; change the URL only \(SharedSettings.inAllClients)"
         case .hiddenReplication:
             "the servers hide fields of INFO, or are older than Redis 7, so no failover of theirs can be proved lossless"
         case .otherHistory: "the new primary did not replicate the former one up to the change, as when a Cluster's slot moves"
