@@ -21,7 +21,8 @@ struct DoctorCommand: AsyncParsableCommand {
             that it records the primary of a node that fails over, as every client does.
 
             Each Sentinel or Cluster node that a URL lists is asked for the primary, and its answer \
-            is shown. It is asked several times, to see whether its name leads to several servers.
+            is shown. It is asked several times, to see whether its name leads to several servers. \
+            For the same reason, a plain node is asked at each address of its name, up to \(AddressSurvey.limit).
 
             EXAMPLES
               redlock doctor --config /etc/redlock.yaml

@@ -62,6 +62,7 @@ extension Diagnosis {
             (.renamedCommand, "remove these lines from redis.conf, and \(restartRemedy)"),
             (.clientLimit, raiseClientLimit),
             (.silence, checkProcess),
+            (.slowLookup, "check the name servers of this machine, then run doctor again"),
             // A server at its client limit sends that error in plain text, before the TLS handshake.
             (.noTLSReply, "write redis:// if it has no TLS; otherwise it has too many clients: \(raiseClientLimit)"),
         ]
@@ -103,7 +104,15 @@ extension Diagnosis {
             let slots = deployment.endpoints.compactMap(\.voter).map { "\($0.slot)" }
             summary += "; moving a voter's slot (\(slots.joined(separator: ", "))) pauses it, so move only one in each pause"
         }
-        return checkEachNode(.distinct, otherwise: summary) { node in
+        let unexamined = known.filter { !$0.addresses.isComplete }.map(\.name)
+        if !unexamined.isEmpty { summary = "not known: not all addresses of \(unexamined.joined(separator: ", ")) could be asked" }
+        return checkEachNode(.distinct, otherwise: summary, isKnown: unexamined.isEmpty) { node in
+            if Set(node.addresses.runIDs.values).count > 1 {
+                let addresses = node.addresses.runIDs.keys.sorted().joined(separator: ", ")
+                return Finding(
+                    .distinct, .error, "is several servers: its host name leads to \(addresses), which are not all the same server",
+                    "use a name or address that leads to only one server, \(SharedSettings.inAllClients)")
+            }
             if node.runIDs.count > 1 {
                 return Finding(
                     .distinct, .error, "is several servers: another one answers on each connection, as behind a proxy",

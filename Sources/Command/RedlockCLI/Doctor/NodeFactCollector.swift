@@ -13,6 +13,7 @@ struct NodeFacts: Sendable {
     /// The run ids seen on the doctor's connections to the node. More than one means a proxy in front of several
     /// servers.
     var runIDs: Set<String> = []
+    var addresses = AddressSurvey()
     /// The server's `used_memory` and `maxmemory` in bytes. A limit of 0 means no limit.
     var memory: (used: Int64, limit: Int64)?
     /// The measured round-trip times, shortest first.
@@ -102,7 +103,7 @@ struct NodeFactCollector: Sendable {
     private static let witnessRounds = 10
     private static let scanLimit = 10_000
 
-    /// Opens three connections to each node, concurrently.
+    /// Opens three connections to each node, concurrently with the surveys of its witnesses or addresses.
     ///
     /// One performs the library's full handshake, to see what a client would see. One tests SUBSCRIBE, after which it
     /// can do nothing else. The third skips the handshake's checks, so that it can also examine a server that the
@@ -112,6 +113,7 @@ struct NodeFactCollector: Sendable {
             try await NodeVotingStatus.read(from: client)
         }
         let witnesses = Task { await surveyWitnesses(rounds: Self.witnessRounds) }
+        async let addresses = AddressSurvey.all(in: deployment)
         async let subscriptions = Connections(inspecting: deployment).queryUnchecked {
             node, _ throws(NodeFault) in
             try await Self.probeSubscription(on: node)
@@ -122,11 +124,13 @@ struct NodeFactCollector: Sendable {
         let handshakeResults = await handshakes
         let subscriptionResults = await subscriptions
         let surveys = await witnesses.value
+        let addressSurveys = await addresses
         return deployment.endpoints.enumerated().map { index, endpoint in
             var facts = merge(
                 examinations[index], handshake: handshakeResults[index],
                 subscription: try? subscriptionResults[index].get(), endpoint: endpoint)
             facts.failover?.witnesses = surveys[index]
+            facts.addresses = addressSurveys[index]
             return facts
         }
     }

@@ -94,9 +94,8 @@ final class Connections<Client: Sendable>: Sendable {
         while true {
             do throws(NodeFault) { return try await link.waitUntilUp() } catch {
                 let spent = BootClock.now() - began
-                // `redlock run` would also wait for a slow DNS lookup.
                 let isSlowLookup = error.causes.contains(.slowLookup)
-                if isSlowLookup, spent < Nanoseconds(deployment.timeout ?? .seconds(10)) { continue }
+                if isSlowLookup, spent < deployment.dnsTimeout { continue }
                 // One silent witness makes a lookup last until the timeout, even if it fails because the others refuse.
                 let isRefused = error.isRefusal || error.kind == .tls
                 let isTimeout = spent >= deployment.queryTimeout && !isSlowLookup && !isRefused

@@ -37,6 +37,8 @@ struct Deployment: Sendable {
     ///
     /// The default is longer than a library client's timeout, because a client retries and a query does not.
     var queryTimeout: Nanoseconds { Nanoseconds(timeout ?? .seconds(3)) }
+    /// How long a diagnostic query waits for a slow DNS, as `redlock run` would.
+    var dnsTimeout: Nanoseconds { Nanoseconds(timeout ?? .seconds(10)) }
 
     func key(of resource: String) -> LockKey { LockKey(prefix + resource) }
 
