@@ -72,7 +72,7 @@ let package = Package(
     // Each lower bound is the oldest version with the API named beside it, so that a service can keep its versions.
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio.git", from: "2.95.0"),  // withUnsafeTransportIfAvailable
-        .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.31.0"),  // NIOSSLHandler.peerCertificate
+        .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.31.0"),  // NIOSSLHandler.peerCertificate, x25519_MLKEM768
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.1.0"),  // HeapModule
         .package(url: "https://github.com/apple/swift-log.git", from: "1.6.0"),  // Logger.handler
         .package(url: "https://github.com/apple/swift-metrics.git", from: "2.7.0"),  // Meter(label:dimensions:factory:)

@@ -329,6 +329,17 @@ extension EndToEnd {
             await sentinel.kill()
         }
 
+        @Test func `says that it has not checked a client certificate, which ends first`() async throws {
+            let authority = try await CertificateAuthority()
+            let client = try await authority.clientCertificate(days: 1)
+            try await withRedisServer(.init(tls: authority.certificate(), extra: ["tls-auth-clients yes"])) { server in
+                let program = Program(nodes: ["\(server.url)&cert=\(client.certificatePath)&key=\(client.keyPath)"])
+                let output = try await program("doctor", "--json", "--timeout=20s").output
+                let isSaid = output.contains(/the certificate of 1 server ends in \d\d days; those of CAs and clients are not checked/)
+                #expect(isSaid, "\(output)")
+            }
+        }
+
         @Test("reports a certificate that expires soon, and one that has expired")
         func tls() async throws {
             let authority = try await CertificateAuthority()

@@ -39,4 +39,23 @@ import Testing
             try await expectLock(on: .init(host: "127.0.0.1", port: server.port, tls: own), server)
         }
     }
+
+    @Test func `the algorithms and curves that a configuration of NIOSSL lists are the only ones`() async throws {
+        let certificate = try await CertificateAuthority(key: .p521).certificate()
+        try await withRedisServer(.init(tls: certificate, extra: ["tls-protocols TLSv1.2"])) { server in
+            var tls = TLSConfiguration.makeClientConfiguration()
+            tls.trustRoots = .file(certificate.authorityPath)
+            try await expectLock(on: .init(host: "127.0.0.1", port: server.port, tls: .configuration(tls)), server)
+
+            var restricted = [tls, tls]
+            restricted[0].verifySignatureAlgorithms = [.rsaPssRsaeSha256]
+            restricted[1].curves = [.secp256r1]
+            for own in restricted {
+                let node = RedlockConfiguration.Node(host: "127.0.0.1", port: server.port, tls: .configuration(own))
+                try await withRedlock([], { $0.nodes = [node] }) { redlock in
+                    try await eventually("the handshake is refused") { redlock.outage?.message.contains("refused the handshake") == true }
+                }
+            }
+        }
+    }
 }

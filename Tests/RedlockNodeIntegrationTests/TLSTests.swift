@@ -10,7 +10,9 @@ import Testing
 @Suite("TLS", .takesTurns, .timeLimit(.minutes(2)))
 struct TLSTests {
     private static let distrust =
-        "its certificate is not trusted: it is self-signed, or signed by an unknown CA; trust it or its CA with ?ca=FILE"
+        "its certificate is not trusted; use ?ca=FILE with its root CA and any intermediate CA that it does not send, "
+        + "or with the certificate if that is self-signed, and renew any CA that has expired"
+    private static let refused = "it has refused the handshake, and only its log says why"
     private static let optOut = "or, at the risk of talking to an impostor, turn verification off with ?insecure=true"
     private static let untrusted = "\(distrust); \(optOut)"
     private static let noTLS = "it does not seem to speak TLS on this port (write redis:// if it does not)"
@@ -59,6 +61,53 @@ struct TLSTests {
             try await expectTLSFault("rediss://localhost:\(server.port)?ca=\(other.certificatePath)", Self.untrusted)
             // The system's roots do not know it either.
             try await expectTLSFault("rediss://localhost:\(server.port)", Self.untrusted)
+        }
+    }
+
+    @Test(arguments: [CertificateAuthority.Key.rsa, .p256, .p384, .p521], ["TLSv1.2", "TLSv1.3"])
+    func `the CA, the server and the client can have RSA and ECDSA keys`(key: CertificateAuthority.Key, version: String) async throws {
+        try await expectMutualTLS(with: key, version: version)
+    }
+
+    /// The LibreSSL of macOS cannot make such certificates.
+    @Test(.enabled("openssl lacks Ed25519") { (try? await CertificateAuthority(key: .ed25519)) != nil }, arguments: ["TLSv1.2", "TLSv1.3"])
+    func `the CA, the server and the client can have Ed25519 keys`(version: String) async throws {
+        try await expectMutualTLS(with: .ed25519, version: version)
+    }
+
+    private func expectMutualTLS(with key: CertificateAuthority.Key, version: String) async throws {
+        let authority = try await CertificateAuthority(key: key)
+        let client = try await authority.clientCertificate()
+        try await withTLS(authority, extra: ["tls-auth-clients yes", "tls-protocols \(version)"]) { server async throws in
+            try await withNode("\(server.url)&cert=\(client.certificatePath)&key=\(client.keyPath)") { node async throws in
+                try await node.waitUntilUp()
+                #expect(try await node.ask(.acquire("k", .random())) == .granted())
+            }
+        }
+    }
+
+    @Test func `a server without a common cipher is not said to want a client certificate`() async throws {
+        let authority = try await CertificateAuthority()
+        try await withTLS(authority, extra: ["tls-protocols TLSv1.2", "tls-ciphers ECDHE-ECDSA-AES128-CCM"]) { server in
+            try await expectTLSFault(server.url, "\(Self.refused); this client may not support its key or its ciphers")
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `a chain needs its root and its intermediate CA, which must not have expired`(hasExpired: Bool) async throws {
+        let root = try await CertificateAuthority()
+        let intermediate = try await CertificateAuthority(issuer: root, days: hasExpired ? 0 : 30)
+        let parts = [root.certificatePath, intermediate.certificatePath]
+        let chain = root.certificatePath + ".chain"
+        try parts.map { try String(contentsOfFile: $0, encoding: .utf8) }.joined().write(toFile: chain, atomically: true, encoding: .utf8)
+        // OpenSSL sends each CA of the chain that it finds in this file.
+        try await withTLS(intermediate, extra: ["tls-ca-cert-file \"\(root.certificatePath)\""]) { server async throws in
+            let url = "rediss://localhost:\(server.port)?ca="
+            for part in parts { try await expectTLSFault(url + part, Self.untrusted) }
+            if hasExpired { return try await expectTLSFault(url + chain, Self.untrusted) }
+            try await withNode(url + chain) { try await $0.waitUntilUp() }
+            try await server.perform("CONFIG", "SET", "tls-ca-cert-file", chain)
+            try await withNode(url + root.certificatePath) { try await $0.waitUntilUp() }
         }
     }
 
@@ -168,7 +217,8 @@ struct TLSTests {
                 try await node.waitUntilUp()
                 #expect(try await node.client.link.command(["PING"], timeout: .seconds(10)) == .status("PONG"))
             }
-            try await expectTLSFault(server.url, "it wants a client certificate (?cert=FILE&key=FILE)")
+            let claim = version == "TLSv1.3" ? "it wants" : "\(Self.refused); it may want"
+            try await expectTLSFault(server.url, "\(claim) a client certificate (?cert=FILE&key=FILE)")
             let strange = try await other.clientCertificate()
             try await expectTLSFault(
                 "\(server.url)&cert=\(strange.certificatePath)&key=\(strange.keyPath)",

@@ -18,6 +18,14 @@ final class TLSContext: Sendable {
         var lastWaiterID = 0
     }
 
+    /// BoringSSL's default list, with P-521 and Ed25519 added. NIOSSL can only replace that list.
+    private static let signatureAlgorithms: [SignatureAlgorithm] = [
+        .ecdsaSecp256R1Sha256, .rsaPssRsaeSha256, .rsaPkcs1Sha256, .ecdsaSecp384R1Sha384, .rsaPssRsaeSha384, .rsaPkcs1Sha384,
+        .rsaPssRsaeSha512, .rsaPkcs1Sha512, .ecdsaSecp521R1Sha512, .ed25519, .rsaPkcs1Sha1,
+    ]
+    /// NIOSSL's default list, with P-521 added. In TLS 1.2, a server uses its key only if the client lists that key's curve.
+    private static let curves: [NIOTLSCurve] = [.x25519_MLKEM768, .x25519, .secp256r1, .secp384r1, .secp521r1]
+
     private let options: NodeEndpoint.TLSOptions
     private let spelling: URLSpelling
     private let trustRoots = TrustRoots(variable: System.variable)
@@ -88,6 +96,8 @@ final class TLSContext: Sendable {
         if configuration.minimumTLSVersion != .tlsv13 {
             configuration.minimumTLSVersion = options.oldestVersion == .tls13 ? .tlsv13 : .tlsv12
         }
+        configuration.verifySignatureAlgorithms = configuration.verifySignatureAlgorithms ?? signatureAlgorithms
+        configuration.curves = configuration.curves ?? curves
         try loadFiles(of: options, into: &configuration)
         switch options.verification {
         case .full: break

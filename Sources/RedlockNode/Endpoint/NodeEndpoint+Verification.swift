@@ -35,7 +35,7 @@ extension NodeEndpoint {
         case .off?:
             (
                 "is used without verifying its certificate, so anyone on the network path can pose as it and read its password",
-                "trust its certificate or its CA with \(spelling.authority) instead"
+                "instead, \(spelling.trustAdvice)"
             )
         }
     }

@@ -48,6 +48,11 @@ extension URLSpelling {
             + SharedSettings.inAllClients
     }
 
+    /// The advice on how to trust a server's certificate. BoringSSL accepts only a whole chain up to a self-signed certificate.
+    var trustAdvice: String {
+        "use \(authority) with its root CA and any intermediate CA that it does not send, or with the certificate if that is self-signed"
+    }
+
     /// The advice for a server that does not answer the TLS handshake.
     var adviceWithoutTLS: String { "if the port has no TLS, \(turnTLSOff)" }
 

@@ -53,8 +53,10 @@ extension NodeFault {
                 Self.mayNotSpeakTLS(spelling)
             } else if text.contains("PROTOCOL_VERSION") || text.contains("UNSUPPORTED_PROTOCOL") {
                 "it speaks only older versions of TLS than 1.2, or than ?tls=VERSION asks for; allow newer ones there (tls-protocols)"
-            } else if text.contains("CERTIFICATE_REQUIRED") || text.contains("HANDSHAKE_FAILURE") {
+            } else if text.contains("CERTIFICATE_REQUIRED") {
                 "it wants a client certificate (\(spelling.clientCertificate))"
+            } else if text.contains("HANDSHAKE_FAILURE") {
+                Self.explanationOfRefusedHandshake(hasShownCertificate: certificate != nil, spelling)
             } else if text.contains("ALERT_UNKNOWN_CA") {
                 "it does not know the CA of our client certificate (give another one with \(spelling.clientCertificate))"
             } else if text.contains("ALERT_CERTIFICATE_EXPIRED") {
@@ -67,6 +69,15 @@ extension NodeFault {
         // A server that crashes ends a handshake in the same way as one without TLS.
         let symptoms = text.contains("EOF during handshake") ? [Symptom.hangsUp.suggesting(spelling.adviceWithoutTLS)] : nil
         self.init(.tls, "cannot be used over TLS: \(cause)", causes: hasNoTLSReply ? [.noTLSReply] : [], symptoms: symptoms)
+    }
+
+    /// The alert `handshake_failure` names no cause. In TLS 1.2, it also stands for a missing client certificate, but a server
+    /// asks for one only after it has shown its own.
+    private static func explanationOfRefusedHandshake(hasShownCertificate: Bool, _ spelling: URLSpelling) -> String {
+        let guess =
+            hasShownCertificate
+            ? "it may want a client certificate (\(spelling.clientCertificate))" : "this client may not support its key or its ciphers"
+        return "it has refused the handshake, and only its log says why; \(guess)"
     }
 
     /// Extracts the reason code from a BoringSSL message, where it stands between error numbers and a source path.

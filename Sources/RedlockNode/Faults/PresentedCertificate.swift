@@ -29,7 +29,7 @@ struct PresentedCertificate {
 
     /// The cause and the remedies for an untrusted certificate, with the safe remedies first.
     static func explanationOfDistrust(otherName: String?, _ spelling: URLSpelling) -> String {
-        "its certificate is not trusted: it is self-signed, or signed by an unknown CA; trust it or its CA with \(spelling.authority)"
+        "its certificate is not trusted; \(spelling.trustAdvice), and renew any CA that has expired"
             + (otherName.map { "; also, \($0)" } ?? "")
             + "; or, at the risk of talking to an impostor, turn verification off with ?\(spelling.option("insecure"))=true"
     }

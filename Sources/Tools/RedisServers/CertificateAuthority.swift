@@ -1,3 +1,4 @@
+import Foundation
 import Synchronization
 
 /// The PEM files of a certificate, its private key and the certificate of its authority.
@@ -14,39 +15,63 @@ package struct Certificate: Sendable {
 
 /// A throw-away certificate authority for one test, made with the `openssl` command.
 ///
-/// Each authority is its own trust root, so its certificates are invalid for those who trust another one.
+/// An authority without an issuer is its own trust root, so its certificates are invalid for those who trust another one.
 package final class CertificateAuthority: Sendable {
+    /// The kinds of key, each with its arguments for `openssl req -newkey`.
+    package enum Key: String, Sendable {
+        case rsa = "rsa:2048"
+        case p256 = "ec -pkeyopt ec_paramgen_curve:prime256v1"
+        case p384 = "ec -pkeyopt ec_paramgen_curve:secp384r1"
+        case p521 = "ec -pkeyopt ec_paramgen_curve:secp521r1"
+        case ed25519
+    }
+
     /// The path of the authority's own certificate, for clients that should trust it.
     package var certificatePath: String { directory.file("ca.pem") }
 
+    private static let leaf = "basicConstraints = critical, CA:FALSE\nkeyUsage = critical, digitalSignature\n"
+
     private let openssl: Program
     private let directory: TemporaryDirectory
+    private let key: Key
     private let issued = Atomic(0)
 
-    /// Creates an authority that is valid for 30 days.
-    package init() async throws {
+    /// Creates a root authority that is valid for 30 days. It and all its certificates have keys of the kind `key`.
+    package init(key: Key = .p256) async throws {
+        self.key = key
         openssl = try Program("openssl")
         directory = try TemporaryDirectory()
         try await request("swift-redlock throw-away authority", key: "ca.key", ["-x509", "-days", "30", "-out", certificatePath])
     }
 
+    /// Creates an intermediate authority. `days: 0` gives an expired one.
+    package init(issuer: CertificateAuthority, days: Int = 30) async throws {
+        key = issuer.key
+        openssl = issuer.openssl
+        directory = try TemporaryDirectory()
+        let own = try await issuer.issue("intermediate", "basicConstraints = critical, CA:TRUE\nkeyUsage = critical, keyCertSign", days)
+        try withExtendedLifetime(own) {
+            try FileManager.default.copyItem(atPath: own.certificatePath, toPath: certificatePath)
+            try FileManager.default.copyItem(atPath: own.keyPath, toPath: directory.file("ca.key"))
+        }
+    }
+
     /// Issues a server certificate for these host names and IPv4 addresses. `days: 0` gives an expired certificate.
     package func certificate(hosts: [String] = ["localhost", "127.0.0.1"], days: Int = 30) async throws -> Certificate {
         let names = hosts.map { ($0.allSatisfy { $0.isNumber || $0 == "." } ? "IP:" : "DNS:") + $0 }.joined(separator: ", ")
-        return try await issue(hosts.first ?? "nobody", "extendedKeyUsage = serverAuth\nsubjectAltName = \(names)", days)
+        return try await issue(hosts.first ?? "nobody", Self.leaf + "extendedKeyUsage = serverAuth\nsubjectAltName = \(names)", days)
     }
 
     /// Issues a client certificate for mutual TLS. `days: 0` gives an expired certificate.
     package func clientCertificate(days: Int = 30) async throws -> Certificate {
-        try await issue("client", "extendedKeyUsage = clientAuth", days)
+        try await issue("client", Self.leaf + "extendedKeyUsage = clientAuth", days)
     }
 
     private func issue(_ name: String, _ extensions: String, _ days: Int) async throws -> Certificate {
         let number = issued.add(1, ordering: .relaxed).newValue
         let certificate = directory.file("\(number).pem")
         let request = directory.file("\(number).csr")
-        try directory.save(
-            "basicConstraints = critical, CA:FALSE\nkeyUsage = critical, digitalSignature\n\(extensions)\n", as: "\(number).conf")
+        try directory.save(extensions + "\n", as: "\(number).conf")
         try await self.request(name, key: "\(number).key", ["-out", request])
         _ = try await openssl.run(
             ["x509", "-req", "-in", request, "-CA", certificatePath, "-CAkey", directory.file("ca.key"), "-set_serial", "\(number)"]
@@ -57,7 +82,7 @@ package final class CertificateAuthority: Sendable {
 
     /// Generates a key and a signing request, or a self-signed certificate if `options` has `-x509`.
     private func request(_ name: String, key: String, _ options: [String]) async throws {
-        let newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", directory.file(key)]
+        let newKey = ["-newkey"] + self.key.rawValue.components(separatedBy: " ") + ["-nodes", "-keyout", directory.file(key)]
         _ = try await openssl.run(["req", "-subj", "/CN=\(name)"] + newKey + options)
     }
 }

@@ -153,23 +153,6 @@ extension Diagnosis {
         }
     }
 
-    var certificates: [Finding] {
-        let day: Int64 = 24 * 3600
-        let first = facts.compactMap(\.certificateEnd).min()
-        let encryptsWitnesses = deployment.endpoints.flatMap(\.witnessEndpoints).contains { $0.tls != nil }
-        let withoutCertificate = encryptsWitnesses ? "not known: no primary has shown a certificate" : "not in use"
-        return checkEachNode(
-            .tls, otherwise: first.map { "the first certificate ends in \(($0 - now) / day) days" } ?? withoutCertificate,
-            isKnown: first != nil || !encryptsWitnesses
-        ) { node in
-            guard let end = node.certificateEnd, end - now < 14 * day else { return nil }
-            let left = max(end - now, 0)
-            return Finding(
-                .tls, left < day ? .error : .warning, "its certificate ends in \(Duration.seconds(left).text)",
-                "replace the file, then load it without a restart: `CONFIG SET tls-cert-file PATH`")
-        }
-    }
-
     var leftovers: [Finding] {
         let scans = facts.compactMap(\.leftovers)
         let scope = deployment.prefix.isEmpty ? "" : " under the prefix"
