@@ -1,3 +1,4 @@
+import ArgumentParser
 import RedlockHistory
 import RedlockSimulation
 import TestSupport
@@ -16,6 +17,21 @@ import Testing
             failures.append(outcome.failures.map(\.seed))
         }
         #expect(failures[0] == failures[1] && failures[0].count == 1)
+    }
+
+    @Test func `a night goes on after failing seeds, lists them all, and fails by the worst`() async throws {
+        let command = try RedlockChaos.parseAsRoot(Nightly.parse([]).seedArguments)
+        let simulate = try #require(command as? Simulate)
+        var options = SimulationOptions()
+        options.faults = [.flush]
+        options.faultCount = 6
+        let outsideTheModel = await Simulation(seed: 5, options: options).runAside()
+        let violation = await Simulation(seed: 2, mutant: .acquireOverwrites).runAside()
+        let outcome = await SeedOutcome(count: 30, workers: 2, stopsAtFailure: !simulate.keepGoing) {
+            $0 < 30 ? outsideTheModel : violation
+        }
+        #expect(outcome.text.contains("30 failed") && outcome.text.contains("2 (mutual exclusion)"), "\(outcome.text)")
+        #expect(outcome.worstFailure?.seed == 2 && outcome.exitCode == ExitCode(1))
     }
 
     @Test("A mutant that no seed noticed was not caught, whether or not one should have, nor was one whose seed fails without it")

@@ -7,7 +7,7 @@ struct Nightly: AsyncParsableCommand {
         abstract: "Explores every scope, leaves out every rule, simulates random seeds, and kills real servers if you like.",
         discussion: """
             Runs `explore`, `simulate --mutants` and `simulate --minutes` one after the other, and then \
-            `suite` and `heirs` if you name a suite. The table at the end has a line for each. \
+            `suite` and `heirs` if you name a suite. The random seeds go on after a failure, and all that fail are listed. The table at the end has a line for each. \
             Exit codes are the same as for these commands; the worst one counts.
             """)
 
@@ -20,11 +20,14 @@ struct Nightly: AsyncParsableCommand {
     @Option(help: "The suite to run on real servers too: quick or full.")
     var suite: Suite.Size?
 
+    /// A seed that fails only in liveness must not end the search for a violation of safety.
+    var seedArguments: [String] { ["simulate", "--minutes", "\(minutes)", "--from", "\(from)", "--keep-going"] }
+
     func run() async throws {
         var parts = [
             ("every possible order in small scopes", ["explore"]),
             ("rules left out, one at a time", ["simulate", "--mutants"]),
-            ("random seeds for \(minutes) min", ["simulate", "--minutes", "\(minutes)", "--from", "\(from)"]),
+            ("random seeds for \(minutes) min", seedArguments),
         ]
         if let suite {
             let heirSeeds = suite == .full ? 400 : 4

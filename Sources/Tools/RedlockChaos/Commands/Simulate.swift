@@ -47,7 +47,7 @@ struct Simulate: AsyncParsableCommand {
     @Option("Trap at this seed", 0...UInt64.max, visibility: .hidden)
     var trapAt: UInt64?
 
-    @Flag(help: "Go on after a failure, and count them.")
+    @Flag(help: "Go on after a failure, and list all that fail.")
     var keepGoing = false
 
     func run() async throws {
@@ -64,10 +64,10 @@ struct Simulate: AsyncParsableCommand {
             return Simulation(seed: seed, mutant: breaking, focus: focus).run()
         }
         print(json ? outcome.json : outcome.text)
-        if !json, let first = outcome.failures.first {
+        if !json, let worst = outcome.worstFailure {
             print("\nwith only the faults that are needed:")
-            for line in Simulation(seed: first.seed, mutant: breaking, focus: focus).shrunk().run().lines { print(line) }
-            print("replay: redlock-chaos replay \(first.seed)\(options) --shrink --timeline out.svg")
+            for line in Simulation(seed: worst.seed, mutant: breaking, focus: focus).shrunk().run().lines { print(line) }
+            print("replay: redlock-chaos replay \(worst.seed)\(options) --shrink --timeline out.svg")
         }
         if let code = outcome.exitCode { throw code }
     }

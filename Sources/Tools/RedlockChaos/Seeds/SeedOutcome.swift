@@ -68,17 +68,15 @@ struct SeedOutcome: Sendable {
         elapsed = .now - start
     }
 
-    /// The exit code of the first failure, unless there is a safety violation, which takes precedence. Nil without
-    /// failures.
-    var exitCode: ExitCode? {
-        let codes = failures.compactMap(\.conclusion.exitCode)
-        return codes.first { $0.rawValue == 1 } ?? codes.first
-    }
+    /// The first violation of safety, or else the first failure.
+    var worstFailure: Failure? { failures.first { $0.conclusion == .unsafe } ?? failures.first }
+
+    var exitCode: ExitCode? { worstFailure?.conclusion.exitCode }
 
     private func rate(_ count: Int) -> Int { Int(Double(count) / max(elapsed / .seconds(1), 1e-9)) }
 
     var text: String {
-        let failed = failures.prefix(20).map { "\($0.seed) (\($0.checker))" }.joined(separator: ", ")
+        let failed = failures.map { "\($0.seed) (\($0.checker))" }.joined(separator: ", ")
         return """
             \(seeds) seeds from \(from) on, \(failures.isEmpty ? "all clean" : "\(failures.count) failed: \(failed)")
             \(statistics.grants) grants, \(statistics.extensions) extensions, \(statistics.releases) releases, \(statistics.losses) losses, \
