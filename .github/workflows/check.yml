@@ -6,7 +6,8 @@ permissions: {contents: read}
 jobs:
   linux:
     runs-on: ubuntu-latest
-    container: swift:6.3-bookworm
+    # .ci/run requires the compiler that has recorded Fixtures/seeds/digests.txt.
+    container: swift:6.3.1-bookworm
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0

@@ -8,7 +8,8 @@ permissions: {contents: read}
 jobs:
   proofs:
     runs-on: ubuntu-latest
-    container: swift:6.3-bookworm
+    # A seed is the same run only with the same compiler, and the simulator must notice each mutant within fixed seeds.
+    container: swift:6.3.1-bookworm
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
@@ -27,7 +28,7 @@ jobs:
       fail-fast: false
       matrix: {group: [core, node, client, chaos]}
     runs-on: ubuntu-latest
-    container: swift:6.3-bookworm
+    container: swift:6.3.1-bookworm
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0

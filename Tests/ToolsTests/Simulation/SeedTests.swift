@@ -15,7 +15,8 @@ import Testing
         return unfocused + focuses.map { Simulation(seed: 2, focus: $0) }
     }
 
-    #if compiler(>=6.3) && compiler(<6.4)
+    // Even a patch release may order tasks differently. The workflow Check pins this version for `.ci/run`.
+    #if compiler(>=6.3.1) && compiler(<6.3.2)
     private static let isCompilerOfDigests = true
     #else
     private static let isCompilerOfDigests = false
@@ -23,7 +24,7 @@ import Testing
 
     @Test(
         "A seed is the same run on every machine, and breaks nothing",
-        .enabledInCI(orIf: isCompilerOfDigests, "the digests are those of Swift 6.3, which has its own order of tasks"))
+        .enabledInCI(orIf: isCompilerOfDigests, "the digests are those of Swift 6.3.1, which has its own order of tasks"))
     func digests() async throws {
         let text = try Repository.text("Fixtures/seeds/digests.txt")
         let lines = text.split(separator: "\n").filter { !$0.hasPrefix("#") }.map { $0.split(separator: " ") }

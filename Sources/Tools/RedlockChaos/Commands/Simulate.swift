@@ -9,7 +9,7 @@ struct Simulate: AsyncParsableCommand {
         abstract: "Run random faults in virtual time, through the code that ships.",
         discussion: """
             Each seed is one run: a few processes and nodes, and dozens of faults between them, decided by the seed alone. \
-            The same seed gives the same run on every machine and with any number of workers. Stops at the first seed that \
+            With the same compiler, a seed gives the same run on every machine and with any number of workers. Stops at the first seed that \
             fails, and says how to replay it.
 
             Exit codes: 0 all seeds clean; 1 safety violated; 3 no progress after healing; 4 a run left the model, or the \
