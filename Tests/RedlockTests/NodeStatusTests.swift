@@ -26,7 +26,7 @@ struct NodeStatusTests {
         #expect(Self.services(where: isUsed, quarantineEnd: .distantFuture).isEmpty)
     }
 
-    @Test("errors for one lock are no outage, and the backlog of such a node is no overload")
+    @Test("errors for one lock are no outage, but such a node is not expected to vote")
     func errors() {
         let status = NodeStatus(service: .serving, quarantineEnd: nil, answersWithErrors: true)
         #expect(status.canVote && !status.isAnsweringWithVotes)

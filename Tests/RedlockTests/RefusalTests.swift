@@ -10,6 +10,7 @@ import Testing
     private static func refuse(with code: String, _ isOn: Bool, in fleet: TestFleet) async {
         switch code {
         case "BUSY": await fleet.complain(isOn ? "BUSY Redis is busy running a script." : nil)
+        case "ERR": await fleet.complain(isOn ? "ERR a passing error" : nil)
         case "NOPERM": await fleet.refuseScripts(isOn)
         default: await fleet.refuseWrites(with: isOn ? code : nil)
         }
@@ -75,6 +76,27 @@ import Testing
             await Self.refuse(with: code, false, in: fleet)
             await fleet.advance(by: .seconds(3))
             #expect(redlock.outage == nil)
+        }
+    }
+
+    @Test(arguments: ["OOM", "NOPERM", "ERR"], [1, 3])
+    func `a burst after a refusal waits for room at the nodes`(code: String, nodes: Int) async throws {
+        try await inEachOrder(nodes: nodes, seeds: 0..<1) { fleet in
+            let redlock = try await fleet.connectedClient {
+                $0.waitingForNodes = .zero
+                $0.connection.requestLimit = 8
+            }
+            await Self.refuse(with: code, true, in: fleet)
+            await #expect(throws: RedlockError.self) { try await redlock.acquire("r") }
+            await fleet.advance(by: .milliseconds(100))
+            await Self.refuse(with: code, false, in: fleet)
+            await fleet.advance(by: .seconds(5))
+            try #require(redlock.outage == nil)
+
+            for node in 1...nodes { await fleet.delay(node: node, by: .milliseconds(60)) }
+            let calls = (0..<40).map { number in TimedCall(in: fleet) { try await redlock.acquire("order/\(number)") } }
+            try await fleet.advance(until: "all calls have ended") { calls.count(.pending) == 0 }
+            #expect(calls.count(.granted) == calls.count)
         }
     }
 

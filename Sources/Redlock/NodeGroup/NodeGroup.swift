@@ -174,17 +174,20 @@ struct NodeGroup {
         availability.outageSince = health.outageSince
         if health.outageSince != nil { availability.pausedUntil = health.settledPauseEnd(at: now) }
         let skipped = health.skippedNodes(at: now)
-        var votingNodes = 0
-        var promptNodes = 0
+        var answeringWithVotes = NodeSet.empty
+        var prompt = NodeSet.empty
         for node in nodes {
             let isSkipped = skipped.contains(node.id)
             let status = health.status(of: node, at: now)
-            let isVoting = status.isAnsweringWithVotes && !isSkipped
             let isPrompt = addToAvailability(node, status, isSkipped: isSkipped, at: now)
-            if isVoting { votingNodes += 1 }
-            if isVoting, isPrompt { promptNodes += 1 }
+            if status.isAnsweringWithVotes, !isSkipped { answeringWithVotes.insert(node.id) }
+            if isPrompt { prompt.insert(node.id) }
         }
-        isOverloaded = votingNodes >= configuration.quorum.needed && promptNodes < configuration.quorum.needed
+        // A node's latest error may be long over, or concern only one lock. So attempts wait for room at such a node too, if
+        // there is no quorum without it.
+        let needed = configuration.quorum.needed
+        let reliedOn = answeringWithVotes.count >= needed ? answeringWithVotes : health.votingNodes.subtracting(skipped)
+        isOverloaded = reliedOn.count >= needed && reliedOn.intersection(prompt).count < needed
     }
 
     /// Records in `availability` which kinds of requests a node accepts, and lowers `capacity` to the number of

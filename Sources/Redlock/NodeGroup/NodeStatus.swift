@@ -39,6 +39,6 @@ struct NodeStatus: Hashable {
     /// shows that it is back.
     var isWorthAsking: Bool { service != .down && service != .unfit && quarantineEnd == nil }
 
-    /// Whether the node is working through lock requests, so that a backlog there is an overload and not an outage.
+    /// Whether the node is working through lock requests, so that an attempt for which it has room can expect a vote.
     var isAnsweringWithVotes: Bool { isReadable && !answersWithErrors }
 }
