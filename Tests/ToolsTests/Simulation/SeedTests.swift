@@ -75,6 +75,15 @@ import Testing
         #expect(result.statistics.grants >= 10)
     }
 
+    @Test(arguments: [(spikeEvery: 0, distance: 2), (spikeEvery: 8, distance: 400)])
+    func `checkers take spikes for distance only in a run that has them`(run: (spikeEvery: Int, distance: Int)) async {
+        var options = SimulationOptions()
+        options.spike = 200_000_000
+        options.spikeEvery = run.spikeEvery
+        let history = await Simulation(seed: 1, options: options, faults: []).runAside().history
+        #expect(history.jsonLines.contains("\"distance\":\(run.distance)000000}"))
+    }
+
     @Test("Long outages come with 1, 3 and 5 nodes, with every workload, and with and without a limit for nodes")
     func longOutages() {
         let runs = (1...5_000).map { Simulation(seed: $0).options }.filter(\.hasLongOutages)

@@ -3,8 +3,9 @@ import RedlockCore
 extension Checker {
     /// Calls that wait for a semaphore get permits in the order in which they began, and soon after a release.
     ///
-    /// A call may pass an older one that began within its tolerance, or that is served within that time too.
-    static let permitOrder = Checker("permits go in order", isLiveness: true, needs: [.steps, .orderedPermits]) { search in
+    /// A call may pass an older one that began within its tolerance, or that is served within that time too. It may also pass
+    /// the calls of one client that has missed its turn.
+    static let permitOrder = Checker("permits go in order", isLiveness: true, needs: [.steps, .orderedPermits]) { search, truth in
         var tolerances: [Int: Nanoseconds] = [:]
         for operation in search.operations {
             if case .waits(let tolerance) = operation.what { tolerances[operation.lease] = tolerance }
@@ -15,15 +16,67 @@ extension Checker {
             if let permit = call.resources.first(where: { call.hasLeftIdle(leases[$0] ?? [], before: search.history.end) }) {
                 search.found("\(permit) was free for over a second while lease \(call.id) waited for a permit", at: call.startedAt, call.id)
             }
-            // A call whose wait is over takes a free permit out of turn.
-            guard call.outcome == .granted, call.endedAt == call.waitedUntil, let tolerance = tolerances[call.id] else { continue }
-            for older in calls[..<index] where older.waitedUntil > call.endedAt + tolerance && older.resources == call.resources {
+            guard call.isGrantedInTurn, let tolerance = tolerances[call.id] else { continue }
+            let passed = calls[..<index].filter { older in
+                let isClearlyOlder = call.startedAt - older.startedAt > tolerance
+                return isClearlyOlder && older.waitedUntil > call.endedAt + tolerance && older.resources == call.resources
+            }
+            guard let oldest = passed.first else { continue }
+            let turns = Turns(calls: calls.filter { $0.resources == call.resources }, leases: leases, slack: truth.settings.slack)
+            let hasMissedTurn = turns.mayHaveGone(to: call, insteadOf: oldest)
+            for older in passed where !(hasMissedTurn && older.process == oldest.process) {
                 let lead = call.startedAt - older.startedAt
-                guard lead > tolerance else { continue }
                 search.found(
                     "lease \(call.id) got a permit before lease \(older.id), which had asked \(lead.milliseconds) ms earlier",
                     at: call.endedAt, older.id, call.id)
             }
+        }
+    }
+}
+
+/// What a history shows of one semaphore's turnstile: a turn begins when an earlier call ends.
+///
+/// A client has one entry at the turnstile, and misses its turn in two cases (EdgeCases.md#the-order-of-permits). Its first call
+/// gives up, and the next one has not enqueued yet. Or it has passed the turnstile on, and is then refused the free permit, because a
+/// new call of another client has taken that for a round trip.
+private struct Turns {
+    let calls: [Call]
+    /// The leases of each permit.
+    let leases: [String: [HeldLease]]
+    /// A few round trips.
+    let slack: Nanoseconds
+
+    /// For how long after the start of its turn a call passes the turnstile on without awaiting its permit (`endsTurnEarly`).
+    private static let earlyTurn = Nanoseconds.milliseconds(10)
+
+    /// Whether the turn of `younger` can have begun while the client of `older` was missing its own.
+    func mayHaveGone(to younger: Call, insteadOf older: Call) -> Bool {
+        calls.contains { previous in
+            guard previous.startedAt < younger.startedAt, older.interval.contains(previous.endedAt) else { return false }
+            let moment = previous.endedAt - slack...previous.endedAt + Self.earlyTurn + slack
+            guard younger.interval.overlaps(moment), !isAnyServed(after: moment.upperBound, before: younger.endedAt) else { return false }
+            return calls.contains { other in
+                guard other.id != previous.id else { return false }
+                if other.process == older.process { return other.startedAt <= older.startedAt && givesUp(other, in: moment) }
+                return moment.contains(other.startedAt) && findsFreePermit(other)
+            }
+        }
+    }
+
+    private func isAnyServed(after start: Instant, before end: Instant) -> Bool {
+        calls.contains { $0.isGrantedInTurn && start < $0.endedAt && $0.endedAt < end }
+    }
+
+    private func givesUp(_ call: Call, in moment: Intervals.Interval) -> Bool {
+        !call.isGrantedInTurn && (call.waitedUntil...call.endedAt).overlaps(moment)
+    }
+
+    private func findsFreePermit(_ call: Call) -> Bool {
+        call.resources.contains { permit in
+            let isHeld = leases[permit, default: []].contains { lease in
+                lease.grantedAt <= call.startedAt && call.startedAt + slack < lease.endedAt ?? .distantFuture
+            }
+            return !isHeld
         }
     }
 }
@@ -37,6 +90,9 @@ extension Need {
 
 extension Call {
     fileprivate var waitedUntil: Instant { min(endedAt, startedAt + (waiting ?? .zero)) }
+
+    /// A call whose wait is over takes a free permit out of turn.
+    fileprivate var isGrantedInTurn: Bool { outcome == .granted && endedAt == waitedUntil }
 
     /// Whether a permit with these leases, in the order of their grants, had none for over a second of the call's wait.
     fileprivate func hasLeftIdle(_ leases: [HeldLease], before end: Instant) -> Bool {

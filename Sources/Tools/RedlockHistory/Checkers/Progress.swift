@@ -31,6 +31,7 @@ extension Checker {
 
     /// While a majority of the nodes serves, no client is told that they are unreachable, and no lease that extends itself is lost. After the
     /// faults, that is so in every run. A lossless failover may make a node unreachable for a moment, but costs no lease either.
+    /// The only other excuse is `Search.lostConnectionsNearDeadline`.
     static let steadiness = Checker("nothing lost without a fault", isLiveness: true, needs: [.steps, .healing]) { search in
         var serves = false
         var mayBeUnreachable = false
@@ -52,7 +53,7 @@ extension Checker {
             case .released: over.insert(id)
             case .mustStop where keepThemselves.contains(id) && !over.contains(id) && !shutDown.contains(operation.process):
                 search.found("lease \(id) was lost, although a majority of the nodes served", in: operation)
-            case .refused("unreachable") where !mayBeUnreachable:
+            case .refused("unreachable") where !mayBeUnreachable && !search.lostConnectionsNearDeadline(call: id):
                 let process = operation.process
                 search.found("process \(process) was told that the nodes are unreachable, although a majority served", in: operation)
             default: break
@@ -142,4 +143,21 @@ extension Checker {
 extension Operation.What {
     package static let allAskAtOnce = Operation.What.note("all clients ask at once")
     package static let failoversAreLossless = Operation.What.note("all failovers lose nothing")
+}
+
+extension Search {
+    /// Whether a call has waited until its deadline, and its connections were dropped in its last two seconds (EdgeCases.md#calls).
+    /// Its next renewal meets the silence up to 1.5 s later, and the new connections may then leave no time for another request.
+    fileprivate func lostConnectionsNearDeadline(call id: Int) -> Bool {
+        // Only in a quiet run is every impairment a dropped connection.
+        let isQuiet = operations.contains { if case .quiet = $0.what { true } else { false } }
+        guard isQuiet, let call = Call.all(in: operations).first(where: { $0.id == id }), let waiting = call.waiting else { return false }
+        // The process's clock may be off by a hundredth, and a call gives up when no backoff fits in.
+        guard call.interval.length >= waiting - waiting / 100 - .milliseconds(10) else { return false }
+        let lastSeconds = call.interval.suffix(lasting: .seconds(2))
+        return operations.contains { operation in
+            guard case .impaired = operation.what else { return false }
+            return operation.process == call.process && lastSeconds.contains(operation.at)
+        }
+    }
 }

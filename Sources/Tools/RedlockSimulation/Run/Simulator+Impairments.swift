@@ -22,7 +22,7 @@ extension Simulator {
             recovery: .seconds(3) + Nanoseconds(options.retryCap),
             slack: .milliseconds(5) + Nanoseconds(roundTrips + slewing + delayedGrants),
             failoverOverlap: options.failoverNodes > 0 ? options.failoverTiming.overlap : nil,
-            distance: options.nodes > 1 ? Nanoseconds((options.regions?.longestRoundTrip ?? 0) + options.delayMax * 2) : nil)
+            distance: options.nodes > 1 ? Nanoseconds(longestRoundTrip) : nil)
         record(.configured(settings))
         // A slow network delays each process in its own way.
         for process in 0..<options.processes where !isQuick {
@@ -32,6 +32,13 @@ extension Simulator {
         // The second name of a server never votes, and shares the quarantines of the first.
         if options.hasAlias { impair([options.nodes - 1], .restarting, until: .max) }
         for fault in faults where fault.kind == .arrive { impair([fault.node], .down, until: fault.at) }
+    }
+
+    /// The longest round trip that the network can cause. On a new connection, a client may have measured no other.
+    private var longestRoundTrip: Int64 {
+        let usual = (options.regions?.longestRoundTrip ?? 0) + options.delayMax * 2
+        let onSlowestLink = faults.contains { $0.kind == .slow } ? usual * 8 : usual
+        return max(onSlowestLink, options.spikeEvery > 0 ? options.spike * 2 : 0)
     }
 
     /// Records what a fault that begins now does to the nodes. The checkers see paused and dead processes by themselves.
