@@ -14,7 +14,7 @@ package struct RunSettings: Hashable, Sendable {
     package let slack: Nanoseconds
     /// X, by which the pause of a node that fails over is longer than a restart quarantine; nil if all nodes are plain.
     package let failoverOverlap: Nanoseconds?
-    /// The longest round trip that the network causes, which a client may take for the distance of a node;
+    /// The longest round trip without a fault, which a client may take for the distance of a node;
     /// nil if distance plays no part in the run.
     package let distance: Nanoseconds?
     /// The longest pause of a process that is only the jitter of a real machine; nil in virtual time.

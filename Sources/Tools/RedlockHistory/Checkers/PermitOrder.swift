@@ -4,7 +4,7 @@ extension Checker {
     /// Calls that wait for a semaphore get permits in the order in which they began, and soon after a release.
     ///
     /// A call may pass an older one that began within its tolerance, or that is served within that time too. It may also pass
-    /// the calls of one client that has missed its turn.
+    /// the calls of one client that has missed its turn, but no call misses two turns.
     static let permitOrder = Checker("permits go in order", isLiveness: true, needs: [.steps, .orderedPermits]) { search, truth in
         var tolerances: [Int: Nanoseconds] = [:]
         for operation in search.operations {
@@ -12,6 +12,7 @@ extension Checker {
         }
         let calls = Call.all(in: search.operations).filter { $0.wantsPermit && tolerances[$0.id] != nil }
         let leases = Dictionary(grouping: search.leases, by: \.resource)
+        var missedTurns: [Int: Intervals.Interval] = [:]
         for (index, call) in calls.enumerated() {
             if let permit = call.resources.first(where: { call.hasLeftIdle(leases[$0] ?? [], before: search.history.end) }) {
                 search.found("\(permit) was free for over a second while lease \(call.id) waited for a permit", at: call.startedAt, call.id)
@@ -23,7 +24,9 @@ extension Checker {
             }
             guard let oldest = passed.first else { continue }
             let turns = Turns(calls: calls.filter { $0.resources == call.resources }, leases: leases, slack: truth.settings.slack)
-            let hasMissedTurn = turns.mayHaveGone(to: call, insteadOf: oldest)
+            let moments = turns.missed(by: oldest, inFavourOf: call)
+            missedTurns[oldest.id] = missedTurns[oldest.id] ?? moments.first
+            let hasMissedTurn = moments.contains { missedTurns[oldest.id]?.overlaps($0) == true }
             for older in passed where !(hasMissedTurn && older.process == oldest.process) {
                 let lead = call.startedAt - older.startedAt
                 search.found(
@@ -49,17 +52,19 @@ private struct Turns {
     /// For how long after the start of its turn a call passes the turnstile on without awaiting its permit (`endsTurnEarly`).
     private static let earlyTurn = Nanoseconds.milliseconds(10)
 
-    /// Whether the turn of `younger` can have begun while the client of `older` was missing its own.
-    func mayHaveGone(to younger: Call, insteadOf older: Call) -> Bool {
-        calls.contains { previous in
-            guard previous.startedAt < younger.startedAt, older.interval.contains(previous.endedAt) else { return false }
+    /// The moments at which the turn of `younger` can have begun because the client of `older` was missing its own.
+    func missed(by older: Call, inFavourOf younger: Call) -> [Intervals.Interval] {
+        calls.compactMap { previous in
+            guard previous.startedAt < younger.startedAt, older.interval.contains(previous.endedAt) else { return nil }
             let moment = previous.endedAt - slack...previous.endedAt + Self.earlyTurn + slack
-            guard younger.interval.overlaps(moment), !isAnyServed(after: moment.upperBound, before: younger.endedAt) else { return false }
-            return calls.contains { other in
+            guard younger.interval.overlaps(moment), !isAnyServed(after: moment.upperBound, before: younger.endedAt) else { return nil }
+            let hasCause = calls.contains { other in
                 guard other.id != previous.id else { return false }
                 if other.process == older.process { return other.startedAt <= older.startedAt && givesUp(other, in: moment) }
+                // The new call may be `younger` itself, which gives the permit back, and then has the next turn.
                 return moment.contains(other.startedAt) && findsFreePermit(other)
             }
+            return hasCause ? moment : nil
         }
     }
 

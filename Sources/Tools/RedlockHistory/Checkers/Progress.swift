@@ -146,14 +146,15 @@ extension Operation.What {
 }
 
 extension Search {
-    /// Whether a call has waited until its deadline, and its connections were dropped in its last two seconds (EdgeCases.md#calls).
+    /// Whether the connections of a waiting call were dropped in its last two seconds (EdgeCases.md#calls).
     /// Its next renewal meets the silence up to 1.5 s later, and the new connections may then leave no time for another request.
+    /// `punctuality` checks that the call has lasted until its deadline.
     fileprivate func lostConnectionsNearDeadline(call id: Int) -> Bool {
         // Only in a quiet run is every impairment a dropped connection.
         let isQuiet = operations.contains { if case .quiet = $0.what { true } else { false } }
-        guard isQuiet, let call = Call.all(in: operations).first(where: { $0.id == id }), let waiting = call.waiting else { return false }
-        // The process's clock may be off by a hundredth, and a call gives up when no backoff fits in.
-        guard call.interval.length >= waiting - waiting / 100 - .milliseconds(10) else { return false }
+        let limitsOutages = operations.contains { if case .configured(let run) = $0.what { run.waitingForNodes != nil } else { false } }
+        guard isQuiet, !limitsOutages else { return false }
+        guard let call = Call.all(in: operations).first(where: { $0.id == id }), call.waiting ?? .zero > .zero else { return false }
         let lastSeconds = call.interval.suffix(lasting: .seconds(2))
         return operations.contains { operation in
             guard case .impaired = operation.what else { return false }

@@ -34,11 +34,10 @@ extension Simulator {
         for fault in faults where fault.kind == .arrive { impair([fault.node], .down, until: fault.at) }
     }
 
-    /// The longest round trip that the network can cause. On a new connection, a client may have measured no other.
+    /// The longest round trip without a fault, which may be a spike. On a new connection, a client may have measured no other.
     private var longestRoundTrip: Int64 {
         let usual = (options.regions?.longestRoundTrip ?? 0) + options.delayMax * 2
-        let onSlowestLink = faults.contains { $0.kind == .slow } ? usual * 8 : usual
-        return max(onSlowestLink, options.spikeEvery > 0 ? options.spike * 2 : 0)
+        return max(usual, options.spikeEvery > 0 ? options.spike * 2 : 0)
     }
 
     /// Records what a fault that begins now does to the nodes. The checkers see paused and dead processes by themselves.
