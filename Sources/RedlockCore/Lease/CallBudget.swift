@@ -10,24 +10,26 @@
 /// Only `LeaseMachine` waits for a quorum. A call that makes several lock requests lends its budget to each of them
 /// and takes it back afterwards, so that an outage which spans several requests counts as one.
 ///
-/// These events postpone the deadline. T is the attempt timeout, and a call that does not wait begins with a deadline of T.
+/// These events postpone the deadline. T is the attempt timeout, or half the TTL if that is less. A call that does not wait
+/// begins with a deadline of T.
 ///
 /// | When | By how much | Where |
 /// |---|---|---|
-/// | The first attempt loses answers | To the end of that attempt, so by at most T | `continueWithoutQuorum` |
+/// | The first attempt loses answers | To the end of that attempt | `continueWithoutQuorum` |
 /// | The wait for a holder ends | By T, unless the row above has applied | `stopWaiting` |
 /// | A call that does not wait is first refused | To T after its attempt began | `continueAfterRefusal` |
 /// | Such a call first leaves out busy nodes | The same | `leaveTimeToAskBusyNodes` |
 /// | The first probe for a holder begins | To ½ T from then | `probeHolders` |
-/// | A probe finds no holder | To 16 round trips from then, but by at most ⅞ T for all probes | `endRound(of:_:)` |
-/// | The same, if 16 round trips exceed 2 T | By that excess too, up to 2 T | `allowanceForDistance` |
+/// | A round of that probe finds no holder | To 16 round trips or ⅛ T from then; with the row above, by at most ⅞ T | `endRound` |
+/// | 16 round trips to one of several nodes exceed 2 T | That limit of ⅞ T grows by the excess, up to 2 T | `allowanceForDistance` |
 /// | A set or a call for a permit gets its turn | By at most ½ T, and a tenth of `waiting`, in all | `allowOvertime` |
 /// | An outage begins, with `waitingForNodes` | To that limit, and at least T if connections have just broken | `beginOutage` |
-/// | That outage ends | By its length, and to at least T from then | `endOutage` |
+/// | That outage ends | By its length, and for a lock request to at least T from then | `endOutage` |
 ///
 /// So a call for one lock exceeds `waiting` by at most 2 T: T from the first two rows, ⅞ T for its probes, and ⅛ T for the
 /// stragglers of its last attempt. Its overtime in the nodes' queues does not move the deadline, and falls within the first T.
-/// Guarantees.md#how-long-a-call-can-take adds distance, outages and the second round for a fencing token.
+/// Guarantees.md#how-long-a-call-can-take adds distance, outages, clock steps, a postponed first attempt, and the second round
+/// for a fencing token.
 package struct CallBudget: Hashable, Sendable {
     /// An outage, as one call has seen it.
     package struct Outage: Hashable, Sendable {
