@@ -155,7 +155,7 @@ struct DiagnosisTests {
             Mistake(check: .mode, level: .error, nodes: [0], says: "Cluster", change: server(0) { $0.mode = "cluster" }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "Sentinel", change: server(0) { $0.mode = "sentinel" }),
             Mistake(check: .role, level: .warning, nodes: [2], says: "add ?failover=20s", change: server(2) { $0.replicas = 1 }),
-            Mistake(check: .role, level: .error, nodes: [2], says: "with ?failover=20s", change: server(2) { $0.wasReplica = true }),
+            Mistake(check: .role, level: .error, nodes: [2], says: "add ?failover=20s", change: server(2) { $0.wasReplica = true }),
             Mistake(check: .mode, level: .error, nodes: [0], says: "redis+sentinel://", change: server(0) { $0.mode = "sentinel" }),
             Mistake(
                 check: .mode, level: .error, nodes: [0], says: "redis+cluster://",

@@ -45,12 +45,12 @@ extension EndToEnd {
             }
         }
 
-        @Test func `an address with a certificate for another name is not asked`() async throws {
+        @Test func `an address with a certificate for another name stays unknown`() async throws {
             let authority = try await CertificateAuthority()
             let right = try await authority.certificate(hosts: ["several.test"])
             let wrong = try await authority.certificate(hosts: ["other.test"])
             try await withTwoServers(right, wrong) { first, _ async throws in
-                #expect(try await finding(about: first, at: Self.bothHosts) == "ok: 1 server")
+                #expect(try await finding(about: first, at: Self.bothHosts).hasPrefix("ok: not known"))
             }
         }
 

@@ -44,7 +44,7 @@ struct OddServerTests {
                     == NodeFault(
                         .protocolViolation,
                         "has no run_id and uptime in INFO, so it is not Redis or Valkey, or a proxy is in front of it; "
-                            + "use a Redis or Valkey server that clients reach without a proxy"))
+                            + "use a Redis or Valkey server that clients reach without a proxy, \(SharedSettings.inAllClients)"))
         }
     }
 

@@ -89,7 +89,7 @@ struct TLSTests {
     @Test func `a server without a common cipher is not said to want a client certificate`() async throws {
         let authority = try await CertificateAuthority()
         try await withTLS(authority, extra: ["tls-protocols TLSv1.2", "tls-ciphers ECDHE-ECDSA-AES128-CCM"]) { server in
-            try await expectTLSFault(server.url, "\(Self.refused); this client may not support its key or its ciphers")
+            try await expectTLSFault(server.url, "\(Self.refused); check its ciphers, and that its key is RSA, ECDSA or Ed25519")
         }
     }
 
@@ -276,7 +276,9 @@ struct TLSTests {
             #expect(detail("ca=\(path)") == "\(unusable)\(path) is missing, unreadable or not PEM")
         }
         #expect(detail("cert=/nonexistent&key=\(one.keyPath)") == "\(unusable)/nonexistent is missing, unreadable or not PEM")
-        #expect(detail("cert=\(one.certificatePath)&key=/nonexistent") == "\(unusable)/nonexistent is missing, unreadable or not PEM")
+        #expect(
+            detail("cert=\(one.certificatePath)&key=/nonexistent")
+                == "\(unusable)/nonexistent is missing, unreadable or not PEM, or is no RSA, ECDSA or Ed25519 key")
         #expect(
             detail("cert=\(one.keyPath)&key=\(one.certificatePath)") == "\(unusable)\(one.keyPath) is missing, unreadable or not PEM")
         #expect(

@@ -61,7 +61,7 @@ import Testing
         arguments: [
             ("rediss://h", "NOAUTH", "rediss://:PASSWORD@host"), ("unix:///s", "NOAUTH", "redis+unix://:PASSWORD@/path"),
             ("rediss+cluster://a,b,c", "NOAUTH", "rediss+cluster://:PASSWORD@host"),
-            ("rediss://h", "MOVED 1 h:1", "a rediss+cluster:// URL"), ("rediss://h", "CROSSSLOT", "write rediss+cluster://"),
+            ("rediss://h", "MOVED 1 h:1", "write rediss+cluster://"), ("rediss://h", "CROSSSLOT", "write rediss+cluster://"),
             ("redis+cluster://a,b,c", "MOVED 1 h:1", "looks for the new owner"),
             ("redis+sentinel://a,b,c/m", "READONLY", "looks for the new primary"),
             ("redis://h?failover=1s", "READONLY", "the address for readers"), ("redis+sentinel://a,b,c/m", "NOREPLICAS", "start a replica"),

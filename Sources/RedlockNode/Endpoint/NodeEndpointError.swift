@@ -44,9 +44,11 @@ package struct NodeEndpointError: Error, Hashable, CustomStringConvertible {
     package static let clusterDatabase = Self(
         "it has a path or a database, but in a Cluster this client uses only database 0: write nothing between the hosts and the query")
     package static let failoverDelay = Self("failover is not a time of at most 1h: write a number and a unit, such as failover=20s")
-    package static let voterCount = Self("voters is neither 3 nor 5: write voters=3 for three shards or more, or voters=5 for five or more")
+    package static let voterCount = Self(
+        "voters is neither 3 nor 5: write voters=3 for three shards or more, or voters=5 for five or more, \(SharedSettings.inAllClients)")
     package static let votersWithoutCluster = Self(
-        "it has voters, which divides a Cluster into several nodes: write redis+cluster://, or remove voters and list a URL for each node")
+        "it has voters, which divides a Cluster into several nodes: write redis+cluster://, or remove voters and list a URL for each node, "
+            + SharedSettings.inAllClients)
 
     // The following errors also apply to endpoints that are made from parts.
     package static let address = Self("the host is not a host name or an IP address: write it without a port, and IPv6 without brackets")

@@ -76,7 +76,8 @@ extension NodeFault {
     private static func explanationOfRefusedHandshake(hasShownCertificate: Bool, _ spelling: URLSpelling) -> String {
         let guess =
             hasShownCertificate
-            ? "it may want a client certificate (\(spelling.clientCertificate))" : "this client may not support its key or its ciphers"
+            ? "it may want a client certificate (\(spelling.clientCertificate))"
+            : "check its ciphers, and that its key is RSA, ECDSA or Ed25519"
         return "it has refused the handshake, and only its log says why; \(guess)"
     }
 

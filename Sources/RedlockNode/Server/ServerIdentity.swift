@@ -149,7 +149,7 @@ extension ServerIdentity {
 
     /// The fault for a server whose `INFO` does not identify its process. It names the product, if `INFO` does.
     private static func faultOfAnonymousServer(_ info: ServerInfo) -> NodeFault {
-        let remedy = "use a Redis or Valkey server that clients reach without a proxy"
+        let remedy = "use a Redis or Valkey server that clients reach without a proxy, \(SharedSettings.inAllClients)"
         let products = [("upstash", "Upstash"), ("dragonfly", "Dragonfly"), ("kvrocks", "Kvrocks")]
         for (field, product) in products {
             guard let version = info["\(field)_version"] else { continue }

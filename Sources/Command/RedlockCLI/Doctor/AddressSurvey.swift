@@ -10,7 +10,8 @@ struct AddressSurvey: Sendable {
 
     /// The run id at each address that has answered. Empty if the name has only one address.
     var runIDs: [String: String] = [:]
-    /// False if the DNS did not answer in time, or the name has more addresses than `limit`.
+    /// False if the DNS did not answer in time, the name has more addresses than `limit`, none has answered, or one has refused
+    /// the question. An address that is down or silent is usual, as that of IPv6 on many machines.
     var isComplete = true
 
     /// The surveys of all nodes, which are made concurrently, in node order.
@@ -34,7 +35,14 @@ struct AddressSurvey: Sendable {
             ServerInfo(try await server.send(["INFO", "server"]).text ?? "")["run_id"]
         }
         var survey = AddressSurvey(isComplete: endpoints.count <= limit)
-        for (endpoint, answer) in zip(endpoints, answers) { survey.runIDs[endpoint.address.text] = try? answer.get() }
+        for (endpoint, answer) in zip(endpoints, answers) {
+            switch answer {
+            case .success(let runID): survey.runIDs[endpoint.address.text] = runID
+            case .failure(let fault) where [.denied, .tls, .notServing].contains(fault.kind): survey.isComplete = false
+            case .failure: break
+            }
+        }
+        if survey.runIDs.isEmpty { survey.isComplete = false }
         return survey
     }
 }

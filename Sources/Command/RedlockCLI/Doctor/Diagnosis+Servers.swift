@@ -17,7 +17,8 @@ extension Diagnosis {
                 // Witnesses choose the address, and the fault of the connection says how to correct them.
                 let hasWitnesses = node.failover?.settings.witnesses.isEmpty == false
                 let remedy = hasWitnesses ? "do what redlock status says" : "use the primary's address, \(SharedSettings.inAllClients)"
-                return Finding(.role, .error, refusal.detail, "wait for the failover to end, or \(remedy)")
+                let ifStuck = hasWitnesses ? "" : "; if a FAILOVER is stuck, see \"Change the primary\" in the runbook"
+                return Finding(.role, .error, refusal.detail, "wait for the failover to end, or \(remedy)\(ifStuck)")
             }
             if server.role == "slave" {
                 return Finding(

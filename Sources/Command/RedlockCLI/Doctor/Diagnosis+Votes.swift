@@ -72,7 +72,7 @@ extension Diagnosis {
         case .denied, .cannotSubscribe, .notServing, .tls, .unfit: "fix the error shown above, then run doctor again"
         case .stalled, .timedOut: checkProcess
         case .tooBusy: "run doctor again when this machine has less to do"
-        case .notConnected, .closed, .overloaded, .quarantined: "start the server, or correct its URL, \(SharedSettings.inAllClients)"
+        case .notConnected, .closed, .overloaded, .quarantined: "start the server; or correct its URL, \(SharedSettings.inAllClients)"
         }
     }
 
@@ -110,7 +110,7 @@ extension Diagnosis {
             if Set(node.addresses.runIDs.values).count > 1 {
                 let addresses = node.addresses.runIDs.keys.sorted().joined(separator: ", ")
                 return Finding(
-                    .distinct, .error, "is several servers: its host name leads to \(addresses), which are not all the same server",
+                    .distinct, .error, "is several servers: different ones answer at the addresses of its name (\(addresses))",
                     "use a name or address that leads to only one server, \(SharedSettings.inAllClients)")
             }
             if node.runIDs.count > 1 {
