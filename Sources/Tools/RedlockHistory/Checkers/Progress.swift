@@ -31,8 +31,9 @@ extension Checker {
 
     /// While a majority of the nodes serves, no client is told that they are unreachable, and no lease that extends itself is lost. After the
     /// faults, that is so in every run. A lossless failover may make a node unreachable for a moment, but costs no lease either.
-    /// The only other excuse is `Search.lostConnectionsNearDeadline`.
+    /// `DroppedConnections` has the only other excuses.
     static let steadiness = Checker("nothing lost without a fault", isLiveness: true, needs: [.steps, .healing]) { search in
+        let drops = DroppedConnections(search.operations)
         var serves = false
         var mayBeUnreachable = false
         var keepThemselves: Set<Int> = []
@@ -52,8 +53,10 @@ extension Checker {
             case .keepsItself: keepThemselves.insert(id)
             case .released: over.insert(id)
             case .mustStop where keepThemselves.contains(id) && !over.contains(id) && !shutDown.contains(operation.process):
+                if drops.delayReplacement(at: operation) { continue }
                 search.found("lease \(id) was lost, although a majority of the nodes served", in: operation)
-            case .refused("unreachable") where !mayBeUnreachable && !search.lostConnectionsNearDeadline(call: id):
+            case .refused("unreachable") where !mayBeUnreachable:
+                if drops.delayReplacement(at: operation) || drops.comeNearDeadline(ofCall: id) { continue }
                 let process = operation.process
                 search.found("process \(process) was told that the nodes are unreachable, although a majority served", in: operation)
             default: break
@@ -143,22 +146,4 @@ extension Checker {
 extension Operation.What {
     package static let allAskAtOnce = Operation.What.note("all clients ask at once")
     package static let failoversAreLossless = Operation.What.note("all failovers lose nothing")
-}
-
-extension Search {
-    /// Whether the connections of a waiting call were dropped in its last two seconds (EdgeCases.md#calls).
-    /// Its next renewal meets the silence up to 1.5 s later, and the new connections may then leave no time for another request.
-    /// `punctuality` checks that the call has lasted until its deadline.
-    fileprivate func lostConnectionsNearDeadline(call id: Int) -> Bool {
-        // Only in a quiet run is every impairment a dropped connection.
-        let isQuiet = operations.contains { if case .quiet = $0.what { true } else { false } }
-        let limitsOutages = operations.contains { if case .configured(let run) = $0.what { run.waitingForNodes != nil } else { false } }
-        guard isQuiet, !limitsOutages else { return false }
-        guard let call = Call.all(in: operations).first(where: { $0.id == id }), call.waiting ?? .zero > .zero else { return false }
-        let lastSeconds = call.interval.suffix(lasting: .seconds(2))
-        return operations.contains { operation in
-            guard case .impaired = operation.what else { return false }
-            return operation.process == call.process && lastSeconds.contains(operation.at)
-        }
-    }
 }
