@@ -105,7 +105,7 @@ ASSUMPTIONS = [
     Assumption(
         'A plain node has one server process at a time, which is never a replica.',
         ['A1', 'a node restarts'],
-        [Stated('A1', 'no replica is promoted'), Stated('A1', 'no proxy switches'),
+        [Stated('A1', 'no replica is promoted'), Stated('A1', 'no proxy or host name switches'),
          Stated('A3', 'as the runbook says')]),
     Assumption(
         'An admitted node, or first term, has forgotten no vote and no fencing token.',
