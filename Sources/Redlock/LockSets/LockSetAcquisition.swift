@@ -12,7 +12,7 @@ import RedlockCore
 /// **Calls that do not wait** can tie: A gets `a`, B gets `b`, both release, and neither runs. A call that held some of
 /// its locks may be the reason why another call was refused, so it retries instead of giving up. A retry requests one
 /// lock alone, the *pivot*, and the others only if the pivot is granted. A call whose pivot is refused has disturbed
-/// nobody and gives up; whoever has the pivot either runs or retries. Two pivots alternate:
+/// nobody and gives up; whoever has the pivot runs, retries or reports a tie. Two pivots alternate:
 ///
 /// * the lock that was refused, which ends the call after one round trip if that lock has a real holder;
 /// * the first lock in sort order, which picks one winner among calls for the same locks.

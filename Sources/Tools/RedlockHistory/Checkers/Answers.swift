@@ -12,13 +12,21 @@ struct GroundTruth {
 
     /// Nil if the history does not tell its settings.
     init?(_ operations: [Operation]) {
-        let configured = operations.lazy.compactMap { if case .configured(let settings) = $0.what { settings } else { nil } }
-        guard let settings = configured.first else { return nil }
+        guard let settings = RunSettings(recordedIn: operations) else { return nil }
         self.settings = settings
         availability = Availability(operations, settings)
         lastingAvailability = settings.jitter == nil ? availability : Availability(operations.withoutJitter(settings), settings)
         pauses = Pauses(History(operations), grace: settings.recovery)
         calls = Call.all(in: operations)
+    }
+}
+
+extension RunSettings {
+    /// Nil if the history does not tell its settings.
+    init?(recordedIn operations: [Operation]) {
+        let configured = operations.lazy.compactMap { if case .configured(let settings) = $0.what { settings } else { nil } }
+        guard let settings = configured.first else { return nil }
+        self = settings
     }
 }
 

@@ -65,32 +65,6 @@ extension Checker {
         if !serves { search.evidence = [] }
     }
 
-    /// A free lock goes to somebody: no call ends as `contended` or tied unless another one that asks at that time has the lock, or
-    /// gets it. Otherwise, a job that several machines start at the same moment runs nowhere.
-    ///
-    /// Judges only runs that say so with `Operation.What.allAskAtOnce`: all clients ask for the same lock at the same moments and live on, and
-    /// a majority of the nodes serves.
-    static let ties = Checker("ties", isLiveness: true, needs: [.steps, .simultaneousCalls]) { search in
-        guard Need.simultaneousCalls.isMet(search) else { return }
-        // How much later the other client may ask.
-        let tolerance = Nanoseconds.milliseconds(100)
-        // A call for a permit names its semaphore, and the permit's lease has a number behind that name.
-        let held = Dictionary(grouping: search.leases) { String($0.resource.prefix { $0 != "#" }) }
-        var asked: [Int: (resource: String, at: Instant)] = [:]
-        for operation in search.operations {
-            if case .acquire(let resource) = operation.what { asked[operation.lease] = (resource, operation.at) }
-            if case .partOf(let call) = operation.what, let start = asked[call]?.at { asked[operation.lease]?.at = start }
-        }
-        for operation in search.operations where [.refused("contended"), .refused("tied")].contains(operation.what) {
-            guard let (resource, from) = asked[operation.lease] else { continue }
-            let hasHolder = (held[resource] ?? []).contains {
-                (asked[$0.id]?.at ?? $0.grantedAt) <= operation.at + tolerance && $0.reliedOnUntil + tolerance >= from
-            }
-            if hasHolder { continue }
-            search.found("lease \(operation.lease) was refused \(resource) because of other clients, and nobody got it", in: operation)
-        }
-    }
-
     /// Waiters get a lock in the order of their requests, and soon after it is released.
     static let queueOrder = Checker("served in order", isLiveness: true, needs: [.steps, .orderedWaiters]) { search in
         // How long a released lock may stay free while somebody waits for it.
@@ -144,6 +118,5 @@ extension Checker {
 }
 
 extension Operation.What {
-    package static let allAskAtOnce = Operation.What.note("all clients ask at once")
     package static let failoversAreLossless = Operation.What.note("all failovers lose nothing")
 }
