@@ -67,7 +67,7 @@ private struct TiedLockSets {
         }
     }
 
-    /// Those calls, and each of their rivals that could find a lock taken, or has stayed tied as well.
+    /// The calls that stayed tied with a part of their locks, and each rival that could find a lock taken or stayed tied as well.
     var excusedCalls: [Call] {
         calls.filter { hasStayedTied($0) && hasKeptPartOfSet($0) }.flatMap { set in
             let rivals = calls.filter { $0.interval.overlaps(set.interval) && $0.resources.contains(where: set.resources.contains) }
