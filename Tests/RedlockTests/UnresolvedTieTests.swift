@@ -52,6 +52,23 @@ import Testing
         }
     }
 
+    @Test func `a tied call for several locks turns a rival away, and its retry gets them`() async throws {
+        try await inEachOrder { fleet in
+            let splitters = try await Self.split("r", in: fleet)
+            let redlock = try await fleet.connectedClient()
+            let rival = try await fleet.connectedClient()
+            let call = TimedCall(in: fleet) { try await redlock.tryAcquire(["a", "r"]) }
+            await fleet.advance(by: .milliseconds(300))
+            #expect(try await rival.tryAcquire("a") == nil)
+            try await fleet.advance(until: "the call has ended") { call.outcome != .pending }
+            #expect(call.outcome == .failed(.unreachable))
+
+            for lease in splitters { await lease.release() }
+            let lease = try #require(try await redlock.tryAcquire(["a", "r"]))
+            await lease.release()
+        }
+    }
+
     @Test func `a tie does not end a call for several locks that has time to wait`() async throws {
         try await inEachOrder { fleet in
             let rivals = try await Self.split("r", in: fleet, ttl: .seconds(3))
