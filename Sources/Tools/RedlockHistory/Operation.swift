@@ -93,7 +93,7 @@ package struct Operation: Hashable, Sendable {
         case tookBack(token: UInt64)
         /// A node holds the key for this token now.
         case stored(node: Int, token: UInt64)
-        /// A node deleted the key of `token` because `by` asked for it.
+        /// A node deleted the key of `token` because `by` asked for it. A release that finds no key is recorded too.
         case deleted(node: Int, token: UInt64, by: UInt64)
         /// An operator forced the release of the lock with this token.
         case takenAway(node: Int, token: UInt64)

@@ -11,7 +11,7 @@ struct TieExcuses {
     private let settings: RunSettings
     private let calls: [Call]
     private let holds: [Hold]
-    /// When a late key existed, and such keys and the nodes that were down left no quorum.
+    /// When the late keys of one attempt looked like a holder.
     private let blockedByLateKeys: Intervals
 
     /// Nil if the history does not tell its settings.
@@ -24,10 +24,18 @@ struct TieExcuses {
             let onQuorum = Intervals(attempt.map(\.interval), depth: settings.nodes / 2 + 1)
             return onQuorum.all.map { Hold(process: attempt[0].process, interval: $0) }
         }
-        blockedByLateKeys = Self.timesWithoutQuorum(dueTo: lives.filter(\.isLate), in: operations, settings)
+        let lateAttempts = Dictionary(grouping: lives.filter(\.isLate), by: \.key.token).values
+        blockedByLateKeys = Intervals(lateAttempts.flatMap { Self.apparentHolds(of: $0, in: operations, settings) })
     }
 
     var excusedCalls: [Call] { tiedSetsAndRivals + calls.filter(hasMetLateKeys) }
+
+    /// The part of a call in which it must have seen a holder: from the last attempt of its wait. Nil unless it ended as `contended`.
+    private func sightingOfHolder(by call: Call) -> Intervals.Interval? {
+        guard call.outcome == .refused("contended") else { return nil }
+        let afterWait = call.interval.length - (call.waiting ?? .zero)
+        return call.interval.suffix(lasting: max(afterWait + settings.attemptTimeout, .zero))
+    }
 
     // MARK: A tie for one of several locks
 
@@ -36,12 +44,12 @@ struct TieExcuses {
     private var tiedSetsAndRivals: [Call] {
         calls.filter { hasStayedTied($0) && hasKeptPartOfSet($0) }.flatMap { set in
             let rivals = calls.filter { $0.interval.overlaps(set.interval) && $0.resources.contains(where: set.resources.contains) }
-            return rivals.filter { hasStayedTied($0) || hasMetHold($0) }
+            return rivals.filter { hasStayedTied($0) || hasMetHold($0, ofOneOf: rivals) }
         }
     }
 
     private func hasStayedTied(_ call: Call) -> Bool {
-        // The limit of a tie-break without its allowance for distance, because the history has no round trips.
+        // The limit in `LeaseMachine.probeHolders`, without its allowance for distance: the history lacks each client's round trips.
         let limit = (call.waiting ?? .zero) + settings.attemptTimeout * 15 / 8
         // The process measures time with a clock that may be off by a hundredth.
         return call.outcome == .refused("tied") && call.interval.length >= limit - limit / 100
@@ -49,31 +57,36 @@ struct TieExcuses {
 
     private func hasKeptPartOfSet(_ call: Call) -> Bool {
         guard call.resources.count > 1, !call.wantsPermit else { return false }
-        return holds.contains {
+        let kept = holds.count {
             $0.process == call.process && call.interval.contains($0.interval.lowerBound) && $0.interval.upperBound > call.endedAt
         }
+        return (1..<call.resources.count).contains(kept)
     }
 
     /// The hold may be that of another rival, which is turned away later.
-    private func hasMetHold(_ call: Call) -> Bool {
-        call.outcome == .refused("contended") && holds.contains { $0.process != call.process && $0.interval.overlaps(call.interval) }
+    private func hasMetHold(_ call: Call, ofOneOf rivals: [Call]) -> Bool {
+        guard let sighting = sightingOfHolder(by: call) else { return false }
+        return holds.contains { hold in
+            hold.process != call.process && hold.interval.overlaps(sighting) && rivals.contains { $0.process == hold.process }
+        }
     }
 
     // MARK: A request that arrives after its release
 
-    /// A late key looks like that of a holder, whose other keys are on the nodes that are down (Guarantees.md).
     private func hasMetLateKeys(_ call: Call) -> Bool {
-        call.outcome == .refused("contended") && blockedByLateKeys.overlaps(call.interval)
+        guard let sighting = sightingOfHolder(by: call) else { return false }
+        return blockedByLateKeys.overlaps(sighting)
     }
 
-    private static func timesWithoutQuorum(dueTo keys: [KeyLife], in operations: [Operation], _ settings: RunSettings) -> Intervals {
-        var unusable = Dictionary(grouping: keys, by: \.key.node).mapValues { $0.map(\.interval) }
+    /// When the keys of one attempt looked like those of a holder whose other keys are on the nodes that cannot vote (Guarantees.md).
+    private static func apparentHolds(of keys: [KeyLife], in operations: [Operation], _ settings: RunSettings) -> [Intervals.Interval] {
+        var mayHaveKey = Dictionary(grouping: keys, by: \.key.node).mapValues { $0.map(\.interval) }
         for operation in operations where operation.process == Operation.world {
             guard case .impaired(let node, let until, .down) = operation.what, until >= operation.at else { continue }
-            unusable[node, default: []].append(operation.at...until)
+            mayHaveKey[node, default: []].append(operation.at...until)
         }
-        let withoutQuorum = Intervals(unusable.values.flatMap { Intervals($0).all }, depth: settings.blockingNodes)
-        return Intervals(keys.flatMap { withoutQuorum.parts(in: $0.interval) })
+        let onQuorum = Intervals(mayHaveKey.values.flatMap { Intervals($0).all }, depth: settings.nodes / 2 + 1)
+        return keys.flatMap { onQuorum.parts(in: $0.interval) }
     }
 }
 
@@ -81,14 +94,18 @@ struct TieExcuses {
 private struct KeyLife {
     let key: StoredKey
     let process: Int?
-    /// Whether the node had executed the key's release or rollback before it stored the key.
+    /// Whether the node had executed the key's release or rollback before it first stored the key. That is the only sign of a
+    /// replaced connection that a history has.
     let isLate: Bool
     /// Ends with the key's deletion, or when it must have expired unless it was extended.
     var interval: Intervals.Interval
 
     static func all(in operations: [Operation], _ settings: RunSettings) -> [KeyLife] {
+        // A node's clock may be off by a hundredth.
+        let lifetime = max(settings.maxTTL + settings.maxTTL / 100, .zero)
         var owners: [UInt64: Int] = [:]
         var released: Set<StoredKey> = []
+        var everStored: Set<StoredKey> = []
         var stored: [StoredKey: KeyLife] = [:]
         var deleted: [KeyLife] = []
         for operation in operations {
@@ -97,8 +114,9 @@ private struct KeyLife {
                 owners[token] = operation.process
             case .stored(let node, let token):
                 let key = StoredKey(node: node, token: token)
-                let untilExpiry = (operation.at...operation.at).extended(by: max(settings.keyLifetime, .zero))
-                stored[key] = KeyLife(key: key, process: owners[token], isLate: released.contains(key), interval: untilExpiry)
+                let isLate = released.contains(key) && !everStored.contains(key)
+                everStored.insert(key)
+                stored[key] = KeyLife(key: key, process: owners[token], isLate: isLate, interval: operation.at...operation.at + lifetime)
             case .deleted(let node, let token, _):
                 let key = StoredKey(node: node, token: token)
                 released.insert(key)

@@ -13,17 +13,20 @@ extension Checker {
         // A call for a permit names its semaphore, and the permit's lease has a number behind that name.
         let held = Dictionary(grouping: search.leases) { String($0.resource.prefix { $0 != "#" }) }
         let excused = TieExcuses(search.operations)?.excusedCalls ?? []
-        var asked: [Int: (resource: String, at: Instant)] = [:]
+        var asked: [Int: (resource: String, at: Instant, call: Int)] = [:]
         for operation in search.operations {
-            if case .acquire(let resource) = operation.what { asked[operation.lease] = (resource, operation.at) }
-            if case .partOf(let call) = operation.what, let start = asked[call]?.at { asked[operation.lease]?.at = start }
+            if case .acquire(let resource) = operation.what { asked[operation.lease] = (resource, operation.at, operation.lease) }
+            if case .partOf(let call) = operation.what, let start = asked[call]?.at {
+                asked[operation.lease]?.at = start
+                asked[operation.lease]?.call = call
+            }
         }
         for operation in search.operations where [.refused("contended"), .refused("tied")].contains(operation.what) {
-            guard let (resource, from) = asked[operation.lease] else { continue }
+            guard let (resource, from, call) = asked[operation.lease] else { continue }
             let hasHolder = (held[resource] ?? []).contains {
                 (asked[$0.id]?.at ?? $0.grantedAt) <= operation.at + tolerance && $0.reliedOnUntil + tolerance >= from
             }
-            let isExcused = excused.contains { $0.process == operation.process && $0.endedAt == operation.at }
+            let isExcused = excused.contains { $0.id == call }
             if hasHolder || isExcused { continue }
             search.found("lease \(operation.lease) was refused \(resource) because of other clients, and nobody got it", in: operation)
         }
