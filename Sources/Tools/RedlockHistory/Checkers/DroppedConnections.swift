@@ -38,6 +38,11 @@ struct DroppedConnections {
         return times[call.process, default: []].contains { lastSeconds.contains($0) }
     }
 
+    /// Whether a lease had too little validity left to await the replacement of its connections.
+    func explainLoss(of lease: HeldLease, at operation: Operation) -> Bool {
+        delayReplacement(at: operation) && lease.validUntil <= operation.at + Self.replacementInterval
+    }
+
     /// Whether the operation's process may have lost connections that were too new to be replaced yet.
     func delayReplacement(at operation: Operation) -> Bool {
         let own = times[operation.process, default: []]

@@ -53,7 +53,7 @@ extension Checker {
             case .keepsItself: keepThemselves.insert(id)
             case .released: over.insert(id)
             case .mustStop where keepThemselves.contains(id) && !over.contains(id) && !shutDown.contains(operation.process):
-                if drops.delayReplacement(at: operation) { continue }
+                if let lease = search.byID[id], drops.explainLoss(of: lease, at: operation) { continue }
                 search.found("lease \(id) was lost, although a majority of the nodes served", in: operation)
             case .refused("unreachable") where !mayBeUnreachable:
                 if drops.delayReplacement(at: operation) || drops.comeNearDeadline(ofCall: id) { continue }

@@ -57,23 +57,26 @@ struct TieExcuses {
 
     private func hasKeptPartOfSet(_ call: Call) -> Bool {
         guard call.resources.count > 1, !call.wantsPermit else { return false }
-        let kept = holds.count {
-            $0.process == call.process && call.interval.contains($0.interval.lowerBound) && $0.interval.upperBound > call.endedAt
-        }
+        let kept = holds(takenBy: call).count { $0.interval.upperBound > call.endedAt }
         return (1..<call.resources.count).contains(kept)
     }
 
     /// The hold may be that of another rival, which is turned away later.
     private func hasMetHold(_ call: Call, ofOneOf rivals: [Call]) -> Bool {
         guard let sighting = sightingOfHolder(by: call) else { return false }
-        return holds.contains { hold in
-            hold.process != call.process && hold.interval.overlaps(sighting) && rivals.contains { $0.process == hold.process }
-        }
+        let ownRivals = rivals.filter { $0.process != call.process && $0.resources.contains(where: call.resources.contains) }
+        return ownRivals.flatMap(holds(takenBy:)).contains { $0.interval.overlaps(sighting) }
+    }
+
+    private func holds(takenBy call: Call) -> [Hold] {
+        holds.filter { $0.process == call.process && call.interval.contains($0.interval.lowerBound) }
     }
 
     // MARK: A request that arrives after its release
 
     private func hasMetLateKeys(_ call: Call) -> Bool {
+        // The keys of one attempt block only one permit.
+        if call.wantsPermit && call.resources.count > 1 { return false }
         guard let sighting = sightingOfHolder(by: call) else { return false }
         return blockedByLateKeys.overlaps(sighting)
     }
