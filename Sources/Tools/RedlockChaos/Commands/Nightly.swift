@@ -7,7 +7,8 @@ struct Nightly: AsyncParsableCommand {
         abstract: "Explores every scope, leaves out every rule, simulates random seeds, and kills real servers if you like.",
         discussion: """
             Runs `explore`, `simulate --mutants` and `simulate --minutes` one after the other, and then \
-            `suite` and `heirs` if you name a suite. The random seeds go on after a failure, and all that fail are listed. The table at the end has a line for each. \
+            `suite` and `heirs` if you name a suite. The table at the end has a line for each. \
+            The random seeds go on after a failure, and all that fail are listed. \
             Exit codes are the same as for these commands; the worst one counts.
             """)
 
