@@ -210,6 +210,60 @@ extension EndToEnd {
             }
         }
 
+        @Test("names a cooldown on only some of its locks despite --quiet, but not the one that the same line has left")
+        func commonLock() async throws {
+            try await withRedisServer { server in
+                var program = Program(trusting: [server.url])
+                program.variables["REDLOCK_TIMEOUT"] = "10s"
+                let backup = ["run", "backup", "repo", "-nq", "--at-least=23h", "--", "true"]
+                #expect(try await program.start(backup).end.status == 0)
+                let again = try await program.start(backup).end
+                #expect(again.status == 75 && again.errors.isEmpty, "\(again)")
+                for schedule in [["--at-least=23h"], ["--once-per=5m"], []] {
+                    let end = try await program.start(["run", "prune", "repo", "-nq", "--on-held=7"] + schedule + ["--", "true"]).end
+                    #expect(end.status == 7)
+                    #expect(end.errors.wholeMatch(of: /.*prune is free, because repo ran at .*inner `redlock run`.*\n/) != nil, "\(end)")
+                }
+                // The same line on another machine has released only one of its locks so far.
+                try await server.perform("SET", "backup", "another holder", "EX", "600")
+                let overlapping = try await program.start(backup).end
+                #expect(overlapping.status == 75 && overlapping.errors.isEmpty, "\(overlapping)")
+            }
+        }
+
+        @Test("runs the manual's two jobs with a common lock once each, and one after the other")
+        func jobsKeptApart() async throws {
+            let crontab = try MarkdownArticle("ScheduledJobs.md").block("", containing: "redlock run repo")
+            let lines = crontab.matches(of: /\*  (redlock .*)/).map { String($0.1) }
+            try #require(lines.count == 2)
+            let log = EventLog()
+            defer { log.remove() }
+            try await withVotingFleet(1) { fleet, nodes in
+                try await fleet[0].perform("SET", "customer", "data")
+                try await withTemporaryFolder { home in
+                    // In this time zone it is about noon, far from the end of both periods.
+                    let hour = Int(Date().timeIntervalSince1970) / 3600 % 24
+                    let path = URL(filePath: Program.path).deletingLastPathComponent().path + ":" + Program.systemPath
+                    let program = Program(variables: ["HOME": home.path, "PATH": path, "LOG": log.path, "TZ": "XYZ\(hour - 12)"])
+                    let files = """
+                        umask 077; echo 'nodes: ["\(nodes[0])"]' >~/.redlock.yaml
+                        echo 'echo started >>"$LOG"; while grep -c go "$LOG" | grep -q 0; do sleep 0.02; done' >~/archive.sh
+                        echo 'echo pruned >>"$LOG"' >~/prune.sh; chmod +x ~/*.sh
+                        """
+                    try #require(await program.shell(files).status == 0)
+                    let archive = try program.start(["-c", lines[0]], "/bin/sh")
+                    try await log.wait(for: "started")
+                    let prune = try program.start(["-c", lines[1]], "/bin/sh")
+                    try await eventually("a client in line") { try await fleet[0].cli("ZCARD", "redlock.line:repo") == "1" }
+                    log.append("go")
+                    let ends = [await archive.end, await prune.end, try await program.shell(lines[0]), try await program.shell(lines[1])]
+                    #expect(ends.map(\.status) == [0, 0, 75, 75] && ends.allSatisfy { $0.errors.isEmpty }, "\(ends)")
+                    #expect(log.lines == ["started", "go", "pruned"])
+                }
+                #expect(try await fleet[0].cli("GET", "customer") == "data")
+            }
+        }
+
         @Test("leaves the backup alone if the manual's line is skipped, or its dump fails")
         func skippedPipeline() async throws {
             let manual = try Repository.text("Sources/Redlock/Redlock.docc/ScheduledJobs.md")

@@ -132,7 +132,7 @@ struct RunRequest: Sendable {
         if command.quiet, let error, error.cause == .foreignKey {
             return CommandFailure(command.statusIfHeld, error.message)
         }
-        let cooldowns = leavesCooldown ? await overlongCooldowns() : []
+        let cooldowns = leavesCooldown || command.resources.count > 1 ? await starvingCooldowns() : []
         if command.quiet || !cooldowns.isEmpty { return CommandFailure(status: command.statusIfHeld, messages: cooldowns) }
         let end = wait.map {
             command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) is over"
@@ -140,10 +140,31 @@ struct RunRequest: Sendable {
         return CommandFailure(command.statusIfHeld, await explanation(isRefused: true, otherwise: error?.message) + (end ?? ""))
     }
 
-    /// Describes the cooldowns that a wrong clock or another schedule has made too long. They would stop the job for hours or days.
-    private func overlongCooldowns() async -> [String] {
+    /// Describes the cooldowns that this line has not left in the ordinary way. They would stop the job for hours, or for ever.
+    private func starvingCooldowns() async -> [String] {
         let locks = InspectCommand.locks(of: command.resources, permits: command.permits)
-        return zip(locks, await verdicts(on: locks, isRefused: true)).compactMap { lock, verdict -> String? in
+        let verdicts = await verdicts(on: locks, isRefused: true)
+        if command.permits == nil, let partial = partialCooldown(of: locks, verdicts) { return [partial] }
+        return overlongCooldowns(of: locks, verdicts)
+    }
+
+    /// Describes a cooldown on only some of the locks, as another job leaves it on a common one.
+    ///
+    /// Only a free lock is evidence. One that is held may belong to the same line on another machine, in the middle of its release.
+    private func partialCooldown(of locks: [String], _ verdicts: [LockVerdict]) -> String? {
+        guard let free = verdicts.firstIndex(of: .free) else { return nil }
+        for (lock, verdict) in zip(locks, verdicts) {
+            guard let cooldown = verdict.cooldown, case .held(_, _, let left) = verdict, !verdict.hasOverlongCooldown else { continue }
+            let name = Escaping.name(lock)
+            return "skipped although \(Escaping.name(locks[free])) is free, because \(name) \(cooldown.summary(left: left)); "
+                + "if jobs share \(name), let each take it in an inner `redlock run`, without --once-per or --at-least"
+        }
+        return nil
+    }
+
+    /// Describes the cooldowns that a wrong clock or another schedule has made too long.
+    private func overlongCooldowns(of locks: [String], _ verdicts: [LockVerdict]) -> [String] {
+        zip(locks, verdicts).compactMap { lock, verdict -> String? in
             guard let cooldown = verdict.cooldown, case .held(_, _, let left?) = verdict else { return nil }
             let summary = "\(Escaping.name(lock)) \(cooldown.summary(left: left))"
             if verdict.hasOverlongCooldown { return summary }
