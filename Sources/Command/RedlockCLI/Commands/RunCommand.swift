@@ -26,6 +26,10 @@ struct RunCommand: ParsableCommand, Sendable {
             at once. With --on-lost kill, they always get only SIGKILL. With --on-lost ignore, they \
             get nothing. COMMAND may then run at the same time as another holder's.
 
+            When redlock ends COMMAND, its descendants in other process groups, such as a step under \
+            timeout, end too. They get SIGTERM once COMMAND has ended, and SIGKILL with its group. A \
+            daemon that has called setsid lives on.
+
             COMMAND keeps standard input, output and error, and finds REDLOCK_RESOURCE and \
             REDLOCK_FENCING_TOKEN in its environment. The token is a number that is larger for \
             every new holder. Send it with every write, and let the storage reject a token that is \
@@ -59,8 +63,8 @@ struct RunCommand: ParsableCommand, Sendable {
             process group, so a signal for a reload can end a daemon's workers. To reach COMMAND alone, \
             send the signal to its own process id, such as the one in its pid file. \
             During the wait for the lock, these signals end the wait, and the status is 128+N. If \
-            redlock itself is killed (SIGKILL), COMMAND is ended as if the lock were lost. If redlock \
-            alone is stopped (SIGSTOP), COMMAND goes on, and the lock expires after the ttl.
+            redlock itself is killed (SIGKILL), only COMMAND's own process group is ended, as if the lock \
+            were lost. If redlock alone is stopped (SIGSTOP), COMMAND goes on, and the lock expires after the ttl.
 
             EXAMPLES
               redlock run nightly-report --ttl 1m --wait 10m -- ./report.sh

@@ -54,45 +54,6 @@ struct ChildCommand: Sendable {
             lockIsValid: lockIsValid())
     }
 
-    /// Sends a signal to the process group. Returns false if all its members run as a user whom we may not signal.
-    func signal(_ number: Int32) -> Bool { kill(-group, number) == 0 || errno != EPERM || !hasMembers }
-
-    /// Whether any process of the group is still alive.
-    var hasMembers: Bool {
-        guard kill(-group, 0) == 0 || errno == EPERM else { return false }
-        // kill(2) also counts zombies, and in some containers process 1 never reaps them.
-        #if os(Linux)
-        let members =
-            (try? FileManager.default.contentsOfDirectory(atPath: "/proc"))?.compactMap(isAlive(member:)) ?? []
-        // Finding no member at all means that /proc hides the processes of other users.
-        return members.isEmpty || members.contains(true)
-        #else
-        var query = [CTL_KERN, KERN_PROC, KERN_PROC_PGRP, group]
-        var members = [kinfo_proc](repeating: kinfo_proc(), count: 64)
-        var size = members.count * MemoryLayout<kinfo_proc>.stride
-        guard sysctl(&query, 4, &members, &size, nil, 0) == 0 else { return true }
-        return members.prefix(size / MemoryLayout<kinfo_proc>.stride).contains { Int32($0.kp_proc.p_stat) != SZOMB }
-        #endif
-    }
-
-    #if os(Linux)
-    /// Whether a process in the child command's process group still has a running thread; nil if the process is not
-    /// in that group.
-    private func isAlive(member process: String) -> Bool? {
-        // Read as bytes, because the name of a process need not be UTF-8.
-        guard process.first?.isNumber == true, let stat = FileManager.default.contents(atPath: "/proc/\(process)/stat"),
-            let nameEnd = stat.lastIndex(of: UInt8(ascii: ")"))
-        else { return nil }
-        // proc(5) numbers these fields from 3 on: the state, the group as 5, and the number of threads as 20.
-        let fields = String(decoding: stat[nameEnd...].dropFirst(), as: UTF8.self).split(separator: " ")
-        guard fields.count > 17, fields[2] == "\(group)" else { return nil }
-        let state = fields[0]
-        let threads = Int(fields[17]) ?? 0
-        // The state is that of the main thread, which is a zombie after pthread_exit while the others go on.
-        return state != "Z" && state != "X" || threads > 1
-    }
-    #endif
-
     /// Our environment, byte for byte, with the given variables replaced. A nil value removes a variable.
     private static func changed(by variables: [String: String?]) -> [[UInt8]] {
         let entries: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>? = environ

@@ -4,7 +4,8 @@ import Foundation
 /// order.
 ///
 /// The command must end before another client can acquire the lock. When the lock is lost, the command's
-/// process group gets SIGTERM, and SIGKILL after the grace period. The run finishes only when the whole group is gone.
+/// process group gets SIGTERM, and SIGKILL after the grace period. The run finishes only when the whole group is gone,
+/// and with it the command's steps in other groups (see ``CommandFamily``).
 /// The machine also mirrors job control: Ctrl-Z stops both processes, and the command resumes only if the lock is still
 /// valid.
 ///
@@ -202,7 +203,7 @@ extension RunMachine {
         /// The timer that ``Effect/armGrace(_:)`` started has fired: the time allowed for the command to exit, or for
         /// the wait for the lock to be cancelled, is over.
         case graceOver
-        /// The last process of the command's group has exited.
+        /// The last process of the command's group and its steps has exited.
         case groupGone
     }
 
@@ -220,6 +221,7 @@ extension RunMachine {
         case takeLock
         case stopWaiting
         case startCommand
+        /// Send a signal to the command's process group. SIGKILL also goes to its steps.
         case signalGroup(Int32)
         /// Print that the lock is ending, and what happens to the command.
         case announceLoss
@@ -231,7 +233,7 @@ extension RunMachine {
         /// Start a timer that delivers ``Event/stoppedTooLong(grace:)`` after one ttl, so that a suspended command
         /// cannot keep the lock forever.
         case armSuspensionLimit
-        /// Poll the command's process group, and deliver ``Event/groupGone`` when it is empty.
+        /// The command has ended: send SIGTERM to its steps, and deliver ``Event/groupGone`` when they and its process group are gone.
         case watchGroup
         /// Move the command to the terminal's foreground.
         case giveTerminal

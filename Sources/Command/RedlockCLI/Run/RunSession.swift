@@ -21,11 +21,13 @@ final class RunSession: @unchecked Sendable {
     private var lease: Lease?
     private var recorder: RunRecorder?
     private var child: ChildCommand?
+    private var processes: CommandProcesses?
     private var childGuard: CommandGuard?
     private var interruptListener: InterruptListener?
     private var hasCtrlCForScript = false
     /// How often the timer has been set, so that one that was replaced is ignored when it fires.
     private var timerGeneration = 0
+    private var graceEndsAt = ContinuousClock.now
     /// The explanation to print if the lock ends before the command.
     private var lossExplanation: String
     private var isLost = false
@@ -186,10 +188,10 @@ final class RunSession: @unchecked Sendable {
         return terminal.isOurs || terminal.belongs(to: child.group) ? .ours : .elsewhere
     }
 
-    /// Polls with exponential backoff until the command's process group is empty.
+    /// Polls with exponential backoff until the command's process group and its steps are gone.
     private func pollGroup(next delay: Duration) {
-        guard outcome == nil, let child else { return }
-        guard child.hasMembers else {
+        guard outcome == nil else { return }
+        guard processes?.pollSurvivors() == true else {
             handle(.groupGone)
             return
         }
@@ -238,7 +240,7 @@ final class RunSession: @unchecked Sendable {
         case .signalGroup(let number):
             // The listener would hide that the command runs as another user, and on a Mac take our SIGINT for Ctrl-C.
             if number == SIGKILL || RunMachine.endingSignals.contains(number) { interruptListener?.leaveGroup() }
-            if child?.signal(number) == false {
+            if processes?.signal(number) == false {
                 RunMessages.log(
                     "the command runs as another user, so redlock cannot end it; write sudo redlock run, not redlock run … sudo"
                 )
@@ -250,7 +252,9 @@ final class RunSession: @unchecked Sendable {
             RunMessages.log(
                 "the lock on \(request.name) expired before the command ended; another client may have run at the same time"
             )
-        case .armGrace(let grace): arm(grace) { $0.handle(.graceOver) }
+        case .armGrace(let grace):
+            graceEndsAt = .now + grace
+            arm(grace) { $0.handle(.graceOver) }
         case .armSuspensionLimit:
             arm(request.timing.ttl) { session in
                 // macOS sends no SIGCHLD when a stopped child resumes, so poll first.
@@ -262,6 +266,7 @@ final class RunSession: @unchecked Sendable {
             }
         case .watchGroup:
             interruptListener?.leaveGroup()
+            processes?.commandDidEnd(graceEndsAt: graceEndsAt)
             executor.after(.zero) { self.pollGroup(next: .milliseconds(10)) }
         case .giveTerminal:
             guard let terminal, let child, terminal.isOurs else { return }
@@ -324,6 +329,7 @@ final class RunSession: @unchecked Sendable {
             return
         }
         self.child = child
+        processes = CommandProcesses(of: child)
         handle(.started(isInteractive: isInteractive))
         watch(lease, child)
         if let atMost = request.command.atMost {

@@ -1,0 +1,47 @@
+import Foundation
+
+/// Follows the command's descendants from one reading of the process table to the next. Pure.
+///
+/// A *step* is a descendant in another process group than the command's, as `timeout` and `set -m` make them. A signal for the
+/// command's group misses it, and once its parent has died, nothing in the table leads to it. So the family is found before the
+/// signal, and remembered.
+///
+/// Hours can pass between two readings, as after a SIGHUP, and numbers may be reused meanwhile. So a process is remembered with its
+/// start time, and a group only while a remembered process stays in it, or while it is polled.
+struct CommandFamily {
+    /// The members at the last reading, each with its process group.
+    private var members: [ProcessEntry.Identity: pid_t] = [:]
+    /// The process groups that members have founded. All their processes are members, including orphans.
+    private var groups: Set<pid_t> = []
+    /// The arguments for kill(2) that reach each living step once. A founded group is signalled whole, so that no fork escapes. A
+    /// step in any other group is signalled alone, because it may have joined our caller's.
+    private(set) var stepTargets: Set<pid_t> = []
+    private var lastReading: ContinuousClock.Instant?
+
+    /// A gap between two readings in which the system cannot go through all its process IDs.
+    private static let pollingGap = Duration.milliseconds(500)
+
+    /// - Parameter commandGroup: the command's process group, or nil if that is gone.
+    mutating func update(from table: [ProcessEntry], commandGroup: pid_t?, at now: ContinuousClock.Instant) {
+        let isPolled = lastReading.map { now - $0 < Self.pollingGap } ?? false
+        lastReading = now
+        groups.formIntersection(table.filter { isPolled || members[$0.identity] == $0.group }.map(\.group))
+        // No new process gets the number of a group that still exists.
+        groups.subtract(table.filter { members[$0.identity] == nil }.map(\.pid))
+        let byParent = Dictionary(grouping: table, by: \.parent)
+        let byGroup = Dictionary(grouping: table, by: \.group)
+        var found = table.filter { members[$0.identity] != nil || $0.group == commandGroup || groups.contains($0.group) }
+        members = [:]
+        while let process = found.popLast() {
+            guard members[process.identity] == nil else { continue }
+            members[process.identity] = process.group
+            found += byParent[process.pid] ?? []
+            if let founded = byGroup[process.pid] {
+                groups.insert(process.pid)
+                found += founded
+            }
+        }
+        let steps = table.filter { members[$0.identity] != nil && $0.isAlive && $0.group != commandGroup }
+        stepTargets = Set(steps.map { groups.contains($0.group) ? -$0.group : $0.pid })
+    }
+}

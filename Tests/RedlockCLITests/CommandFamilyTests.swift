@@ -1,0 +1,51 @@
+import Foundation
+import TestSupport
+import Testing
+
+@testable import RedlockCLI
+
+/// In these tables, our caller's group is 5, `redlock` is process 6, the command is 10, and its step is 20.
+@Suite("Which processes belong to the command of redlock run", .takesTurns)
+struct CommandFamilyTests {
+    private func process(_ pid: pid_t, parent: pid_t = 1, group: pid_t, start: Int64 = 0, isAlive: Bool = true) -> ProcessEntry {
+        ProcessEntry(identity: .init(pid: pid, start: start), parent: parent, group: group, isAlive: isAlive)
+    }
+
+    /// The steps at the command's end, if `before` ran beside it when it was signalled.
+    private func targets(before: [ProcessEntry], after: [ProcessEntry]? = nil, gap: Duration = .seconds(3600)) -> Set<pid_t> {
+        let ours = [process(5, group: 5), process(6, parent: 5, group: 5), process(7, parent: 6, group: 7)]
+        let start = ContinuousClock.now
+        var family = CommandFamily()
+        family.update(from: ours + before + [process(10, parent: 6, group: 10)], commandGroup: 10, at: start)
+        family.update(from: ours + (after ?? before), commandGroup: nil, at: start + gap)
+        return family.stepTargets
+    }
+
+    private var step: [ProcessEntry] { [process(20, parent: 10, group: 20), process(21, parent: 20, group: 20)] }
+
+    @Test func `steps are found at any depth, also below an orphan in a step's group`() {
+        #expect(targets(before: step + [process(22, group: 20), process(8, parent: 22, group: 8)]) == [-20, -8])
+    }
+
+    @Test func `a group stays the command's while a known process is in it`() {
+        #expect(targets(before: step, after: [process(21, group: 20), process(22, group: 20)]) == [-20])
+    }
+
+    @Test func `a polled group keeps a process that its last known member has left behind, unless it has a new founder`() {
+        #expect(targets(before: step, after: [process(22, group: 20)], gap: .milliseconds(100)) == [-20])
+        #expect(targets(before: step, after: [process(20, group: 20, start: 1)], gap: .milliseconds(100)).isEmpty)
+    }
+
+    @Test func `reused numbers are not the command's`() {
+        #expect(targets(before: step, after: [process(20, group: 20, start: 1), process(10, group: 10, start: 1)]).isEmpty)
+        #expect(targets(before: step, after: [process(21, group: 20, start: 1)]).isEmpty)
+    }
+
+    @Test func `a step is signalled alone in a group whose founder is foreign or unknown`() {
+        #expect(targets(before: [process(20, parent: 10, group: 5), process(31, parent: 10, group: 30)]) == [20, 31])
+    }
+
+    @Test func `a zombie is not waited for`() {
+        #expect(targets(before: step, after: [process(20, group: 20, isAlive: false)]).isEmpty)
+    }
+}

@@ -1,0 +1,148 @@
+import Foundation
+import RedisServers
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    /// Steps in other process groups end with their script, and nothing else does.
+    @Suite("redlock run and steps in other process groups", .takesTurns, .timeLimit(.minutes(3)))
+    struct RunStepTests {
+        /// Shell code that runs `$STEP` in a process group of its own, and waits for it. macOS has no `timeout`.
+        private static let script = #"bash -c 'set -m; sh -c "$STEP" "$0" & wait' "$0" >/dev/null 2>&1; true"#
+        private static let idle = Holder.started("while :; do sleep 0.01; done")
+
+        /// Runs `body` with a server, and a program with `step` in `$STEP`. The step logs its pid, so `Holder.group` is the step's.
+        private func withStep(_ step: String, _ body: (RedisServer, Program) async throws -> Void) async throws {
+            try await withRedisServer { server in
+                var program = Program(trusting: [server.url])
+                program.variables["STEP"] = step
+                try await body(server, program)
+            }
+        }
+
+        @Test(arguments: [SIGTERM, SIGUSR1])
+        func `the lock is held while a step cleans up after a forwarded signal`(number: Int32) async throws {
+            try await withStep(#"trap 'sleep 0.3; echo tidied >>"$0"; exit' TERM; "# + Self.idle) { _, program in
+                let holder = try await Holder(program, script: Self.script)
+                defer { holder.remove() }
+                let waiter = try holder.next(program)
+                holder.process.signal(number)
+                #expect(await holder.process.end.status == 128 + number)
+                #expect(await waiter.end.status == 0)
+                #expect(holder.log.lines.suffix(2) == ["tidied", "second"])
+            }
+        }
+
+        @Test func `a step gets SIGTERM at the time limit, and SIGKILL before the next holder starts`() async throws {
+            try await withStep(Holder.stubborn) { _, program in
+                // A member of the script's group that stays only delays that SIGTERM.
+                let script = "(trap '' TERM; exec sleep 60) & " + Self.script
+                let holder = try await Holder(program, "--at-most=1500ms", "--grace=2500ms", script: script)
+                defer { holder.remove() }
+                #expect(try await holder.next(program).end.status == 0)
+                #expect(await holder.process.end.status == 70)
+                #expect(try holder.isGone)
+                #expect(holder.log.lines.count { $0 == "TERM" } == 1 && holder.log.lines.last == "second")
+            }
+        }
+
+        @Test func `a step gets only SIGKILL if the lock is gone`() async throws {
+            try await withStep(Holder.stubborn) { server, program in
+                let holder = try await Holder(program, "--ttl=3s", "--on-lost=kill", script: Self.script)
+                defer { holder.remove() }
+                try await server.perform("DEL", "x")
+                #expect(await holder.process.end.status == 70)
+                #expect(try holder.isGone)
+                #expect(!holder.log.lines.contains("TERM"))
+            }
+        }
+
+        @Test(arguments: [false, true])
+        func `a supervisor stops its own workers`(isBelowShell: Bool) async throws {
+            let worker = #"trap 'echo TERM >>"$0"; exit' TERM; trap 'echo dismissed >>"$0"; exit' USR1; "# + Self.idle
+            let supervisor = #"bash -c 'set -m; trap "sleep 0.3; kill -USR1 \$!; wait; exit 3" TERM; sh -c "$STEP" "$0" & wait' "$0""#
+            try await withStep(worker) { _, program in
+                let holder = try await Holder(program, "--grace=10s", script: isBelowShell ? "\(supervisor); true" : "exec \(supervisor)")
+                defer { holder.remove() }
+                holder.process.signal(SIGTERM)
+                #expect(await holder.process.end.status == (isBelowShell ? 128 + SIGTERM : 3))
+                #expect(holder.log.lines.suffix(2) == ["started", "dismissed"])
+            }
+        }
+
+        @Test(.enabled(if: Machine.hasPython, "needs Python"))
+        func `a daemon lives on, even if it is still the script's child`() async throws {
+            let setsid = #"python3 -c 'import os, sys; os.setsid(); os.execvp("sh", sys.argv[1:])'"#
+            try await withStep(Self.idle) { _, program in
+                let holder = try await Holder(program, script: setsid + #" sh -c "$STEP" "$0" >/dev/null 2>&1 & wait"#)
+                defer { holder.remove() }
+                holder.process.signal(SIGTERM)
+                #expect(await holder.process.end.status == 128 + SIGTERM)
+                #expect(try !holder.isGone)
+            }
+        }
+
+        @Test func `a step lives on after a normal exit`() async throws {
+            try await withStep(Self.idle) { _, program in
+                let script = #"exec >/dev/null 2>&1; (\#(Self.script)) & until grep -q started "$0"; do sleep 0.01; done"#
+                let holder = try await Holder(program, script: script)
+                defer { holder.remove() }
+                #expect(await holder.process.end.status == 0)
+                #expect(try !holder.isGone)
+            }
+        }
+
+        @Test(arguments: [true, false])
+        func `the command of a nested run ends within the outer grace`(isStubborn: Bool) async throws {
+            try await withStep(isStubborn ? Holder.stubborn : Self.idle) { server, program in
+                let script = #"'\#(Program.path)' run y --grace=10s -- sh -c "$STEP" "$0" >/dev/null 2>&1; true"#
+                let holder = try await Holder(program, "--pass-nodes", "--grace", isStubborn ? "300ms" : "10s", script: script)
+                defer { holder.remove() }
+                holder.process.signal(SIGTERM)
+                #expect(await holder.process.end.status == 128 + SIGTERM)
+                #expect(try holder.isGone)
+                // An inner run that was killed leaves its lock to expire.
+                #expect(try await server.cli("EXISTS", "x", "y") == (isStubborn ? "1" : "0"))
+            }
+        }
+
+        @Test(.enabled(if: Machine.canHideProc, "needs unshare(1), and the right to use it"))
+        func `without /proc, the command's own group is ended`() async throws {
+            let log = EventLog()
+            defer { log.remove() }
+            try await withStep(#"(trap '' TERM; \#(Holder.started("exec sleep 60"))) >/dev/null 2>&1 & wait"#) { _, program in
+                let line = #"exec \#(Machine.withoutProc) '\#(Program.path)' run x --grace=100ms -- sh -c "$STEP" "$0""#
+                let run = try program.start(["-c", line, log.path], "/bin/sh")
+                try await log.wait(for: "started")
+                run.signal(SIGTERM)
+                #expect(await run.end.status == 128 + SIGTERM)
+                #expect(try !ProcessTable.hasGroup(log.group))
+            }
+        }
+
+        /// The script and its first step end by SIGTERM, while the second step keeps the run waiting. Strangers in the same session
+        /// then get both numbers, and must survive the SIGKILL.
+        @Test(.enabled(if: Machine.canChoosePids, "needs unshare(1), and the right to choose process IDs"))
+        func `groups that reuse the numbers of the command and of a step get no signal`() async throws {
+            let script = #"set -m; sleep 60 & first=$!; (trap '' TERM; echo $$ $first >>"$0"; exec sleep 60) & wait"#
+            let driver = #"""
+                '\#(Program.path)' run x --grace=1500ms -- bash -c "$STEP" "$0" & run=$!
+                until read -r command step <"$0"; do sleep 0.01; done
+                sleep 0.02 # Start times are counted in hundredths of a second.
+                kill $run
+                while kill -0 $command || kill -0 $step; do sleep 0.01; done
+                set -m
+                for pid in $command $step; do echo $((pid - 1)) >/proc/sys/kernel/ns_last_pid; sleep 60 & done
+                wait $run
+                for pid in $command $step; do kill -USR1 $pid; wait $pid; echo $?; done
+                """#
+            let log = EventLog()
+            defer { log.remove() }
+            try await withStep(script) { _, program in
+                let end = try await program.start(["-c", #"exec \#(Machine.withOwnPids) bash -c "$0" "$1""#, driver, log.path], "/bin/sh")
+                    .end
+                #expect(end.output == String(repeating: "\(128 + SIGUSR1)\n", count: 2), "\(end)")
+            }
+        }
+    }
+}
