@@ -268,6 +268,14 @@ struct DiagnosisTests {
         #expect(finding.remedy?.hasPrefix("start a replica") == true)
     }
 
+    @Test("the timeout that is advised for a slow node outlasts four round trips")
+    func advisedTimeout() {
+        let deployment = diagnosis().deployment
+        #expect(deployment.latencyFault(.milliseconds(500))?.detail == nil)
+        #expect(deployment.latencyFault(.milliseconds(600))?.detail.contains("use --timeout 3s,") == true)
+        #expect(deployment.latencyFault(.milliseconds(1400))?.detail.contains("use --timeout 6s,") == true)
+    }
+
     @Test("a remedy follows from the fault's cause, and not from words in its text")
     func remedyByCause() {
         func remedy(_ fault: NodeFault) -> String { Diagnosis.remedy(of: fault, on: Self.healthy(1)) }

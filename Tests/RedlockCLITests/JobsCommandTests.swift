@@ -20,6 +20,8 @@ extension EndToEnd {
             var configuration = RedlockConfiguration(nodes: nodes)
             configuration.quarantinesRestartedNodes = false
             configuration.maxTTL = .seconds(4)
+            // A stall of this process must not leave the claim or the outcome of a run unconfirmed.
+            configuration.attemptTimeout = .seconds(2)
             configuration.holderName = "web-1"
             let redlock = try Redlock(configuration: configuration)
             let counter = Counter()

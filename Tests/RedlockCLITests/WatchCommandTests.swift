@@ -38,7 +38,10 @@ extension EndToEnd {
                     try await eventually(text) { log.lines.contains { $0.contains(text) } }
                 }
                 try await wait("\"voting\":4")
-                for server in fleet.servers.prefix(4) { try await server.perform("DEL", "app:x") }
+                // One shell deletes all keys. If this process stalled before the last one, watch would report the lock as lost.
+                let deletions = fleet.servers.prefix(4).map { "redis-cli -h 127.0.0.1 -p \($0.port) DEL app:x" }
+                let deleted = try await program.shell(deletions.joined(separator: " && "))
+                #expect(deleted.status == 0, "\(deleted)")
                 try await wait("\"event\":\"released\"")
                 fleet[3].pause()
                 try await wait("\"voting\":3")

@@ -15,7 +15,9 @@ extension EndToEnd {
         func run() async throws {
             let fleet = try await TestFleet(nodes: 3)
             await fleet.refuseScripts()
-            let program = program(fleet.urls)
+            var program = self.program(fleet.urls)
+            // These nodes run in the test process, and are silent while it stalls.
+            program.variables["REDLOCK_TIMEOUT"] = "10s"
             let print = "echo \"$REDLOCK_RESOURCE ${REDLOCK_FENCING_TOKEN-none}\""
             let result = try await program("run", "x", "--no-fencing", "--", "sh", "-c", print)
             #expect(result.status == 0 && result.output == "x none\n", "\(result)")

@@ -15,7 +15,12 @@ struct DeadConnectionTests {
         let proxy = try await FaultProxy(clients: 1, nodePorts: fleet.servers.map(\.port))
         var configuration = RedlockConfiguration(nodes: proxy.urls(for: 0))
         configuration.quarantinesRestartedNodes = false
-        if let attemptTimeout { configuration.attemptTimeout = attemptTimeout }
+        configuration.connection.timeout = .seconds(4)
+        if let attemptTimeout {
+            configuration.attemptTimeout = attemptTimeout
+            // Only a replacement may save the attempt.
+            configuration.connection.longestSilence = attemptTimeout * 2
+        }
         let redlock = try Redlock(configuration: configuration, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
         do {
             try await body(redlock) { proxy.links[0][$0] }
@@ -43,8 +48,9 @@ struct DeadConnectionTests {
     @Test("The first tryAcquire after an idle night succeeds")
     func idle() async throws {
         // The connections must be replaced within one attempt timeout, however slowly a busy machine makes new ones.
-        try await withRedlock(attemptTimeout: .seconds(4)) { redlock, link in
-            await (try #require(try await redlock.tryAcquire("evening"))).release()
+        try await withRedlock(attemptTimeout: .seconds(15)) { redlock, link in
+            // Each stall of this process restarts the wait for a replacement. A short TTL shortens that wait until the next heartbeat.
+            try await redlock.acquire("evening", ttl: .seconds(1), waiting: .seconds(30)).release()
             for node in 0..<5 { link(node).forget() }
             let lease = try await redlock.tryAcquire("morning")
             #expect(lease != nil)

@@ -54,9 +54,12 @@ struct DistanceTests {
         try await away([300, 300, 300]) { redlock in
             let status = try await redlock(["status"])
             #expect(status.status == 69 && status.output.contains("3 of 3 nodes answer, 0 vote"), "\(status)")
-            #expect(status.output.contains("too slow") && status.output.contains("--timeout 3s"), "\(status)")
+            #expect(status.output.contains("too slow"), "\(status)")
+            // A stall of the proxy lengthens the measured round trip, and so the advice. `DiagnosisTests` checks its exact value.
+            let advice = status.output.firstMatch(of: /use\s+--timeout\s+(\d+s)/)
+            let timeout = try #require(advice, "\(status)").1
             for command in [["status"], ["run", "x", "--", "true"], ["doctor"]] {
-                let helped = try await redlock([command[0], "--timeout", "3s"] + command.dropFirst())
+                let helped = try await redlock([command[0], "--timeout", String(timeout)] + command.dropFirst())
                 #expect(helped.status == 0, "\(command) \(helped)")
             }
         }

@@ -11,8 +11,7 @@ struct ClockStepTests {
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet([.init(), .init(), .init(variables: clock.variables(0))]) { fleet in
             let log = RecordedLog(from: .warning)
-            var configuration = RedlockConfiguration(nodes: fleet.urls)
-            configuration.quarantinesRestartedNodes = false
+            let configuration = RedlockConfiguration.test(fleet.urls)
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             let lease = try await redlock.acquire("r", ttl: .seconds(30), options: .extending)
             try await eventually("on all nodes") { try await fleet.holders(of: "r") == 3 }
@@ -112,8 +111,7 @@ struct ClockStepTests {
         try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in
             try clock.set([0], permille: 83)
             let log = RecordedLog(from: .warning)
-            var configuration = RedlockConfiguration(nodes: fleet.urls)
-            configuration.quarantinesRestartedNodes = false
+            let configuration = RedlockConfiguration.test(fleet.urls)
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             // Until they have gained more than the ttl.
             for _ in 0..<10 {

@@ -73,6 +73,7 @@ import Testing
         try await withSentinelGroup(.init(sentinelPassword: "secret", downAfterMilliseconds: 60_000)) { group in
             let change = { (configuration: inout RedlockConfiguration) in
                 configuration.quarantinesRestartedNodes = true
+                configuration.connection.timeout = .seconds(1)
                 configuration.nodes[0].sentinelAuthentication = .provider {
                     try await Task.sleep(for: .seconds(1.5))
                     return .init(password: "secret")

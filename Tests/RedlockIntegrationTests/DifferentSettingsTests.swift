@@ -22,8 +22,7 @@ import Testing
                 return count == fleet.servers.count
             }
             let log = RecordedLog(from: .warning)
-            var configuration = RedlockConfiguration(nodes: fleet.servers.map { "redis://\(user)127.0.0.1:\($0.port)" })
-            configuration.quarantinesRestartedNodes = false
+            var configuration = RedlockConfiguration.test(fleet.servers.map { "redis://\(user)127.0.0.1:\($0.port)" })
             change(&configuration)
             let second = try Redlock(configuration: configuration, logger: log.logger)
             for _ in 0..<3 { try await second.acquire("a", ttl: .seconds(5)).release() }
@@ -50,8 +49,7 @@ import Testing
                     try await eventually("the first is connected") { try await server.cli("CLIENT", "LIST").contains("name=first;") }
                 }
                 let log = RecordedLog(from: .notice)
-                var configuration = RedlockConfiguration(nodes: fleet.servers.map { "redis+unix://\($0.unixSocketPath)" })
-                configuration.quarantinesRestartedNodes = false
+                var configuration = RedlockConfiguration.test(fleet.servers.map { "redis+unix://\($0.unixSocketPath)" })
                 configuration.connection.timeout = .seconds(30)
                 let second = try Redlock(configuration: configuration, logger: log.logger)
                 try await second.acquire("a", ttl: .seconds(5)).release()

@@ -74,7 +74,7 @@ import Configuration
             await redlock.shutdown()
             // end
             #expect(left == 9)
-            let again = try Redlock(nodes: nodes)
+            let again = try Redlock(configuration: .test(nodes))
             try await rates(again, bank)
             await again.shutdown()
         }
@@ -188,7 +188,7 @@ import Configuration
 
     @Test func `leases are acquired and released by hand`() async throws {
         let fleet = try await TestFleet(nodes: 3)
-        let redlock = try Redlock(nodes: fleet.urls)
+        let redlock = try Redlock(configuration: fleet.configuration)
         // example: TakingLocks
         if let lease = try await redlock.tryAcquire("reports/daily") {
             try await writeReport()

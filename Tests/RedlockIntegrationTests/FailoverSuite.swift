@@ -11,7 +11,8 @@ extension FailoverSuite {
         _ urls: [String], maxTTL: Duration = .seconds(60), prefix: String = "", log: RecordedLog = RecordedLog(from: .warning),
         _ body: (_ mine: Redlock, _ theirs: Redlock) async throws -> Void
     ) async throws {
-        var configuration = RedlockConfiguration(nodes: urls)
+        var configuration = RedlockConfiguration.test(urls)
+        configuration.quarantinesRestartedNodes = true
         configuration.maxTTL = maxTTL
         configuration.keyPrefix = prefix
         configuration.waiting = .seconds(60)

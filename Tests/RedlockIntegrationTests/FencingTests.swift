@@ -31,7 +31,7 @@ import Testing
         try await withRedisFleet(3) { fleet in
             let ahead: UInt64 = 4_000_000_000_000_000
             try await fleet.servers[1].perform("SET", "redlock.fence:r", "\(ahead)")
-            try await withRedlock(fleet.urls, { $0.attemptTimeout = .seconds(5) }) { redlock in
+            try await withRedlock(fleet.urls) { redlock in
                 // Any nodes can make the quorum. Once the node that is ahead belongs to it, no node stays behind.
                 await fleet.servers[2].kill()
                 let first = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20))
@@ -84,8 +84,7 @@ import Testing
             // The lease's clock can be set forward.
             let passed = Atomic<Int64>(0)
             let real = ClientEnvironment.real
-            var configuration = RedlockConfiguration(nodes: fleet.urls)
-            configuration.quarantinesRestartedNodes = false
+            var configuration = RedlockConfiguration.test(fleet.urls)
             configuration.maxTTL = .seconds(3600)
             let redlock = try Redlock(
                 configuration, logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }, on: nil,
@@ -145,8 +144,7 @@ import Testing
         try clock.set([0], milliseconds: 3_600_000)
         try await withRedisFleet([.init(), .init(variables: clock.variables(0))]) { fleet in
             let log = RecordedLog(from: .warning)
-            var configuration = RedlockConfiguration(nodes: fleet.urls)
-            configuration.quarantinesRestartedNodes = false
+            let configuration = RedlockConfiguration.test(fleet.urls)
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             try await eventually("warned") { log.lines.contains { $0.contains("far apart") } }
             await redlock.shutdown()

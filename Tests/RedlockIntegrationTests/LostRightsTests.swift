@@ -64,8 +64,7 @@ import Testing
     @Test func `a user that may no longer release its locks is warned of once`() async throws {
         try await withUser { server, _ in
             let log = RecordedLog()
-            var configuration = RedlockConfiguration(nodes: [server.url.replacing("//", with: "//locks:secret@")])
-            configuration.quarantinesRestartedNodes = false
+            let configuration = RedlockConfiguration.test([server.url.replacing("//", with: "//locks:secret@")])
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             try await server.perform("ACL", "SETUSER", "locks", "-del")
             for name in ["b", "c"] { try await redlock.withLock(name) {} }

@@ -56,10 +56,10 @@ import Testing
             for fencing in [true, false] {
                 try await withRedlock(fleet.urls, { $0.fencing = fencing }) { redlock in
                     for name in ["library", "setting", "hash", "list"] {
-                        let refused = try await redlock.tryAcquire(name, ttl: .seconds(5))
+                        let refused = try await redlock.tryAcquire(name)
                         #expect(refused == nil)
                         let error = await #expect(throws: RedlockError.self) {
-                            try await redlock.acquire(name, ttl: .seconds(5), waiting: name == "setting" ? .zero : .milliseconds(300))
+                            try await redlock.acquire(name, waiting: name == "setting" ? .zero : .milliseconds(300))
                         }
                         let isForeign = error?.message.contains("\"\(name)\" is the key of another program") == true
                         #expect(error?.code == .contended)

@@ -9,8 +9,7 @@ import Testing
         let authority = try await CertificateAuthority()
         try await withRedisServer(.init(tls: try await authority.certificate())) { server in
             let log = RecordedLog(from: .warning)
-            var configuration = RedlockConfiguration(nodes: ["rediss://localhost:\(server.port)#insecure"])
-            configuration.quarantinesRestartedNodes = false
+            let configuration = RedlockConfiguration.test(["rediss://localhost:\(server.port)#insecure"])
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             await (try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60))).release()
             try await eventually("the warning is logged") { log.lines.contains { $0.contains("without verifying its certificate") } }

@@ -47,8 +47,7 @@ import Testing
     @Test func `clients get the lock in the order of the wait queue, one after the other`() async throws {
         try await withRedisFleet(3) { fleet in
             let clients = try ["a", "b", "c", "d"].map { name in
-                var configuration = RedlockConfiguration(nodes: fleet.urls)
-                configuration.quarantinesRestartedNodes = false
+                var configuration = RedlockConfiguration.test(fleet.urls)
                 configuration.holderName = HolderName(name)
                 return try Redlock(configuration: configuration)
             }
@@ -60,7 +59,8 @@ import Testing
                 let client = clients[index]
                 waiting.append(
                     Task {
-                        let lease = try await client.acquire("r", ttl: .seconds(30), waiting: .seconds(60))
+                        // With this TTL, an entry in the queue is renewed so early that it outlasts a stall.
+                        let lease = try await client.acquire("r", ttl: .seconds(10), waiting: .seconds(60))
                         order.note(name)
                         await lease.release()
                     })
@@ -94,10 +94,10 @@ import Testing
                 }
                 var waiting = [ask(0)]
                 try await expect(["one"], in: fleet)
-                #expect(try await redlock.tryAcquire("r", ttl: .seconds(1)) == nil, "it never queues")
+                #expect(try await redlock.tryAcquire("r") == nil, "it never queues")
                 // Only now: calls that ask before the nodes have refused the first one can overtake each other.
                 waiting += (1..<50).map(ask)
-                let last = Task(executorPreference: executor) { try await redlock.tryAcquire("r", ttl: .seconds(1)) }
+                let last = Task(executorPreference: executor) { try await redlock.tryAcquire("r") }
                 #expect(try await last.value == nil)
                 try await expect(["one"], in: fleet)
                 await first.release()
@@ -121,7 +121,7 @@ import Testing
                     }
                 }
                 // This call is answered only once the client has taken all requests before it.
-                let last = Task(executorPreference: executor) { try await redlock.tryAcquire("r", ttl: .seconds(1)) }
+                let last = Task(executorPreference: executor) { try await redlock.tryAcquire("r") }
                 #expect(try await last.value == nil)
                 try await eventually("one entry for all tasks") { try await queue(of: fleet[0]).count == 1 }
                 func enqueueCount() async throws -> Int {
@@ -208,8 +208,7 @@ import Testing
 
     @Test func `the log says once that a node refuses the handover subscription`() async throws {
         try await withRedisFleet(3, without(["-subscribe"])) { fleet in
-            var configuration = RedlockConfiguration(nodes: fleet.urls.map { $0.replacing("//", with: "//locks:secret@") })
-            configuration.quarantinesRestartedNodes = false
+            let configuration = RedlockConfiguration.test(fleet.urls.map { $0.replacing("//", with: "//locks:secret@") })
             let log = RecordedLog(from: .warning)
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             let lease = try await redlock.acquire("r", ttl: .seconds(60))

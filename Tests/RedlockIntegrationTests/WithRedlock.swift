@@ -4,16 +4,27 @@ import Redlock
 import TestSupport
 import Testing
 
+extension RedlockConfiguration {
+    /// Settings whose timeouts outlast a stall of the test's process. An attempt gets at most half of its TTL, so a call that cannot
+    /// retry also needs a TTL of several seconds.
+    ///
+    /// The quarantine is off unless a test is about it, because the servers have just started.
+    static func test(_ urls: [String]) -> RedlockConfiguration {
+        var configuration = RedlockConfiguration(nodes: urls)
+        configuration.quarantinesRestartedNodes = false
+        configuration.attemptTimeout = .seconds(4)
+        configuration.connection.timeout = .seconds(4)
+        return configuration
+    }
+}
+
 /// Runs `body` with a client for `urls`, and shuts it down.
-///
-/// The quarantine is off unless a test is about it, because the servers have just started.
 @discardableResult
 func withRedlock<Value: Sendable>(
     _ urls: [String], _ configure: (inout RedlockConfiguration) -> Void = { _ in },
     _ body: (Redlock) async throws -> Value
 ) async throws -> Value {
-    var configuration = RedlockConfiguration(nodes: urls)
-    configuration.quarantinesRestartedNodes = false
+    var configuration = RedlockConfiguration.test(urls)
     configure(&configuration)
     // Without this, nodes would cause many correct warnings.
     let redlock = try Redlock(configuration: configuration, logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))

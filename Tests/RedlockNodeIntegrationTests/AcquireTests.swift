@@ -137,8 +137,8 @@ struct AcquireTests {
     @Test("a hint counts as it is within a second of the server's clock, and is clamped to that beyond")
     func clamp() async throws {
         try await withServerAndNode { server, node async throws in
-            let hint = try await server.microseconds() + 123_456
-            // Far within the second, unless this machine is paused for most of it.
+            let hint = try await server.microseconds() + 987_654
+            // This hint stays within a second of the server's clock for almost two seconds.
             #expect(try await node.fence(.fencedAcquire("exact", .random(), hint: hint)) == UInt64(hint))
             for (key, hint, offset) in [("low", Int64.min, Int64(-1_000_000)), ("zero", 0, -1_000_000), ("high", .max, 1_000_000)] {
                 let before = try await server.microseconds()

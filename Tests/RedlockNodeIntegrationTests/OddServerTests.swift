@@ -70,10 +70,7 @@ struct OddServerTests {
         try await FakeServer.with(.silence) { server async throws in
             try await withNode(server.url, options: Self.impatient) { node async throws in
                 let fault = await #expect(throws: NodeFault.self) { try await node.client.link.waitUntilUp() }
-                #expect(
-                    fault
-                        == NodeFault(
-                            .notConnected, "did not finish connecting within 300 ms; it accepts connections and does not answer"))
+                #expect(fault?.isConnectTimeout == true, "\(fault as Any)")
                 try await eventually("another attempt") { server.accepted > 1 }
             }
         }

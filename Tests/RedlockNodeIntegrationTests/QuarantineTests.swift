@@ -39,7 +39,7 @@ struct QuarantineTests {
 
     @Test("after the quarantine its grants count, and at once on a new connection; a restart begins it anew")
     func over() async throws {
-        try await withServerAndNode(options: Self.options(quarantine: .seconds(1))) { server, node async throws in
+        try await withServerAndNode(options: Self.options(quarantine: .seconds(2))) { server, node async throws in
             try await eventually("a grant that counts") {
                 let token = LockToken.random()
                 let vote = try await node.ask(.acquire("k", token))
@@ -49,11 +49,11 @@ struct QuarantineTests {
             // By then the server has been up for Q and the second by which uptime may be too large.
             let info = try await server.cli("INFO", "server").split(whereSeparator: \.isNewline)
             let uptime = try #require(info.first { $0.hasPrefix("uptime_in_seconds:") }.flatMap { Int($0.dropFirst(18)) })
-            #expect(uptime >= 1)
+            #expect(uptime >= 2)
             try await eventually("an uptime that says enough by itself") {
-                try await server.cli("INFO", "server").contains(/uptime_in_seconds:([3-9]|\d\d)/)
+                try await server.cli("INFO", "server").contains(/uptime_in_seconds:([4-9]|\d\d)/)
             }
-            try await withNode(server.url, options: Self.options(quarantine: .seconds(1))) { second async throws in
+            try await withNode(server.url, options: Self.options(quarantine: .seconds(2))) { second async throws in
                 try await second.waitUntilUp()
                 #expect(try await second.ask(.acquire("k2", .random())) == .granted())
             }

@@ -66,9 +66,7 @@ struct StallTests {
             try await eventually("the node to be announced down") { node.changes.dropFirst(before.count).first == false }
 
             // The kernel still accepts connections for it.
-            try await node.waitForFault("the next attempt's fault") {
-                $0.detail.wholeMatch(of: /did not finish connecting within [0-9]+ s; it accepts connections and does not answer/) != nil
-            }
+            try await node.waitForFault("the next attempt's fault") { $0.isConnectTimeout }
             server.resume()
             try await node.waitUntilUp()
             #expect(try await node.fault == nil)

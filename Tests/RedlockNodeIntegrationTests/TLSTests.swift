@@ -1,9 +1,10 @@
 import Foundation
 import RedisServers
 import RedlockCore
-import RedlockNode
 import TestSupport
 import Testing
+
+@testable import RedlockNode
 
 /// Each problem with certificates has its own message. The wording depends on the server and the TLS library, so each
 /// problem is caused for real.
@@ -185,14 +186,15 @@ struct TLSTests {
 
     @Test("a TLS URL for a plain port says that TLS may not be spoken there")
     func tlsToPlain() async throws {
-        var options = NodeClientOptions.test
-        options.connectTimeout = .milliseconds(500)
         let authority = try await CertificateAuthority()
         try await withRedisServer { server async throws in
             // Redis waits for the end of a line, which a client's first message has or has not by chance.
-            let fault = try await faultOfConnecting(
-                to: "rediss://127.0.0.1:\(server.port)?ca=\(authority.certificatePath)", options: options)
-            #expect(fault.detail.hasSuffix(Self.noTLS))
+            // Without one, the connect timeout will give this hint, unless this process is stalled meanwhile.
+            try await withNode("rediss://127.0.0.1:\(server.port)?ca=\(authority.certificatePath)") { node async throws in
+                try await eventually("the hint") {
+                    try await node.onLoop { $0.fault?.detail ?? $0.link.connection?.connectTimeoutHint }?.hasSuffix(Self.noTLS) == true
+                }
+            }
         }
     }
 
@@ -294,14 +296,11 @@ struct TLSTests {
     func killed() async throws {
         let authority = try await CertificateAuthority()
         try await withTLS(authority) { server async throws in
-            var options = NodeClientOptions.test
-            // Long enough to see the first fault before that of the next attempt.
-            options.reconnect = RetrySchedule(base: .seconds(2), cap: .seconds(2))
-            try await withNode(server.url, options: options) { node async throws in
+            try await withNode(server.url) { node async throws in
                 try await node.waitUntilUp()
                 await server.kill()
-                let fault = try await node.waitForFault { _ in true }
-                #expect(fault == NodeFault(.notConnected, "closed the connection"))
+                try await eventually("a fault") { node.firstFault != nil }
+                #expect(node.firstFault == NodeFault(.notConnected, "closed the connection"))
                 try await server.restart()
                 try await node.waitUntilUp()
             }

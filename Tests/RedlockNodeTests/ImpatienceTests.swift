@@ -112,6 +112,19 @@ struct ImpatienceTests {
         node.loop.run()
     }
 
+    @Test("a silent node is blamed exactly at the connect timeout")
+    func silent() throws {
+        let node = SlowNode()
+        let client = try node.client()
+        node.advance(.milliseconds(875))
+        #expect(client.fault?.detail.contains("did not finish") != true)
+        node.advance(.milliseconds(125))
+        #expect(
+            client.fault == NodeFault(.notConnected, "did not finish connecting within 1 s; it accepts connections and does not answer"))
+        client.close()
+        node.loop.run()
+    }
+
     @Test("a process that runs late gives the node more time, and reports that the machine is too busy")
     func late() throws {
         let node = SlowNode()

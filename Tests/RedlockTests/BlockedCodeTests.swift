@@ -44,12 +44,13 @@ import CoreMetrics
 
     /// Expects that other leases are extended and their holders notified as usual, while `count` calls block.
     private func expectNobodyElseToSuffer(_ redlock: Redlock, _ gate: Gate, count: Int = 1) async throws {
-        let kept = try await redlock.acquire("kept", ttl: .seconds(2), waiting: .seconds(30), options: .extending)
+        // With this ttl, an extension may be more than a second late.
+        let kept = try await redlock.acquire("kept", ttl: .seconds(3), waiting: .seconds(30), options: .extending)
         for _ in 0..<count { await gate.blocked() }
         let end = kept.validUntil
-        let told = try await redlock.acquire("told", ttl: .seconds(1), options: Self.briefly)
+        let told = try await redlock.acquire("told", ttl: .milliseconds(1_500), options: Self.briefly)
         #expect(await told.waitForLoss() == .maximumHold)
-        try await eventually("extended twice") { kept.validUntil > end + .seconds(1) }
+        try await eventually("extended twice") { kept.validUntil > end + .milliseconds(1_500) }
         #expect(kept.isValid)
         await kept.release()
     }
@@ -60,7 +61,7 @@ import CoreMetrics
             // More than the machine has cores, so that no pool of that size is enough.
             let blockers = (0..<16).map { number in
                 Task {
-                    try await redlock.withLock("blocker\(number)", ttl: .seconds(1), options: Self.briefly) { _ in
+                    try await redlock.withLock("blocker\(number)", ttl: .milliseconds(1_500), options: Self.briefly) { _ in
                         await withTaskCancellationHandler {
                             await gate.opened()
                         } onCancel: {

@@ -35,6 +35,7 @@ final class TestNode: NodeClientDelegate, Sendable {
     private struct State {
         var answers: [NodeAnswer] = []
         var changes: [Bool] = []
+        var firstFault: NodeFault?
         var nextLeaseID: UInt32 = 0
     }
 
@@ -54,6 +55,7 @@ final class TestNode: NodeClientDelegate, Sendable {
     func node(_ id: NodeID, answered answers: [NodeAnswer]) { state.withLock { $0.answers += answers } }
     func nodeChanged(_ id: NodeID, isUp: Bool) {
         state.withLock { $0.changes.append(isUp) }
+        if !isUp { state.withLock { $0.firstFault = $0.firstFault ?? client.fault } }
         if isUp, let server = client.identity { client.recordRefusal(Preflight.refusal(of: server)) }
     }
 
@@ -62,6 +64,8 @@ final class TestNode: NodeClientDelegate, Sendable {
     var answers: [NodeAnswer] { state.withLock(\.answers) }
     /// The reported changes of the connection in order: true for up, false for down.
     var changes: [Bool] { state.withLock(\.changes) }
+    /// Why the node first went down. The next attempt to connect replaces `fault`.
+    var firstFault: NodeFault? { state.withLock(\.firstFault) }
 
     /// Runs `body` on the client's event loop.
     func onLoop<Value: Sendable>(_ body: @escaping @Sendable (NodeClient) throws -> Value) async throws -> Value {

@@ -1,23 +1,30 @@
 import Foundation
 import RedlockCore
 import RedlockHistory
+import Synchronization
 import TestSupport
 import Testing
 
 @testable import RedlockChaos
 
 @Suite(.takesTurns) struct ThreadWaitsTests {
+    private final class Flag: Sendable { let isSet = Atomic(false) }
+
     @Test(
         "Threads that have work and get no CPU are noticed, also if the thread that looks gets one",
         .enabled(if: FileManager.default.fileExists(atPath: "/proc/self/schedstat"), "needs a kernel that counts their waits"))
     func starved() {
         var waits = ThreadWaits()
         _ = waits.longestSinceLastLook()
-        let end = Date(timeIntervalSinceNow: 0.3)
+        let end = Date(timeIntervalSinceNow: 10)
+        let mayEnd = Flag()
+        defer { mayEnd.isSet.store(true, ordering: .relaxed) }
         // More of them than cores, so some must wait.
-        for _ in 0..<4 * ProcessInfo.processInfo.activeProcessorCount { Thread.detachNewThread { while Date() < end {} } }
+        for _ in 0..<4 * ProcessInfo.processInfo.activeProcessorCount {
+            Thread.detachNewThread { while !mayEnd.isSet.load(ordering: .relaxed) {} }
+        }
         var longest = Nanoseconds.zero
-        while Date() < end {
+        while longest <= .milliseconds(1), Date() < end {
             usleep(5_000)
             longest = max(longest, waits.longestSinceLastLook())
         }
