@@ -228,6 +228,12 @@ extension EndToEnd {
                 try await server.perform("SET", "backup", "another holder", "EX", "600")
                 let overlapping = try await program.start(backup).end
                 #expect(overlapping.status == 75 && overlapping.errors.isEmpty, "\(overlapping)")
+
+                let prune = ["run", "prune", "-nq", "--at-least=23h", "--pass-nodes"]
+                let advice = try await program.start(prune + ["repo", "--", "true"]).end.errors
+                let release = try #require(advice.firstMatch(of: /`redlock (release .*)`/)).1.split(separator: " ").map(String.init)
+                #expect(try await program.start(release + ["--yes"]).end.status == 0)
+                #expect(try await program.start(prune + ["--", Program.path, "run", "repo", "--", "echo", "ran"]).end.output == "ran\n")
             }
         }
 

@@ -156,8 +156,9 @@ struct RunRequest: Sendable {
         for (lock, verdict) in zip(locks, verdicts) {
             guard let cooldown = verdict.cooldown, case .held(_, _, let left) = verdict, !verdict.hasOverlongCooldown else { continue }
             let name = Escaping.name(lock)
+            let release = deployment.commandTemplate.command("release", lock, "--force")
             return "skipped although \(Escaping.name(locks[free])) is free, because \(name) \(cooldown.summary(left: left)); "
-                + "if jobs share \(name), let each take it in an inner `redlock run`, without --once-per or --at-least"
+                + "if jobs share \(name), let each take it in an inner `redlock run`, and end this cooldown with \(release)"
         }
         return nil
     }
