@@ -49,7 +49,8 @@ A Redlock cluster on this machine: N independent Redis or Valkey servers on 127.
                     package in DIR (.build/package)
   docs [DIR]        build the documentation as a web site in DIR (.build/docs); fails at a warning or a broken link
   test [ARGS]       build, and run the tests. With ARGS, only the tests that `swift test` chooses by them. The last
-                    line is the result, and the whole log is in .build/test.log
+                    line is the result, and the whole log is in .build/test.log. Failed tests are listed above the result,
+                    with the command that runs only them
       --long                also the long checks, as CI does: linters, the documentation's build, a chaos suite, seeds,
                             mutants, explorer, proof, and slow procedures
   help              this text

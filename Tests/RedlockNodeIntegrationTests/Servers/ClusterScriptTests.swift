@@ -85,6 +85,34 @@ struct ClusterScriptTests {
         #expect(await demo()?.hasSuffix("building") == true)
     }
 
+    @Test("a failed run of the tests ends with its failures, the command that repeats them, and the result", arguments: [false, true])
+    func failedTests(isLong: Bool) async throws {
+        let folder = try TemporaryDirectory()
+        try makePrivateDirectory(folder.file(".ci"))
+        try folder.save(Repository.text(".ci/test"), as: ".ci/test")
+        // This `swift test` writes recorded events to the path in its sixth argument, and fails.
+        try folder.save("#!/bin/sh\n[ $1 = build ] || ! cat \"$RECORDED\" >\"$6\"\n", as: "swift")
+        chmod(folder.file("swift"), 0o700)
+        let variables = [
+            "PATH": "\(folder.path):\(Program.searchPath)", "TMPDIR": folder.path, "REDLOCK_LONG_CHECKS": isLong ? "1" : "",
+            "RECORDED": Repository.root.appending(path: "Fixtures/failures/test-events.jsonl").path,
+        ]
+        let error = await #expect(throws: RedisServerError.self) {
+            try await Program("bash").run([folder.file(".ci/test"), "--filter", "S"], variables: variables, seconds: 60)
+        }
+        let output = try #require(error).description
+        let filters = #"--filter '^T.S/cases\(n:\)/' --filter '^T.S/`a node.s \[key\]`\(\)/' --filter '^T.S/crash\(\)/'"#
+        let failures = """
+            FAILED  S.swift:4  two "cases" fail
+            FAILED  S.swift:6  a node's [key]
+            DID NOT END  S.swift:8:6  crash()
+            to run only these tests:
+            ./cluster.sh test \(isLong ? "--long " : "")\(filters)
+            """
+        #expect(output.contains("\n\n\(failures)\n\n"))
+        #expect(output.hasSuffix("\n3 passed, 2 failed, 0 skipped"))
+    }
+
     @Test(
         "the verbs start, pause, wipe and kill nodes that have a password, with and without TLS",
         arguments: LongChecks.cases(["redis", "rediss"], plain: ["rediss"]))
