@@ -48,7 +48,7 @@ struct Search {
     let leases: [HeldLease]
     let byID: [Int: HeldLease]
     /// Nil in a history without `Operation.What.configured`.
-    fileprivate let truth: GroundTruth?
+    let truth: GroundTruth?
     let jobs: [Job]
     var evidence: [Evidence] = []
 

@@ -30,10 +30,11 @@ extension Checker {
     }
 
     /// While a majority of the nodes serves, no client is told that they are unreachable, and no lease that extends itself is lost. After the
-    /// faults, that is so in every run. A lossless failover may make a node unreachable for a moment, but costs no lease either.
-    /// `DroppedConnections` has the only other excuses.
+    /// faults, that is so in every run. A lossless failover may make a node unreachable for a moment, but costs no lease either,
+    /// unless the history records that a majority had to pause. `DroppedConnections` has the only other excuses.
     static let steadiness = Checker("nothing lost without a fault", isLiveness: true, needs: [.steps, .healing]) { search in
         let drops = DroppedConnections(search.operations)
+        let availability = search.truth?.availability
         var serves = false
         var mayBeUnreachable = false
         var keepThemselves: Set<Int> = []
@@ -54,6 +55,7 @@ extension Checker {
             case .released: over.insert(id)
             case .mustStop where keepThemselves.contains(id) && !over.contains(id) && !shutDown.contains(operation.process):
                 if let lease = search.byID[id], drops.explainLoss(of: lease, at: operation) { continue }
+                if mayBeUnreachable, availability?[operation.process].quarantines.overlaps(operation.at...operation.at) == true { continue }
                 search.found("lease \(id) was lost, although a majority of the nodes served", in: operation)
             case .refused("unreachable") where !mayBeUnreachable:
                 if drops.delayReplacement(at: operation) || drops.comeNearDeadline(ofCall: id) { continue }

@@ -19,7 +19,8 @@ extension SimulationOptions {
             case flushes
             /// A former primary never steps down, so the name returns to a server whose term marker still fits.
             case returningName
-            /// Every failover is planned and loses nothing, and nothing else goes wrong. So no node may pause.
+            /// Every failover is planned and loses nothing, and nothing else goes wrong. So no node may pause, except as in
+            /// `Simulator.excusePause`.
             case upgrades
             /// Failovers look planned. Some lose nothing, and the others break one condition for an heir each.
             case lookalikes

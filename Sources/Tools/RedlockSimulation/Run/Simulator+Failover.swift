@@ -164,6 +164,7 @@ extension Simulator {
         }
         // A request that was under way during a change of the replication ID records a term that is over, and restarts the pause.
         if after.term.replicationID != server.server.replicationID { impair([server.number], .restarting, until: now) }
+        if let before { excusePause(of: server.number, from: before, to: after) }
         return reply
     }
 }

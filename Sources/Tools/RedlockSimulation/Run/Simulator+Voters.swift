@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockHistory
 import RedlockNode
 import RedlockNodeModel
 import VirtualTime
@@ -41,6 +42,22 @@ extension Simulator {
         for server in votingServers where server.number != fault.node || server.server.isReplica {
             queue.push(at: now + network.between(0, fault.failover.spreadsWithin)) { self.informVoter(server, about: [fault.node]) }
         }
+    }
+
+    /// Tells the checkers of the only pauses that a run of `upgrades` may have.
+    ///
+    /// A lookup fails if the epoch changes between the witnesses' answers and the primary's. Where host names are announced, it
+    /// first waits out its timeout at the primary's private IP address. The next lookup may then be too late for F4c. A term
+    /// that begins in the resulting pause has to pause as well (F4c, F6).
+    func excusePause(of node: Int, from old: TermMarker, to new: TermMarker) {
+        let deployment = options.deployment
+        guard deployment.trouble == .upgrades, deployment.hasVoters, deployment.preferredEndpoint == .hostname else { return }
+        let timing = options.failoverTiming
+        let isEpochFoundLate = new.term.runID == old.term.runID && new.since - old.lookedUp >= timing.lookupValidity
+        let beginsInExcusedPause = excusedPauses[node] == old.since && !old.hasOutlasted(pause: timing.pause)
+        guard isEpochFoundLate || beginsInExcusedPause else { return }
+        excusedPauses[node] = new.since
+        impair([node], .restarting, until: now)
     }
 
     /// Tells a server the current primaries of these nodes, or of all.

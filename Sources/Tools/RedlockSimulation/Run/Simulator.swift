@@ -37,6 +37,8 @@ final class Simulator: @unchecked Sendable {
     var groups: [WitnessedGroup] = []
     /// The epoch of each voter's primary; empty without voters.
     var voterEpochs: [UInt64] = []
+    /// For each voter, the start of the latest pause that `excusePause` has allowed, as in its term marker.
+    var excusedPauses: [Int: Nanoseconds] = [:]
     /// How many second replicas have been promoted.
     var twinCount = 0
     var processes: [SimulatedProcess] = []
