@@ -39,6 +39,12 @@ import Testing
         #expect(tally.count == 2 && tally.latest.map(\.value) == ["z"])
     }
 
+    @Test mutating func `many locks of one pattern do not push out a leader's`() throws {
+        try see("SET", "leader", "x", "NX", "PX", "900")
+        for account in 1...40 { try see("SET", "accounts/\(account)", "x", "NX", "PX", "900") }
+        #expect(tally.latest.count == 16 && tally.latest.suffix(2).map(\.key) == ["accounts/26", "leader"])
+    }
+
     @Test mutating func `counters, cooldowns and cached values are no locks`() throws {
         try see("SET", "redlock.fence:a", "7", "PX", "900")
         try see("SET", "a", "redlock.cooldown 1 2", "PX", "900")

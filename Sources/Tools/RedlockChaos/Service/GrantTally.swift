@@ -35,6 +35,8 @@ struct GrantTally {
     private(set) var mostVotes = 0
     /// The last grant of each of the keys that were granted last, newest first.
     private(set) var latest: [Lock] = []
+    /// The patterns of the keys in `latest`.
+    private var patterns: [String: LockPattern] = [:]
 
     /// - Parameter hasVoters: whether the nodes are a Cluster's voters, which differ by their keys' tags and not by their servers.
     init(nodes: Int, hasVoters: Bool = false) {
@@ -57,8 +59,17 @@ struct GrantTally {
         guard isNew, known.count == quorum else { return nil }
         if !isRenewal(lock, by: requests[server] ?? []) { count += 1 }
         longestTTL = max(longestTTL, vote.ttl)
-        latest = [lock] + latest.filter { $0.key != lock.key }.prefix(Self.latestLimit - 1)
+        latest = [lock] + latest.filter { $0.key != lock.key }
+        patterns[lock.key] = LockPattern(lock.key)
+        if latest.count > Self.latestLimit { forgetOldLock() }
         return lock
+    }
+
+    /// Prefers a lock whose pattern has others, so that many `orders/*` do not push out the one grant of a leader.
+    private mutating func forgetOldLock() {
+        let index = latest.lastIndex { lock in patterns.values.count { $0 == patterns[lock.key] } > 1 }
+        let forgotten = latest.remove(at: index ?? latest.count - 1)
+        patterns[forgotten.key] = nil
     }
 
     /// Whether a waiter exchanges a lock that was handed over for one with a new token, as it must on a node that fails over.
