@@ -93,6 +93,31 @@ struct ServiceRunTests {
         #expect(output.contains("3 of 3  2 of 2") && !output.contains("ended by itself"), "\(output)")
     }
 
+    /// A copy finds the damage and fails, which saves the time of the leader's turns.
+    @Test(.long) func `an unfenced read is found beside a leader`() async throws {
+        let script = """
+            while :; do "$LOCK_COMMAND" run leader -- sleep 600; done &
+            while "$0" "$1" unfenced-read; do "$1" check | grep twice && exit 1; done
+            """
+        let (status, output) = try await run(
+            "--nodes 1 --nemesis late-write --duration 200s --leader", "env", "LOCK_COMMAND=\(Self.redlock)", "sh", "-c", script,
+            Self.script("under-lock"), Self.script("seats-redis"))
+        #expect(try status == 1 && program.text("timeline.log").contains("was sold twice"), "\(output)")
+    }
+
+    @Test(.long) func `a hold that never ends needs the option for a leader, and no longer duration`() async throws {
+        let script = #"""
+            while :; do
+                printf 'MULTI\nSET leader x NX PX 100\nPEXPIRE leader 600000\nEXEC\n' | redis-cli -u "$REDLOCK_NODES"
+                redis-cli -u "$CHAOS_STORAGE" PING
+                printf 'MULTI\nSET a x NX PX 100\nDEL a\nEXEC\n' | redis-cli -u "$REDLOCK_NODES"
+                sleep 0.2
+            done
+            """#
+        let (_, output) = try await run("--nodes 1 --processes 1 --nemesis late-write --duration 5s --max-ttl 100ms", "sh", "-c", script)
+        #expect(output.contains(/not tested on leader: .* add --leader/) && !output.contains("would do"), "\(output)")
+    }
+
     /// Runs a PostgreSQL with the tables of `seats-sql.sh`, and passes its URL, which lacks only the value of `sslmode`.
     private func withPostgres(_ body: (String) async throws -> Void) async throws {
         let port = try HeldPort().number

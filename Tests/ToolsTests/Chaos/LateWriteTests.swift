@@ -10,18 +10,26 @@ import Testing
 
     /// Plays holds with these numbers of requests, and returns the positions that are made late, negated if midway. Two
     /// successors follow each.
-    private mutating func turns(in holds: [Int], rounds: Int = 1, hasSuccessors: Bool = true) -> [Int] {
+    ///
+    /// - Parameters:
+    ///   - ends: how many of the holds can end without a freeze.
+    ///   - mixedLength: the length of the holds whose copy also leads.
+    private mutating func turns(
+        in holds: [Int], rounds: Int = 1, hasSuccessors: Bool = true, ends: Int = .max, mixedLength: Int? = nil
+    ) -> [Int] {
         var taken: [Int] = []
         var nextTarget = 0
         for (grant, length) in holds.enumerated() {
             for _ in 0..<length {
-                let position = positions.countRequest(of: 0, after: grant)
+                let position = positions.countRequest(of: 0, after: grant, isMixed: length == mixedLength)
                 guard grant >= nextTarget, let turn = positions.dueTurn(at: position, rounds: rounds) else { continue }
                 positions.note(turn, hasMetAim: hasSuccessors)
                 taken.append(turn.isMidway ? -position : position)
                 nextTarget = grant + 3
                 break
             }
+            let wasFrozen = nextTarget == grant + 3
+            if !wasFrozen, grant < ends { positions.noteEnd() }
         }
         return taken
     }
@@ -53,9 +61,40 @@ import Testing
     }
 
     @Test mutating func `a leader's first hold is aimed at, but never midway`() {
-        positions = HoldPositions(cycle: 6)
+        positions = HoldPositions(mayBeLeader: true)
         #expect(turns(in: [100]) == [6])
         #expect(positions.turnsLeft.map(\.position) == [5, 4, 3, 2, 1])
+    }
+
+    @Test mutating func `a leader stays one, although it leads again and a stall has ended a term`() {
+        positions = HoldPositions(mayBeLeader: true)
+        #expect(turns(in: [3] + holds(of: 20), ends: 1) == [6, 5, 4, 3, 2, 1])
+        #expect(positions.count == 6 && positions.hasFinished(rounds: 1))
+    }
+
+    @Test mutating func `a lock that is released has its usual turns beside a leader`() {
+        positions = HoldPositions(mayBeLeader: true)
+        #expect(turns(in: holds(of: 2)) == [2, 1, -2])
+        #expect(positions.count == 2)
+    }
+
+    @Test mutating func `a long hold that was taken for a leader's starts anew`() {
+        positions = HoldPositions(mayBeLeader: true)
+        #expect(turns(in: holds(of: 7)).starts(with: [6, 7, 6, 5, 4, 3, 2, 1, -7]))
+    }
+
+    @Test mutating func `a hold that never ends has no turns unless a leader is expected`() {
+        #expect(turns(in: [20, 30, 40], ends: 0).isEmpty)
+        #expect(positions.awaitsEnd && positions.turnsLeft.isEmpty && !positions.hasFinished(rounds: 1))
+    }
+
+    @Test mutating func `a leader's requests add no positions to another lock`() {
+        #expect(turns(in: holds(of: 2).flatMap { [$0, 5] }, mixedLength: 5) == [2, 1, -2])
+        #expect(positions.count == 2)
+    }
+
+    @Test mutating func `a lock that only leaders take has its turns`() {
+        #expect(turns(in: holds(of: 2), mixedLength: 2) == [2, 1, -2])
     }
 
     @Test mutating func `the late request comes before the third successor's first`() {

@@ -56,6 +56,11 @@ import Testing
         #expect(try result().run.word == .valid)
     }
 
+    @Test mutating func `a lock that is never released gets the advice for a leader, and no other`() throws {
+        seen.trials[LockPattern("b")].awaitsEnd = true
+        #expect(try result().run.reason.contains(/resumed; fencing was not tested on b: [^;]* add --leader\)$/))
+    }
+
     @Test func `a run without a duration is repeated without one`() throws {
         #expect(try !result().run.plan.command.contains("--duration"))
         let (plan, service) = try TestCommand.parse(["--duration", "45s", "--check", "true", "--", "true"]).plans()

@@ -65,7 +65,7 @@ struct TestCommand: AsyncParsableCommand {
     @Option(help: "Which faults: all, none, or names separated by commas.")
     var nemesis = "all"
 
-    @Flag(help: "A copy keeps its lock for as long as it runs. It is frozen at the end, so that another can show that locks resume.")
+    @Flag(help: "A copy keeps one of its locks for as long as it runs. A holder is frozen at the end, to show that locks resume.")
     var leader = false
 
     @Option("How long to wait for a lock to be taken, for the copies to end, and for the check", .upToADay, valueName: "duration")

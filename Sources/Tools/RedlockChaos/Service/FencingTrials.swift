@@ -15,6 +15,12 @@ struct FencingTrials: Sendable {
         var positions = 0, testedPositions = 0, midwayPositions = 0
         /// How many turns more time would have allowed.
         var turnsLeft = 0
+        /// See `HoldPositions.awaitsEnd`.
+        var awaitsEnd = false
+
+        enum CodingKeys: CodingKey {
+            case lock, granted, takeovers, lateRequests, prevented, positions, testedPositions, midwayPositions, turnsLeft
+        }
     }
 
     private static let rowLimit = 1_000
@@ -45,7 +51,8 @@ struct FencingTrials: Sendable {
     func caveats(hasLateWrites: Bool) -> [String] {
         guard hasLateWrites else { return ["fencing was not tested with a late write, which --nemesis leaves out"] }
         let rows = rows
-        let unseen = Self.names(rows.filter { $0.positions == 0 })
+        let unseen = Self.names(rows.filter { $0.positions == 0 && !$0.awaitsEnd })
+        let endless = Self.names(rows.filter(\.awaitsEnd))
         let unbegun = Self.names(rows.filter { $0.turnsLeft > 0 && $0.testedPositions == 0 })
         let unfinished = Self.names(rows.filter { $0.turnsLeft > 0 && $0.testedPositions > 0 })
         let finished = rows.filter { $0.positions > 0 && $0.turnsLeft == 0 }
@@ -55,6 +62,7 @@ struct FencingTrials: Sendable {
         let neverLate = Self.names(rows.filter { $0.prevented > 0 && $0.lateRequests == 0 })
         let remedy = "if they keep coming, --duration \(sufficientDuration.argument) would do"
         return [
+            endless.map { "fencing was not tested on \($0): no holder was seen to release it (if it is a leader's, add --leader)" },
             unseen.map { "fencing was not tested on \($0): no exclusive holder was seen to use CHAOS_STORAGE" },
             untested.map { "fencing was not tested on \($0): no other copy worked under the lock while a request was held back" },
             neverLate.map { "fencing was not tested on \($0): the storage closed each held connection, or made the successor wait" },

@@ -4,33 +4,55 @@
 /// tell a write from a read or a login, so it takes each position in turn. It begins with the last one, because time may run out, and
 /// writes tend to come last. For a hold of `GET`, `SET`, `RPUSH`, it watches one hold, and then takes positions 3, 2 and 1. Then it
 /// takes 3 and 2 again, to deliver them midway (see `Overtaking`).
+///
+/// A leader's hold has no last position. So a lock counts as *endless* until its holds are seen to end without a freeze. With
+/// `--leader`, an endless lock's positions repeat in a cycle, and otherwise it gets no turns.
 struct HoldPositions: Sendable {
     struct Turn: Hashable {
         let position: Int
         var isMidway = false
     }
 
+    private struct Hold {
+        let grant, requests: Int
+        /// Whether its copy also held an endless lock, whose requests may have shifted the positions.
+        let isMixed: Bool
+    }
+
+    /// This many consecutive requests stand for a leader's work.
+    private static let leaderCycle = 6
     /// How many holds are remembered, because those of several keys may overlap.
     private static let memory = 64
     /// For how many holds a position is waited for, before a lower one gets its turn.
     private static let awaitedHolds = 3
 
-    private var holds: [(grant: Int, requests: Int)] = []
+    private var holds: [Hold] = []
     /// Each copy's first hold. That often logs in, so it may have positions that never come again.
     private var firstGrants: [Int: Int] = [:]
-    /// The last position of any other hold.
+    /// The last position of any other hold that is not mixed.
     private var lastPosition = 0
     /// How often each turn was taken. One that has missed its aim counts half, so that it is repeated, but not forever.
     private var taken: [Turn: Double] = [:]
     /// The turns that have met their aim.
     private(set) var tested: Set<Turn> = []
-    private let cycle: Int?
+    private var endedHolds = 0
+    private let mayBeLeader: Bool
 
-    /// - Parameter cycle: for holds that never end, the number of requests after which positions start from 1 again.
-    init(cycle: Int? = nil) { self.cycle = cycle }
+    init(mayBeLeader: Bool = false) { self.mayBeLeader = mayBeLeader }
+
+    /// Where a leader is expected, one end proves nothing, because a stall of the machine can end a term.
+    var isEndless: Bool { endedHolds < (mayBeLeader ? 2 : 1) }
+    /// Whether the lock has no positions, because it is endless and has no cycle.
+    var awaitsEnd: Bool { isEndless && !mayBeLeader }
+    private var cycle: Int? { isEndless && mayBeLeader ? Self.leaderCycle : nil }
+    /// The holds that are measured and aimed at. Mixed ones serve only if there are no others.
+    private var usableHolds: [Hold] { isEndless || holds.allSatisfy(\.isMixed) ? holds : holds.filter { !$0.isMixed } }
 
     /// How many positions there are.
-    var count: Int { max(length(of: holds.suffix(Self.awaitedHolds)), lastPosition, tested.map(\.position).max() ?? 0) }
+    var count: Int {
+        if isEndless { return cycle ?? 0 }
+        return max(length(of: usableHolds.suffix(Self.awaitedHolds)), lastPosition, tested.map(\.position).max() ?? 0)
+    }
     /// The turns that are still to be taken once.
     var turnsLeft: [Turn] { openTurns(upTo: count, rounds: 1) }
     /// Whether requests were held back, and no successor ever came.
@@ -40,17 +62,30 @@ struct HoldPositions: Sendable {
     func nextPosition(after grant: Int) -> Int { requests(after: grant) % (cycle ?? .max) + 1 }
 
     /// Counts a request in the hold that began with this grant, and returns its position.
-    mutating func countRequest(of copy: Int, after grant: Int) -> Int {
+    mutating func countRequest(of copy: Int, after grant: Int, isMixed: Bool = false) -> Int {
         let position = nextPosition(after: grant)
-        holds = holds.filter { $0.grant != grant }.suffix(Self.memory - 1) + [(grant, requests(after: grant) + 1)]
+        let hold = Hold(grant: grant, requests: requests(after: grant) + 1, isMixed: isMixed)
+        holds = holds.filter { $0.grant != grant }.suffix(Self.memory - 1) + [hold]
         if firstGrants[copy] == nil { firstGrants[copy] = grant }
-        if firstGrants[copy] != grant { lastPosition = max(lastPosition, position) }
+        if firstGrants[copy] != grant, !isMixed { lastPosition = max(lastPosition, hold.requests) }
         return position
+    }
+
+    /// Notes that a hold has ended, although its copy was not frozen.
+    mutating func noteEnd() {
+        let wasEndless = isEndless
+        endedHolds += 1
+        guard wasEndless, !isEndless else { return }
+        // A position in the cycle was not the same request as that position is now.
+        taken = [:]
+        tested = []
     }
 
     /// The turn for the request that was counted last, if each turn is to be taken `rounds` times. Nil if the request is to pass.
     func dueTurn(at position: Int, rounds: Int) -> Turn? {
-        let expected = length(of: holds.dropLast().suffix(Self.awaitedHolds))
+        let usable = usableHolds
+        guard !awaitsEnd, usable.last?.grant == holds.last?.grant else { return nil }
+        let expected = length(of: usable.dropLast().suffix(Self.awaitedHolds))
         guard expected > 0 else { return nil }
         // A position that few holds reach is taken when it comes.
         if position > expected { return openTurns(upTo: position, rounds: 1).first { $0.position == position } }
@@ -58,7 +93,7 @@ struct HoldPositions: Sendable {
         return next?.position == position ? next : nil
     }
 
-    func hasFinished(rounds: Int) -> Bool { openTurns(upTo: count, rounds: rounds).isEmpty }
+    func hasFinished(rounds: Int) -> Bool { !awaitsEnd && openTurns(upTo: count, rounds: rounds).isEmpty }
 
     mutating func note(_ turn: Turn, hasMetAim: Bool) {
         taken[turn, default: 0] += hasMetAim ? 1 : 0.5
@@ -73,7 +108,7 @@ struct HoldPositions: Sendable {
         return (plain + midway).filter { taken[$0, default: 0] < Double(rounds) }
     }
 
-    private func requests(after grant: Int) -> Int { holds.first { $0.grant == grant }?.requests ?? 0 }
+    func requests(after grant: Int) -> Int { holds.first { $0.grant == grant }?.requests ?? 0 }
 
-    private func length(of holds: ArraySlice<(grant: Int, requests: Int)>) -> Int { cycle ?? holds.map(\.requests).max() ?? 0 }
+    private func length(of holds: ArraySlice<Hold>) -> Int { cycle ?? holds.map(\.requests).max() ?? 0 }
 }

@@ -16,8 +16,6 @@ actor LateWrites {
         let turn: HoldPositions.Turn
     }
 
-    /// A leader's hold never ends, so this many consecutive requests stand for its work.
-    private static let leaderCycle = 6
     /// After this many grants without a holder's request, the service is taken to keep its data elsewhere.
     private static let grantsWithoutStorage = 3
     /// How many more grants are watched if there is time, because a service may write in only some of its holds.
@@ -34,6 +32,8 @@ actor LateWrites {
     private var backlog: [StorageGate.Arrival] = []
     /// The hold into which the last midway request has fallen. If that were frozen too, its write would be refused, and no harm would show.
     private var sparedGrant: Int?
+    /// The holds whose end would show that their lock is not endless, by their grants.
+    private var watchedHolds: [Int: LockWatch.Holding] = [:]
 
     private var maxTTL: Duration { stage.cluster.plan.maxTTL }
     private var elapsed: Duration { .now - startedAt }
@@ -54,10 +54,14 @@ actor LateWrites {
             let progress = turnsLeft.isEmpty ? "second round" : "positions left: \(turnsLeft.count - midway), and \(midway) midway"
             nemesis.screen.phase("late writes (\(progress))")
             await nemesis.make(fault(at: target), seed: 0, for: .zero)
+            // A freeze ends even a leader's hold.
+            watchedHolds = watchedHolds.filter { $0.value.copy != target.holding.copy }
         }
+        await noteEndedHolds()
         await gate.remove()
         for (pattern, positions) in positions {
             stage.watch.note(for: pattern) { row in
+                row.awaitsEnd = positions.awaitsEnd
                 row.positions = positions.count
                 row.testedPositions = positions.tested.count { !$0.isMidway }
                 row.midwayPositions = positions.tested.count(where: \.isMidway)
@@ -76,23 +80,48 @@ actor LateWrites {
             let hasTime = .now < preferredEnd
             let rounds = hasTime ? 2 : 1
             let grants = stage.watch.grants - grantsAtStart
+            let hasOnlyLeader = hasLeader && stage.watch.trials.count == 1
+            // Of two endless locks, one may merely have long holds, which can end only when the freezes stop.
+            let isLeaderInDoubt = positions.values.count(where: \.isEndless) > 1
             if positions.isEmpty {
-                let hasSeenHolds = hasLeader || grants >= Self.grantsWithoutStorage
+                let hasSeenHolds = hasOnlyLeader || grants >= Self.grantsWithoutStorage
                 if hasSeenHolds, .now - start > stage.patience { return nil }
-            } else if positions.values.allSatisfy({ $0.hasFinished(rounds: rounds) }) {
+            } else if !isLeaderInDoubt, positions.values.allSatisfy({ $0.hasFinished(rounds: rounds) }) {
                 let hasSeenAllLocks = positions.count >= stage.watch.trials.count
-                let hasSeenHolds = hasLeader || grants >= Self.grantsAfterLastTurn
+                let hasSeenHolds = hasOnlyLeader || grants >= Self.grantsAfterLastTurn
                 if (hasSeenAllLocks && hasSeenHolds) || !hasTime { return nil }
             }
             guard let arrival = await nextArrival() else { continue }
+            await noteEndedHolds()
             let isSpared = arrival.holdings.contains { $0.grant == sparedGrant }
             for (holding, position) in count(arrival) where !isSpared {
                 guard let turn = positions[holding.pattern]?.dueTurn(at: position, rounds: rounds) else { continue }
+                if givesWay(holding.pattern, rounds: rounds), .now - start < stage.patience { continue }
                 return Target(request: arrival.request, holding: holding, turn: turn)
             }
             await arrival.request.deliver()
         }
         return nil
+    }
+
+    /// Whether another lock goes first. A leader always has a request ready, so its turns would use up the time.
+    private func givesWay(_ pattern: LockPattern, rounds: Int) -> Bool {
+        isEndless(pattern) && positions.contains { $0.key != pattern && !$0.value.hasFinished(rounds: rounds) }
+    }
+
+    private func isEndless(_ pattern: LockPattern) -> Bool { positions[pattern]?.isEndless ?? true }
+
+    /// Whether a request may belong to its sender's work as a leader, and not to this hold.
+    private func isMixed(_ arrival: StorageGate.Arrival, in holding: LockWatch.Holding) -> Bool {
+        arrival.holdings.contains { $0.pattern != holding.pattern && isEndless($0.pattern) }
+    }
+
+    private func noteEndedHolds() async {
+        for (grant, holding) in watchedHolds {
+            if await holding.isCurrent() { continue }
+            watchedHolds[grant] = nil
+            positions[holding.pattern]?.noteEnd()
+        }
     }
 
     /// Returns nil after a moment without a request.
@@ -105,9 +134,11 @@ actor LateWrites {
 
     /// Gives a request its position under each lock that its sender holds.
     @discardableResult private func count(_ arrival: StorageGate.Arrival) -> [(LockWatch.Holding, position: Int)] {
-        let unseen = HoldPositions(cycle: hasLeader ? Self.leaderCycle : nil)
-        return arrival.holdings.map { holding in
-            let position = positions[holding.pattern, default: unseen].countRequest(of: holding.copy, after: holding.grant)
+        arrival.holdings.map { holding in
+            var lock = positions[holding.pattern] ?? HoldPositions(mayBeLeader: hasLeader)
+            if lock.isEndless, lock.requests(after: holding.grant) == 0 { watchedHolds[holding.grant] = holding }
+            let position = lock.countRequest(of: holding.copy, after: holding.grant, isMixed: isMixed(arrival, in: holding))
+            positions[holding.pattern] = lock
             return (holding, position)
         }
     }
@@ -173,6 +204,8 @@ actor LateWrites {
                 guard overtaking.admitRequest(after: successor.grant, position: position, at: .now - start) else {
                     if turn.isMidway { sparedGrant = successor.grant }
                     backlog.insert(arrival, at: 0)
+                    // A leader may reach the position before its read, so this delivery does not count as midway.
+                    if isMixed(arrival, in: successor) { return .overtaken }
                     continue
                 }
                 lastRequest = arrival.request
