@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test(arguments: [false, true]) func `a leader that is cancelled or shut down leaves in silence`(byShutdown: Bool) async throws {
+    @Test(arguments: [false, true]) func `a leader that is cancelled or shut down logs only its term`(byShutdown: Bool) async throws {
         try await withLoggingClient { fleet, redlock, log in
             let leader = Task {
                 try await redlock.lead("scheduler") { _ in
@@ -122,7 +122,7 @@ import Testing
             #expect(await fleet.nodes(holding: "scheduler") >= 2)
             if byShutdown { await redlock.shutdown() } else { leader.cancel() }
             _ = await leader.result
-            #expect(log.count("leader") == 0)
+            #expect(log.count("leader") == log.count("info a leader's term"))
         }
     }
 }

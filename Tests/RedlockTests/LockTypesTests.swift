@@ -1,3 +1,4 @@
+import Logging
 import Redlock
 import RedlockTesting
 import TestSupport
@@ -375,6 +376,35 @@ struct LockTypesTests {
             #expect(starts.withLock { $0 } == [.zero, .seconds(1), .seconds(2)])
             leader.cancel()
             try await leader.value
+        }
+    }
+
+    @Test("the start and the end of a term are logged, whether it returns, is lost or is cancelled")
+    func leadershipLog() async throws {
+        try await withTwoVirtualClients { fleet, _, _ in
+            let log = RecordedLog(from: .info)
+            let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
+            let tokens = Shared<[UInt64]>([])
+            let leader = Task {
+                try await redlock.lead("scheduler", ttl: .seconds(6)) { term in
+                    tokens.withLock { $0.append(term.fencingToken) }
+                    if tokens.withLock({ $0.count }) > 1 { try await fleet.clock.sleep(for: .seconds(50)) }
+                }
+            }
+            await fleet.advance(by: .seconds(2))
+            #expect(log.count("term begins") == 2 && log.count("term has ended") == 1)
+            await fleet.take("scheduler")
+            await fleet.advance(by: .seconds(6))
+            await fleet.free("scheduler")
+            await fleet.advance(by: .seconds(6))
+            leader.cancel()
+            try await leader.value
+            await redlock.shutdown()
+
+            let lines = log.lines.filter { $0.hasPrefix("info a leader's term") && $0.contains("scheduler") }
+            let expected = tokens.withLock { $0 }.flatMap { [("begins", $0), ("has ended", $0)] }
+            #expect(lines.count == 6 && expected.count == 6, "\(lines)")
+            for (line, (event, token)) in zip(lines, expected) { #expect(line.contains(event) && line.contains("token \(token)")) }
         }
     }
 

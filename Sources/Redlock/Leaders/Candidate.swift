@@ -39,9 +39,7 @@ struct Candidate {
                 runtime.recordEnd(of: request.call?.startedAt ?? runtime.now, wasTaken: false)
                 // After its term, this process joins the wait queue at the back.
                 defer { request.call = beginCandidacy() }
-                try await GracefulShutdown.cancel {
-                    try await bodies.run(in: scope) { try await body(LeaderTerm(lease: $0)) }
-                }
+                try await runTerm(in: scope, of: request, body)
             } catch {
                 // Any error may be a library's way to report cancellation.
                 if Task.isCancelled { return }
@@ -93,6 +91,19 @@ struct Candidate {
             return nil
         }
         return try await bodies.enter(lease, request.options)
+    }
+
+    /// Runs `body` for one term, and logs its start and its end. The fencing token orders the terms of all processes.
+    private func runTerm(
+        in scope: HeldScope, of request: LockRequest, _ body: @escaping @Sendable (LeaderTerm) async throws -> Void
+    ) async throws {
+        let logger = runtime.coordinator(of: request.key).logger
+        let term = "fencing token \(scope.lease.fencingToken)"
+        logger.log(.info, "a leader's term begins", resource: request.resource, reason: term)
+        defer { logger.log(.info, "a leader's term has ended", resource: request.resource, reason: term) }
+        try await GracefulShutdown.cancel {
+            try await bodies.run(in: scope) { try await body(LeaderTerm(lease: $0)) }
+        }
     }
 
     /// Logs that a body's error has ended the candidacy, because `lead` often runs in a task whose result nobody reads.

@@ -24,7 +24,8 @@ extension Redlock {
     /// The call returns when its task is cancelled, or when a `ServiceGroup` around it begins to shut down. Both also
     /// cancel the body. An error that the body throws during such a shutdown is logged and not thrown, because many
     /// libraries report cancellation with errors of their own. A process that loses the lead, or cannot reach the
-    /// nodes, waits for the next election, however long an outage lasts.
+    /// nodes, waits for the next election, however long an outage lasts. The start and the end of each term are logged at
+    /// the level `info`.
     ///
     /// **Guaranteed:** as with `withLock`, the body is cancelled before another process can lead. After a crash there
     /// is a new leader within the `ttl` plus 1.5 s, and after an orderly end within two round trips.
