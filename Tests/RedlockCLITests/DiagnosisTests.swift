@@ -276,6 +276,22 @@ struct DiagnosisTests {
         #expect(deployment.latencyFault(.milliseconds(1400))?.detail.contains("use --timeout 6s,") == true)
     }
 
+    @Test func `only a plain server that may be gone gets the advice to replace it`() throws {
+        func remedy(_ url: String, _ change: (inout NodeFacts) -> Void) throws -> String {
+            let finding = try diagnosis(of: url, change).reachable.first
+            return try #require(finding?.remedy)
+        }
+        let refused = NodeFault(.notConnected, "refused the connection")
+        let dead = try remedy("redis://a") { $0.fault = refused }
+        #expect(dead.contains("if it has stopped for good, follow \"Replace a node\""))
+        let others = [
+            try remedy("redis://a?failover=20s") { $0.fault = refused },
+            try remedy("redis://a") { $0.libraryFault = refused },
+            try remedy("redis://a") { $0.fault = NodeFault(.notConnected, "did not answer", causes: [.silence]) },
+        ]
+        #expect(others.allSatisfy { !$0.contains("Replace a node") })
+    }
+
     @Test("a remedy follows from the fault's cause, and not from words in its text")
     func remedyByCause() {
         func remedy(_ fault: NodeFault) -> String { Diagnosis.remedy(of: fault, on: Self.healthy(1)) }

@@ -53,6 +53,9 @@ extension Diagnosis {
         let raiseClientLimit = "end some of its clients, then \(configRemedy("maxclients 10000"))"
         let allowWrites = "if no other data needs a replica, \(configRemedy("min-replicas-to-write 0"))"
         let setPassword = "unless that locks other programs out, run on its own machine \(configRemedy("requirepass PASSWORD"))"
+        // That procedure moves clients one by one, which is unsafe while the server, or a replica in its place, can grant locks.
+        let replaceNode = "if it has stopped for good, follow \"Replace a node\" in the runbook"
+        let mayBeGone = node.fault != nil && node.failover == nil
         // A fault that quotes others can have several causes. The first one in this list decides.
         let remedies: [(cause: NodeFault.Cause, text: String)] = [
             (.noKnownPrimary, "fix the hosts named above, or wait for the failover to end; then run doctor again"),
@@ -72,7 +75,8 @@ extension Diagnosis {
         case .denied, .cannotSubscribe, .notServing, .tls, .unfit: "fix the error shown above, then run doctor again"
         case .stalled, .timedOut: checkProcess
         case .tooBusy: "run doctor again when this machine has less to do"
-        case .notConnected, .closed, .overloaded, .quarantined: "start the server; or correct its URL, \(SharedSettings.inAllClients)"
+        case .notConnected, .closed, .overloaded, .quarantined:
+            "start the server; \(mayBeGone ? "\(replaceNode); otherwise" : "or") correct its URL, \(SharedSettings.inAllClients)"
         }
     }
 
