@@ -44,17 +44,23 @@ extension EndToEnd {
             #expect(node.ports == ["10.0.0.1:6379:6379"])
         }
 
-        @Test func `clients accept the certificate that the commands make`() async throws {
+        @Test(arguments: [false, true])
+        func `clients connect with the certificates that the commands make`(needsClientCertificate: Bool) async throws {
             let article = try #require(article)
             try await withTemporaryFolder { folder in
                 let script = try #require(article.blocks("sh", below: "TLS").first).replacing("lock1.internal", with: "localhost")
-                let made = try await Program().shell("set -e; cd \(folder.path)\n\(script)")
+                // OpenSSL 1.1.1 writes no key identifiers, so a certificate with its authority's subject looks self-signed.
+                #expect(Set(script.matches(of: /CN=\S+/).map(\.output)).count == 2)
+                let forClient = script.split(separator: "\n").suffix(3).joined(separator: "\n").replacing("tls.", with: "client.")
+                let made = try await Program().shell("set -e; cd \(folder.path)\n\(script)\n\(forClient)")
                 #expect(made.status == 0, "\(made)")
                 let port = try await withRedisServer { $0.port }
                 let lines = try #require(article.blocks("", below: "TLS").first).replacing("/etc/redlock", with: folder.path)
                     .replacing("6379", with: "\(port)").split(separator: "\n").map(String.init)
-                try await withRedisServer(.init(extra: lines)) { _ in
-                    let status = try await Program(trusting: ["rediss://localhost:\(port)?ca=\(folder.path)/ca.pem"])("status")
+                let login = needsClientCertificate ? "&cert=\(folder.path)/client.crt&key=\(folder.path)/client.key" : ""
+                let url = "rediss://localhost:\(port)?ca=\(folder.path)/ca.pem\(login)"
+                try await withRedisServer(.init(extra: needsClientCertificate ? Array(lines.dropLast()) : lines)) { _ in
+                    let status = try await Program(trusting: [url])("status", "--timeout", "20s")
                     #expect(status.status == 0, "\(status)")
                 }
             }
