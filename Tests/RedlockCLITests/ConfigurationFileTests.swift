@@ -186,6 +186,15 @@ struct ConfigurationFileTests {
         }
     }
 
+    @Test(arguments: ["redis://a:1,redis://b:1", "redis://a/0, redis://b/0", "redis://:s3cr3t@a?throwaway=true,redis://:s3cr3t@b"])
+    func `a list in place of one URL gets the remedy for its source`(list: String) {
+        var settings = Settings()
+        let option = #expect(throws: ValidationError.self) { try settings.setNodes([list], from: "--node") }
+        #expect(option?.message == "node 1 in --node cannot be used: it has another :// in it: repeat --node for each URL")
+        let file = #expect(throws: ValidationError.self) { try read("nodes: [\"\(list)\"]") }
+        #expect(file?.message.hasSuffix("it is a list of URLs: make each a node of its own") == true)
+    }
+
     @Test("environment variables give the same settings as a file, and errors name the variable")
     func environment() throws {
         let settings = try read(environment: [

@@ -14,6 +14,7 @@ package struct NodeEndpointError: Error, Hashable, CustomStringConvertible {
             + "; in a list, write a comma in a password as %2C"
     )
     package static let severalURLs = Self("it has another :// in it: put a comma between two URLs, and write / in a password as %2F")
+    package static let list = Self("it is a list of URLs: make each a node of its own")
     package static let delimiter = Self(
         "it has a /, ?, # or @ in the wrong place: in a password write / as %2F, ? as %3F, # as %23 and @ as %40")
     package static let escape = Self("it has a % that does not begin the code of a character: write a % itself as %25")

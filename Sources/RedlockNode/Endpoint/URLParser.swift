@@ -31,7 +31,8 @@ extension NodeEndpoint {
         do {
             self = try Self.parse(url)
         } catch {
-            throw ForeignURL.error(for: url) ?? error
+            let isList = url.contains(/,\s*[a-z+-]+:\/\//)
+            throw ForeignURL.error(for: url) ?? (isList ? .list : error)
         }
     }
 

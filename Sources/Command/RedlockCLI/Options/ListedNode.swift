@@ -10,10 +10,14 @@ struct ListedNode: Sendable {
     /// Where the node is listed. Errors quote no part of a URL, because any part could be the password.
     private let place: String
 
-    init(_ url: String, access: AccessSettings = AccessSettings(), at place: String) throws {
+    init(_ url: String, access: AccessSettings = AccessSettings(), at place: String, isOption: Bool = false) throws {
         self.access = access
         self.place = place
-        do { self.url = try NodeEndpoint(url) } catch { throw ValidationError("\(place) cannot be used: \(error)") }
+        do { self.url = try NodeEndpoint(url) } catch {
+            let needsMoreOptions = isOption && (error == .list || error == .severalURLs)
+            let reason = needsMoreOptions ? "it has another :// in it: repeat --node for each URL" : "\(error)"
+            throw ValidationError("\(place) cannot be used: \(reason)")
+        }
     }
 
     func endpoint(with access: AccessSettings) throws -> NodeEndpoint {

@@ -45,7 +45,7 @@ struct Settings: Sendable {
     mutating func setNodes(_ urls: [String], from source: String) throws {
         nodesSource = source
         nodes = try urls.enumerated().map { index, url in
-            try ListedNode(url, at: "node \(index + 1) in \(source)")
+            try ListedNode(url, at: "node \(index + 1) in \(source)", isOption: source == "--node")
         }
     }
 
