@@ -60,6 +60,12 @@ import Testing
         #expect(try program.text("out.jsonl").hasPrefix("{\"at\":"))
     }
 
+    @Test("A file that a replay cannot write is wrong usage, and no violation", arguments: ["--timeline", "--history", "--steps"])
+    func missingFolder(option: String) async throws {
+        let result = try await ChaosProgram.run("replay", "7", option, "/none/out")
+        #expect(result.status == 64 && result.output.contains("/none/out cannot be written; give \(option)"), "\(result.output)")
+    }
+
     @Test("A fault's description in the help goes on below itself", arguments: ["run", "failover"])
     func help(command: String) async throws {
         let lines = try await ChaosProgram.run("help", command).output.split(separator: "\n", omittingEmptySubsequences: false)

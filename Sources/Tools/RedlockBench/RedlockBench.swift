@@ -83,7 +83,10 @@ struct RedlockBench: AsyncParsableCommand {
         if let plot {
             let picture = Plot(bench.results)?.svg
             if picture == nil { bench.results.notes.append("--plot: there is no picture, because it shows W4, which was not measured.") }
-            try picture?.write(toFile: plot, atomically: true, encoding: .utf8)
+            do { try picture?.write(toFile: plot, atomically: true, encoding: .utf8) } catch {
+                bench.results.notes.append("--plot: \(plot) cannot be written; name a file in a folder that exists and is writable.")
+                bench.results.hasFailed = true
+            }
         }
         try write(bench.results, machine)
         if bench.results.hasFailed { throw ExitCode.failure }
