@@ -118,7 +118,8 @@ public final class TestFleet: Sendable {
     /// Kills a node, counted from 1. Its connections break, new ones are refused, and it loses its keys.
     public func kill(node number: Int) async { await on(number) { $0.kill() } }
 
-    /// Restarts a killed node, counted from 1. As with a real node, clients quarantine it until it has been up for `maxTTL`.
+    /// Restarts a killed node, counted from 1. As with a real node, clients quarantine it for a little longer than
+    /// `maxTTL`: see "Restarts and failovers" in the manual.
     public func restart(node number: Int) async throws {
         guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()

@@ -203,7 +203,8 @@ extension Lease {
     ///
     /// The call returns when a quorum of the nodes has confirmed, and after ``RedlockConfiguration/attemptTimeout`` at
     /// the latest. The release continues in the background for the remaining nodes, even if the calling task is
-    /// cancelled. Releasing a lease that was already released or lost does nothing.
+    /// cancelled. Release a lost lease too: that deletes the keys that it still has, so the next holder need not wait
+    /// for them to expire. A second release does nothing.
     ///
     /// More than 64 locks are released only as fast as the nodes answer, so that other leases can be extended meanwhile.
     public func release() async { await release(isUnused: false) }

@@ -5,9 +5,9 @@ extension Redlock {
     /// > ttl unless you call ``Lease/extend(to:)``. Add `options: .extending` to have both.
     ///
     /// **Guaranteed:** when this returns, the lock is held, and ``Lease/remainingValidity`` says for how long. When
-    /// this throws, the lock is not held, and every key that was stored is rolled back, even on nodes that did not
-    /// answer. Waiting clients get the lock in the order of their requests, to within a few milliseconds: see
-    /// <doc:TakingLocks#Waiting>.
+    /// this throws, the lock is not held, and a rollback is sent to every node that may have stored the key, even one
+    /// that did not answer. A key that the rollback misses expires with its ttl. Waiting clients get the lock in the
+    /// order of their requests, to within a few milliseconds: see <doc:TakingLocks#Waiting>.
     ///
     /// - Parameters:
     ///   - resource: The name to lock: 1 to 65,536 bytes of UTF-8, including the key prefix.
@@ -43,8 +43,8 @@ extension Redlock {
     /// ``RedlockConfiguration/waiting``, a postponed call throws `unreachable`. If
     /// ``RedlockConfiguration/waitingForNodes`` is set, the call also waits that long for an outage to end.
     ///
-    /// **Guaranteed:** when this returns a lease, the lock is held. Otherwise it is not held, and every key that was
-    /// stored is rolled back.
+    /// **Guaranteed:** when this returns a lease, the lock is held. Otherwise it is not held, and a rollback is sent
+    /// to every node that may have stored the key.
     ///
     /// - Parameters:
     ///   - resource: The name to lock: 1 to 65,536 bytes of UTF-8, including the key prefix.

@@ -7,8 +7,8 @@ extension Redlock {
     public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
         /// How one node voted in an attempt, or why it did not.
         public enum Outcome: String, Sendable, Hashable {
-            /// The node granted the request, but the attempt as a whole failed. A key that it stored for a new lock is
-            /// rolled back.
+            /// The node granted the request, but the attempt as a whole failed. If it stored a key for a new lock, it is
+            /// sent a rollback.
             case granted
             /// The node refused the request, because it stores another client's lock.
             case refused
