@@ -55,7 +55,7 @@ extension Diagnosis {
         let setPassword = "unless that locks other programs out, run on its own machine \(configRemedy("requirepass PASSWORD"))"
         // That procedure moves clients one by one, which is unsafe while the server, or a replica in its place, can grant locks.
         let replaceNode = "if it has stopped for good, follow \"Replace a node\" in the runbook"
-        let mayBeGone = node.fault != nil && node.failover == nil
+        let mayBeGone = node.fault?.kind == .notConnected && node.failover == nil
         // A fault that quotes others can have several causes. The first one in this list decides.
         let remedies: [(cause: NodeFault.Cause, text: String)] = [
             (.noKnownPrimary, "fix the hosts named above, or wait for the failover to end; then run doctor again"),
