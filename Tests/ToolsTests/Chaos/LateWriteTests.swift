@@ -90,7 +90,18 @@ import Testing
 
     @Test mutating func `a leader's requests add no positions to another lock`() {
         #expect(turns(in: holds(of: 2).flatMap { [$0, 5] }, mixedLength: 5) == [2, 1, -2])
-        #expect(positions.count == 2)
+        #expect(positions.count == 2 && positions.skipsMixedHolds)
+    }
+
+    @Test mutating func `a midway turn has eight tries if the successor may be the leader`() {
+        positions = HoldPositions(mayBeLeader: true)
+        _ = turns(in: [2, 5, 2], mixedLength: 5)
+        let midway = HoldPositions.Turn(position: 2, isMidway: true)
+        for _ in 0..<8 {
+            #expect(positions.turnsLeft.contains(midway))
+            positions.note(midway, hasMetAim: false)
+        }
+        #expect(!positions.turnsLeft.contains(midway))
     }
 
     @Test mutating func `a lock that only leaders take has its turns`() {

@@ -61,6 +61,11 @@ import Testing
         #expect(try result().run.reason.contains(/resumed; fencing was not tested on b: [^;]* add --leader\)$/))
     }
 
+    @Test mutating func `a valid verdict admits that a leader's holds of another lock had no turn`() throws {
+        seen.trials[LockPattern("b")].skipsLeader = true
+        #expect(try result().run.reason.contains("tested on b only in copies that do not lead"))
+    }
+
     @Test func `a run without a duration is repeated without one`() throws {
         #expect(try !result().run.plan.command.contains("--duration"))
         let (plan, service) = try TestCommand.parse(["--duration", "45s", "--check", "true", "--", "true"]).plans()

@@ -17,6 +17,8 @@ struct FencingTrials: Sendable {
         var turnsLeft = 0
         /// See `HoldPositions.awaitsEnd`.
         var awaitsEnd = false
+        /// Whether a leader has held this lock too, and only the holds of other copies had turns.
+        var skipsLeader = false
 
         enum CodingKeys: CodingKey {
             case lock, granted, takeovers, lateRequests, prevented, positions, testedPositions, midwayPositions, turnsLeft
@@ -53,6 +55,7 @@ struct FencingTrials: Sendable {
         let rows = rows
         let unseen = Self.names(rows.filter { $0.positions == 0 && !$0.awaitsEnd })
         let endless = Self.names(rows.filter(\.awaitsEnd))
+        let sharedWithLeader = Self.names(rows.filter(\.skipsLeader))
         let unbegun = Self.names(rows.filter { $0.turnsLeft > 0 && $0.testedPositions == 0 })
         let unfinished = Self.names(rows.filter { $0.turnsLeft > 0 && $0.testedPositions > 0 })
         let finished = rows.filter { $0.positions > 0 && $0.turnsLeft == 0 }
@@ -69,6 +72,7 @@ struct FencingTrials: Sendable {
             unbegun.map { "fencing was not tested on \($0): its requests had no turn (\(remedy))" },
             unfinished.map { "fencing was only partly tested on \($0): some requests still lack a turn (\(remedy))" },
             incomplete.map { "fencing was only partly tested on \($0): no other copy worked while some of its requests were held back" },
+            sharedWithLeader.map { "fencing was tested on \($0) only in copies that do not lead" },
             unaimed.map { "an unfenced read may go unseen on \($0): the links could not aim between a successor's read and write" },
         ].compactMap(\.self)
     }

@@ -65,9 +65,10 @@ struct GrantTally {
         return lock
     }
 
-    /// Prefers a lock whose pattern has others, so that many `orders/*` do not push out the one grant of a leader.
+    /// Prefers a lock whose pattern has others, so that many `orders/*` do not push out the one grant of a leader. The newer half
+    /// stays, because it may still be held.
     private mutating func forgetOldLock() {
-        let index = latest.lastIndex { lock in patterns.values.count { $0 == patterns[lock.key] } > 1 }
+        let index = latest.dropFirst(Self.latestLimit / 2).lastIndex { lock in patterns.values.count { $0 == patterns[lock.key] } > 1 }
         let forgotten = latest.remove(at: index ?? latest.count - 1)
         patterns[forgotten.key] = nil
     }

@@ -31,7 +31,7 @@ struct HoldPositions: Sendable {
     private var firstGrants: [Int: Int] = [:]
     /// The last position of any other hold that is not mixed.
     private var lastPosition = 0
-    /// How often each turn was taken. One that has missed its aim counts half, so that it is repeated, but not forever.
+    /// How often each turn was taken. One that has missed its aim counts in part, so that it is repeated, but not forever.
     private var taken: [Turn: Double] = [:]
     /// The turns that have met their aim.
     private(set) var tested: Set<Turn> = []
@@ -47,6 +47,7 @@ struct HoldPositions: Sendable {
     private var cycle: Int? { isEndless && mayBeLeader ? Self.leaderCycle : nil }
     /// The holds that are measured and aimed at. Mixed ones serve only if there are no others.
     private var usableHolds: [Hold] { isEndless || holds.allSatisfy(\.isMixed) ? holds : holds.filter { !$0.isMixed } }
+    var skipsMixedHolds: Bool { usableHolds.count < holds.count }
 
     /// How many positions there are.
     var count: Int {
@@ -96,7 +97,9 @@ struct HoldPositions: Sendable {
     func hasFinished(rounds: Int) -> Bool { !awaitsEnd && openTurns(upTo: count, rounds: rounds).isEmpty }
 
     mutating func note(_ turn: Turn, hasMetAim: Bool) {
-        taken[turn, default: 0] += hasMetAim ? 1 : 0.5
+        // A midway turn misses whenever the leader happens to be the successor.
+        let tries: Double = turn.isMidway && mayBeLeader && skipsMixedHolds ? 8 : 2
+        taken[turn, default: 0] += hasMetAim ? 1 : 1 / tries
         if hasMetAim { tested.insert(turn) }
     }
 

@@ -59,9 +59,11 @@ actor LateWrites {
         }
         await noteEndedHolds()
         await gate.remove()
+        let hasEndlessLock = positions.values.contains(where: \.isEndless)
         for (pattern, positions) in positions {
             stage.watch.note(for: pattern) { row in
                 row.awaitsEnd = positions.awaitsEnd
+                row.skipsLeader = hasEndlessLock && positions.skipsMixedHolds
                 row.positions = positions.count
                 row.testedPositions = positions.tested.count { !$0.isMidway }
                 row.midwayPositions = positions.tested.count(where: \.isMidway)
@@ -104,9 +106,11 @@ actor LateWrites {
         return nil
     }
 
-    /// Whether another lock goes first. A leader always has a request ready, so its turns would use up the time.
+    /// Whether another lock goes first. A leader always has a request ready, so its turns would use up the time. Two leaders wait
+    /// for each other only at the start.
     private func givesWay(_ pattern: LockPattern, rounds: Int) -> Bool {
-        isEndless(pattern) && positions.contains { $0.key != pattern && !$0.value.hasFinished(rounds: rounds) }
+        let unfinished = positions.filter { $0.key != pattern && !$0.value.hasFinished(rounds: rounds) }
+        return isEndless(pattern) && unfinished.values.contains { !$0.isEndless || elapsed < stage.patience }
     }
 
     private func isEndless(_ pattern: LockPattern) -> Bool { positions[pattern]?.isEndless ?? true }
