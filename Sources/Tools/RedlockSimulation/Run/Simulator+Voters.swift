@@ -53,7 +53,8 @@ extension Simulator {
         let deployment = options.deployment
         guard deployment.trouble == .upgrades, deployment.hasVoters, deployment.preferredEndpoint == .hostname else { return }
         let timing = options.failoverTiming
-        let isEpochFoundLate = new.term.runID == old.term.runID && new.since - old.lookedUp >= timing.lookupValidity
+        let isOnlyEpochNew = new.term.runID == old.term.runID && new.term.replicationID == old.term.replicationID
+        let isEpochFoundLate = isOnlyEpochNew && new.since - old.lookedUp >= timing.lookupValidity
         let beginsInExcusedPause = excusedPauses[node] == old.since && !old.hasOutlasted(pause: timing.pause)
         guard isEpochFoundLate || beginsInExcusedPause else { return }
         excusedPauses[node] = new.since
