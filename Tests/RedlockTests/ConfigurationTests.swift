@@ -21,6 +21,11 @@ import Testing
         }
     }
 
+    @Test func `a dead connection is replaced after a quarter of an attempt`() throws {
+        let configuration = try ValidatedConfiguration(RedlockConfiguration(nodes: Self.nodes))
+        #expect(configuration.client.replacementTimeout == configuration.attemptTimeout / 4)
+    }
+
     @Test func `the defaults are accepted`() {
         #expect(message { _ in } == nil)
     }
