@@ -72,6 +72,15 @@ import Testing
         #expect(positions.count == 6 && positions.hasFinished(rounds: 1))
     }
 
+    @Test mutating func `the only lock that can be the leader's stays so through seven lost terms`() {
+        positions = HoldPositions(mayBeLeader: true)
+        for _ in 0..<8 {
+            #expect(positions.isEndless)
+            positions.noteEnd(isLastEndlessLock: true)
+        }
+        #expect(!positions.isEndless)
+    }
+
     @Test mutating func `a lock that is released has its usual turns beside a leader`() {
         positions = HoldPositions(mayBeLeader: true)
         #expect(turns(in: holds(of: 2)) == [2, 1, -2])

@@ -35,13 +35,12 @@ struct HoldPositions: Sendable {
     private var taken: [Turn: Double] = [:]
     /// The turns that have met their aim.
     private(set) var tested: Set<Turn> = []
+    private(set) var isEndless = true
     private var endedHolds = 0
     private let mayBeLeader: Bool
 
     init(mayBeLeader: Bool = false) { self.mayBeLeader = mayBeLeader }
 
-    /// Where a leader is expected, one end proves nothing, because a stall of the machine can end a term.
-    var isEndless: Bool { endedHolds < (mayBeLeader ? 2 : 1) }
     /// Whether the lock has no positions, because it is endless and has no cycle.
     var awaitsEnd: Bool { isEndless && !mayBeLeader }
     private var cycle: Int? { isEndless && mayBeLeader ? Self.leaderCycle : nil }
@@ -73,10 +72,14 @@ struct HoldPositions: Sendable {
     }
 
     /// Notes that a hold has ended, although its copy was not frozen.
-    mutating func noteEnd() {
-        let wasEndless = isEndless
+    ///
+    /// A stall of the machine can end a term. So where a leader is expected, one end proves nothing, and even a few do not if no
+    /// other lock can be the leader's.
+    mutating func noteEnd(isLastEndlessLock: Bool = false) {
         endedHolds += 1
-        guard wasEndless, !isEndless else { return }
+        let endsOfOrdinaryLock = isLastEndlessLock ? 8 : 2
+        guard isEndless, !mayBeLeader || endedHolds >= endsOfOrdinaryLock else { return }
+        isEndless = false
         // A position in the cycle was not the same request as that position is now.
         taken = [:]
         tested = []

@@ -124,7 +124,8 @@ actor LateWrites {
         for (grant, holding) in watchedHolds {
             if await holding.isCurrent() { continue }
             watchedHolds[grant] = nil
-            positions[holding.pattern]?.noteEnd()
+            let ordinaryLocks = positions.values.count { !$0.isEndless }
+            positions[holding.pattern]?.noteEnd(isLastEndlessLock: ordinaryLocks + 1 == stage.watch.trials.count)
         }
     }
 
