@@ -60,7 +60,8 @@ extension EndToEnd {
         @Test(arguments: [false, true])
         func `a supervisor stops its own workers`(isBelowShell: Bool) async throws {
             let worker = #"trap 'echo TERM >>"$0"; exit' TERM; trap 'echo dismissed >>"$0"; exit' USR1; "# + Self.idle
-            let supervisor = #"bash -c 'set -m; trap "sleep 0.3; kill -USR1 \$!; wait; exit 3" TERM; sh -c "$STEP" "$0" & wait' "$0""#
+            let dismissal = #"set +m; sleep 0.3; kill -USR1 \$!; wait; exit 3"#
+            let supervisor = #"bash -c 'set -m; trap "\#(dismissal)" TERM; sh -c "$STEP" "$0" & wait' "$0""#
             try await withStep(worker) { _, program in
                 let holder = try await Holder(program, "--grace=10s", script: isBelowShell ? "\(supervisor); true" : "exec \(supervisor)")
                 defer { holder.remove() }
