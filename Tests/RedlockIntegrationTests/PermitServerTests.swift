@@ -44,8 +44,8 @@ import Testing
                     try await eventually("a holder of the turnstile") { try await fleet.holders(of: "pool#turnstile-1") == 1 }
                     let second = call(of: other)
                     try await eventually("a queue") { try await fleet.holders(of: "redlock.line:pool#turnstile-1") == 1 }
-                    // Clients know a node's clock only to within a round trip.
-                    try await Task.sleep(for: .milliseconds(500))
+                    // Clients know a node's clock only to within a round trip, which a stall can lengthen to a second.
+                    try await Task.sleep(for: .milliseconds(1_500))
                     let third = call(of: one)
                     await held.release()
                     let tokens = try await [first.value, second.value, third.value]

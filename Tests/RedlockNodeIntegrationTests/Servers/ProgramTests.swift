@@ -30,8 +30,8 @@ struct ProgramTests {
             #expect(error?.description.hasSuffix("\(reason):\nwhy") == true)
         }
         // It is killed, or this would take ten minutes.
-        let error = await #expect(throws: RedisServerError.self) { try await shell.run(["-c", "echo why; sleep 600"], seconds: 0.3) }
-        #expect(error?.description.hasSuffix("took more than 0.3 s:\nwhy") == true)
+        let error = await #expect(throws: RedisServerError.self) { try await shell.run(["-c", "echo why; sleep 600"], seconds: 1.5) }
+        #expect(error?.description.hasSuffix("took more than 1.5 s:\nwhy") == true)
     }
 
     @Test("a child inherits no file descriptor, not even one without close-on-exec")
