@@ -150,9 +150,9 @@ extension EndToEnd {
 
                 let quiet = try await run("x", "-nq", "-E", "7")
                 #expect(quiet.status == 7 && quiet.output.isEmpty && quiet.errors.isEmpty, "\(quiet)")
-                let waited = try await run("free", "x", "-w", "0.3")
+                let waited = try await run("free", "x", "-w", "2.5")
                 #expect(waited.status == 75)
-                #expect(waited.errors == "redlock: the lock on x is held by nightly@web-3:4711; --wait 300ms is over\n")
+                #expect(waited.errors == "redlock: the lock on x is held by nightly@web-3:4711; --wait 2.5s is over\n")
                 #expect(
                     try await run("endless", "-n").errors.hasSuffix("never expires, so another program wrote it, and may still use it\n"))
                 #expect(try await run("hash", "-n").errors.contains("a key of another type"))
@@ -186,7 +186,7 @@ extension EndToEnd {
             try await withRedisFleet(3) { fleet in
                 await fleet[0].kill()
                 fleet[2].pause()
-                let result = try await Program(trusting: fleet.urls)("run", "x", "--wait", "500ms", "--", "echo", "never")
+                let result = try await Program(trusting: fleet.urls)("run", "x", "--wait", "2s", "--", "echo", "never")
                 #expect(result.status == 75 && result.output.isEmpty)
                 #expect(result.errors.contains("cannot lock") && result.errors.contains("127.0.0.1:\(fleet[0].port)"), "\(result.errors)")
                 #expect(result.errors.split(separator: "\n").allSatisfy { $0.hasPrefix("redlock: ") })

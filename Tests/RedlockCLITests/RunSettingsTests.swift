@@ -11,9 +11,10 @@ extension EndToEnd {
         func settings() async throws {
             try await withRedisFleet(3) { fleet in
                 var program = Program(trusting: fleet.urls)
+                // A wait includes the time to connect, so it must outlast a stall.
                 program.variables.merge(
                     [
-                        "REDLOCK_WAITING": "200ms", "REDLOCK_HOLDER_NAME": "billing", "REDLOCK_FENCING": "false",
+                        "REDLOCK_WAITING": "2s", "REDLOCK_HOLDER_NAME": "billing", "REDLOCK_FENCING": "false",
                         "REDLOCK_WAIT_FOR_RELEASE": "false",
                     ]) { $1 }
                 func inner(_ outer: String..., inner: String...) async throws -> Program.Result {
@@ -23,10 +24,10 @@ extension EndToEnd {
                 }
                 let waited = try await inner()
                 #expect(waited.status == 75 && waited.errors.contains("held by billing;"), "\(waited)")
-                #expect(waited.errors.contains("it waited 200ms, and --wait changes that"), "\(waited)")
+                #expect(waited.errors.contains("it waited 2s, and --wait changes that"), "\(waited)")
                 #expect(waited.errors.contains("this command was itself started under that lock"), "\(waited)")
-                let named = try await inner("--name", "nightly", inner: "--wait", "300ms")
-                #expect(named.errors.contains("held by nightly;") && named.errors.contains("--wait 300ms is over"), "\(named)")
+                let named = try await inner("--name", "nightly", inner: "--wait", "3s")
+                #expect(named.errors.contains("held by nightly;") && named.errors.contains("--wait 3s is over"), "\(named)")
                 #expect(try await program("run", "x", "--", "sh", "-c", "echo ${REDLOCK_FENCING_TOKEN-none}").output == "none\n")
                 for server in fleet.servers { #expect(try await server.cli("EXISTS", "x") == "0") }
             }

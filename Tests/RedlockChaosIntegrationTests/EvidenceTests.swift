@@ -62,7 +62,8 @@ struct EvidenceTests {
 
     @Test("A key that is left on a node that fails over is found, on each voter", arguments: [FailoverPlan.Kind.address, .voters])
     func leftoverKeys(kind: FailoverPlan.Kind) async throws {
-        let node = try await FailoverPlan(kind).startNode(clients: 1)
+        // The Cluster bus passes through a proxy in this process, whose stall must not take the Cluster down.
+        let node = try await FailoverPlan(kind).startNode(clients: 1, extra: ["cluster-node-timeout 6000"])
         try await ending(with: node.stop) {
             let keyspaces = try await node.keyspaces()
             #expect(try await RemainingKey.all(on: keyspaces).isEmpty)
