@@ -8,7 +8,6 @@ import Testing
 
 /// Periodic jobs on real servers.
 @Suite(.takesTurns, .timeLimit(.minutes(3))) struct JobFailoverTests: FailoverSuite {
-    private static let maxTTL = Duration.seconds(5)
     private static let key = "redlock.job:report"
 
     private final class Counter: Sendable {
@@ -38,7 +37,7 @@ import Testing
     @Test(arguments: LongChecks.cases([FailoverDeployment.Kind.address, .sentinel]), LongChecks.cases([false, true]))
     func `a crash that loses the record repeats no run`(kind: FailoverDeployment.Kind, crashesDuringRun: Bool) async throws {
         try await FailoverDeployment.with(kind) { node in
-            try await withClients([node.url], maxTTL: Self.maxTTL) { mine, theirs in
+            try await withClients([node.url], maxTTL: .seconds(5)) { mine, theirs in
                 try await node.admit()
                 let (myRuns, theirRuns) = (Counter(), Counter())
                 let former = try await node.primary()
@@ -70,7 +69,8 @@ import Testing
     @Test func `with voters, a job runs, and each voter stores its record`() async throws {
         try await withRedisCluster(.init(nodeTimeoutMilliseconds: 10_000)) { cluster in
             let voters = try #require(ClusterVoter.all(count: 3))
-            try await withClients([cluster.url + "?voters=3"], maxTTL: Self.maxTTL) { mine, theirs in
+            // A lookup is valid for a quarter of maxTTL. If stalls outlast it, the job sees one outage after the other.
+            try await withClients([cluster.url + "?voters=3"], maxTTL: .seconds(20)) { mine, theirs in
                 for voter in voters {
                     let primary: @Sendable () async throws -> RedisServer = { try await cluster.owner(ofSlot: voter.slot) }
                     try await FailoverDeployment(url: cluster.url, prefix: voter.tag, primary: primary, failOver: {}, crash: {}).admit()
