@@ -1,10 +1,9 @@
 import Foundation
 import RedisServers
 import RedlockCore
+import RedlockNode
 import TestSupport
 import Testing
-
-@testable import RedlockNode
 
 /// Each problem with certificates has its own message. The wording depends on the server and the TLS library, so each
 /// problem is caused for real.
@@ -189,10 +188,10 @@ struct TLSTests {
         let authority = try await CertificateAuthority()
         try await withRedisServer { server async throws in
             // Redis waits for the end of a line, which a client's first message has or has not by chance.
-            // Without one, the connect timeout will give this hint, unless this process is stalled meanwhile.
+            // Without one, the pending connection gives the hint.
             try await withNode("rediss://127.0.0.1:\(server.port)?ca=\(authority.certificatePath)") { node async throws in
                 try await eventually("the hint") {
-                    try await node.onLoop { $0.fault?.detail ?? $0.link.connection?.connectTimeoutHint }?.hasSuffix(Self.noTLS) == true
+                    try await node.onLoop { $0.firstConnectionFault ?? $0.fault }?.detail.contains(Self.noTLS) == true
                 }
             }
         }

@@ -55,10 +55,14 @@ struct ImpatienceTests {
         /// The index of the last connection that got a reply.
         var answered = -1
 
-        func client(reconnect: RetrySchedule = RetrySchedule(base: .milliseconds(1), cap: .milliseconds(1))) throws -> NodeLink {
+        func client(
+            reconnect: RetrySchedule = RetrySchedule(base: .milliseconds(1), cap: .milliseconds(1)),
+            connectTimeout: Nanoseconds = NodeClientOptions().connectTimeout
+        ) throws -> NodeLink {
             let real = ClientEnvironment.real
             var options = NodeClientOptions()
             options.reconnect = reconnect
+            options.connectTimeout = connectTimeout
             let client = try CommandClient(
                 inspecting: try NodeEndpoint("redis://127.0.0.1"), options: options, on: loop,
                 in: ClientEnvironment(now: { self.now }, wallClock: real.wallClock, entropy: real.entropy, transport: self))
@@ -115,12 +119,12 @@ struct ImpatienceTests {
     @Test("a silent node is blamed exactly at the connect timeout")
     func silent() throws {
         let node = SlowNode()
-        let client = try node.client()
-        node.advance(.milliseconds(875))
+        let client = try node.client(connectTimeout: .seconds(2))
+        node.advance(.milliseconds(1_875))
         #expect(client.fault?.detail.contains("did not finish") != true)
         node.advance(.milliseconds(125))
         #expect(
-            client.fault == NodeFault(.notConnected, "did not finish connecting within 1 s; it accepts connections and does not answer"))
+            client.fault == NodeFault(.notConnected, "did not finish connecting within 2 s; it accepts connections and does not answer"))
         client.close()
         node.loop.run()
     }
