@@ -11,10 +11,12 @@ struct PlainCommandsTests {
         let outcome: PlainCommands.Outcome = await withCheckedContinuation { waiter in
             let commands = PlainCommands(count: 2) { waiter.resume(returning: $0) }
             commands.receive(.integer(1))
-            if timesOut { #expect(commands.fail(timeout)) }
+            #expect(commands.isAwaited)
+            if timesOut { commands.fail(timeout) }
             commands.receive(.integer(2))
             #expect(commands.replies.isEmpty)
-            #expect(!commands.fail(timeout))
+            #expect(!commands.isAwaited)
+            commands.fail(timeout)
         }
         #expect(outcome == (timesOut ? .failure(timeout) : .success([.integer(1), .integer(2)])))
     }

@@ -1,12 +1,17 @@
 import NIOPosix
 import RedlockCore
 import RedlockNode
+import Synchronization
 
 /// A connection to one server of the storage behind a ``RedisFencingGuard``, whose settings have been checked.
 ///
 /// The connection closes with its last reference, so replacing it does not disturb a command that is still unanswered.
 final class GuardedConnection: Sendable {
-    let client: CommandClient
+    /// After how long without a reply the connection is tested before its next use. Gateways keep an idle one for far longer.
+    private static let idleLimit = Nanoseconds.seconds(5)
+
+    private let client: CommandClient
+    private let lastReplyAt = Mutex(BootClock.now())
     /// The hash slots that the server owned when the connection was opened; all slots unless the URL names a Cluster.
     let slots: [ClosedRange<Int>]
     /// When the lookup that found this server began.
@@ -32,10 +37,28 @@ final class GuardedConnection: Sendable {
 
     deinit { client.link.close() }
 
+    /// Waits until a command can be sent, over a connection that has answered lately or is new.
+    ///
+    /// A plain server that is known to be down fails this at once. With failover, the caller has time for the next attempt to connect.
+    func waitUntilAlive() async throws(NodeFault) {
+        let link = client.link
+        let failsFast = link.endpoint.failover == nil
+        try await link.waitUntilUp(failingFast: failsFast)
+        guard BootClock.now() - lastReplyAt.withLock({ $0 }) > Self.idleLimit else { return }
+        do {
+            try await link.probe()
+        } catch {
+            guard error.kind != .timedOut else { throw error }
+            try await link.waitUntilUp(failingFast: failsFast)
+        }
+    }
+
     /// Sends a command once, and returns its reply, which may be an error.
     func send(_ command: [String]) async throws(NodeFault) -> RESPValue {
         defer { withExtendedLifetime(self) {} }
-        return try await client.link.command(command)
+        let reply = try await client.link.command(command)
+        lastReplyAt.withLock { $0 = BootClock.now() }
+        return reply
     }
 
     /// Connects `link`, and returns the slots of its server if that server can keep the fences of `slot`.

@@ -59,6 +59,7 @@ actor GuardedStorage {
             case .answered(let reply):
                 return reply
             case .notRun(let reason):
+                guard endpoint.failover != nil else { throw RedlockError(.unreachable, reason, resource: resource) }
                 guard BootClock.now() < deadline else {
                     throw RedlockError(.unreachable, about: resource, "\(reason); \(.lockName) was not written")
                 }
@@ -78,7 +79,7 @@ actor GuardedStorage {
         }
         do {
             // A lost connection is noticed before sending, because a failure afterwards has an unknown outcome.
-            if failsOver { try await connection.client.link.waitUntilUp() }
+            try await connection.waitUntilAlive()
         } catch {
             return .notRun("the guarded server \(endpoint) \(error)")
         }

@@ -88,7 +88,7 @@ public final class RedisFencingGuard: Sendable {
     /// Sets `key` to `value`, unless a later holder has already read or written the key.
     ///
     /// The largest token is stored under `redlock.guard:KEY`, or under `redlock.guard{KEY}` in a Cluster. A holder may
-    /// write any number of times.
+    /// write any number of times. As with `SET`, the key loses any expiry.
     ///
     /// - Parameters:
     ///   - key: The key to write.
@@ -114,7 +114,7 @@ public final class RedisFencingGuard: Sendable {
     /// Reads `key`, unless a later holder has already read or written it, and blocks all writes of earlier holders.
     ///
     /// If your new value depends on the old one, read the old one with this method. After a plain `GET`, an earlier
-    /// holder could still write in between, and its change would be lost.
+    /// holder could still write in between, and its change would be lost. So the token is stored even if the key does not exist.
     ///
     /// - Parameters:
     ///   - key: The key to read.

@@ -34,6 +34,8 @@ package final class NodeLink: @unchecked Sendable {
     private var backoff: ReconnectBackoff
     /// Why the link has no usable connection; nil while it has one.
     private(set) var fault: NodeFault? = .notConnectedYet
+    /// Whether the latest attempt to connect has failed. A lost connection alone says nothing about the server.
+    private var hasFailedToConnect = false
     /// The callers of `waitUntilUp` that await the outcome of the current attempt to connect.
     private var waiters: [CheckedContinuation<NodeFault?, Never>] = []
 
@@ -89,14 +91,15 @@ package final class NodeLink: @unchecked Sendable {
 
     /// Starts the link if necessary, and waits until it is up. May be called from any thread.
     ///
+    /// - Parameter failingFast: whether to throw at once if the latest attempt to connect has failed.
     /// - Throws: the reason why the current or next attempt to connect has failed.
-    package func waitUntilUp() async throws(NodeFault) {
+    package func waitUntilUp(failingFast: Bool = false) async throws(NodeFault) {
         start()
         let fault: NodeFault? = await withCheckedContinuation { continuation in
             eventLoop.execute {
                 if self.isUp {
                     continuation.resume(returning: nil)
-                } else if let fault = self.fault, fault.kind == .closed {
+                } else if let fault = self.fault, fault.kind == .closed || (failingFast && self.hasFailedToConnect) {
                     continuation.resume(returning: fault)
                 } else {
                     self.waiters.append(continuation)
@@ -335,6 +338,7 @@ package final class NodeLink: @unchecked Sendable {
             previous?.end(NodeFault(.stalled, "left requests unanswered on a connection that was replaced"))
         }
         fault = nil
+        hasFailedToConnect = false
         backoff.connectionEstablished(at: now)
         owner?.linkIsUp(over: connection)
         resumeWaiters(with: nil)
@@ -372,6 +376,7 @@ package final class NodeLink: @unchecked Sendable {
             scheduleReconnect()
         case .connecting(let current) where current === connection:
             if let address = current?.location?.address { reason = endpoint.fault(connectingToPrimary: [(address, reason)]) }
+            hasFailedToConnect = true
             scheduleReconnect()
         default:
             return  // The connection was abandoned earlier.

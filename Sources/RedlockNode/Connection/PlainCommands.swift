@@ -18,20 +18,17 @@ final class PlainCommands {
         self.waiter = waiter
     }
 
+    var isAwaited: Bool { waiter != nil }
+
     /// Collects the reply to the next command of the group, and resumes the waiting task after the last reply.
     func receive(_ reply: RESPValue) {
-        guard waiter != nil else { return }
+        guard isAwaited else { return }
         replies.append(reply)
         if replies.count == count { finish(.success(replies)) }
     }
 
-    /// Resumes the task with `fault`. Returns false if the task was resumed before.
-    @discardableResult
-    func fail(_ fault: NodeFault) -> Bool {
-        guard waiter != nil else { return false }
-        finish(.failure(fault))
-        return true
-    }
+    /// Resumes the task with `fault`, unless it was resumed before.
+    func fail(_ fault: NodeFault) { finish(.failure(fault)) }
 
     private func finish(_ outcome: Outcome) {
         replies = []
@@ -40,6 +37,9 @@ final class PlainCommands {
 }
 
 extension NodeLink {
+    /// How often the timeout of an awaited command is postponed, if other work keeps blocking its event loop.
+    private static let mostPostponements = 3
+
     /// Sends a command without a timeout of its own.
     ///
     /// - Parameter handleReply: receives the reply, which may be an error. Never called if the connection ends first.
@@ -63,28 +63,57 @@ extension NodeLink {
     /// together.
     package func commands(_ batch: [[[UInt8]]], timeout: Nanoseconds = .seconds(1)) async throws(NodeFault) -> [RESPValue] {
         let outcome: PlainCommands.Outcome = await withCheckedContinuation { continuation in
-            eventLoop.execute { self.send(batch, timeout: timeout) { continuation.resume(returning: $0) } }
+            eventLoop.execute {
+                self.send(batch, timeout: timeout, postponements: Self.mostPostponements) { continuation.resume(returning: $0) }
+            }
         }
         return try outcome.get()
     }
 
+    /// Tests a connection that the network may have dropped without a word, with a command that changes nothing. If no answer comes
+    /// soon, a second connection races it, as `StallMonitor` describes. May be called from any thread.
+    ///
+    /// - Throws: the timeout, or the reason why the connection has ended or was replaced.
+    package func probe() async throws(NodeFault) {
+        let race = eventLoop.scheduleTask(in: .nanoseconds(access.options.replacementTimeout.count)) {
+            if self.unanswered > 0 { self.openReplacement() }
+        }
+        defer { race.cancel() }
+        // Every user may run INFO, because the handshake needs it. This section is the shortest.
+        _ = try await command(["INFO", "cluster"])
+    }
+
     /// The form of `commands(_:timeout:)` for code on the event loop. `completion` is called exactly once.
-    package func send(_ batch: [[[UInt8]]], timeout: Nanoseconds, then completion: @escaping (Result<[RESPValue], NodeFault>) -> Void) {
+    ///
+    /// - Parameter postponements: How often a late timer may postpone the timeout.
+    package func send(
+        _ batch: [[[UInt8]]], timeout: Nanoseconds, postponements: Int = 0,
+        then completion: @escaping (Result<[RESPValue], NodeFault>) -> Void
+    ) {
         eventLoop.assertInEventLoop()
         guard !batch.isEmpty else { return completion(.success([])) }
         guard let connection, isUp else { return completion(.failure(fault ?? NodeFault(.notConnected, "is not connected"))) }
         let commands = PlainCommands(count: batch.count, waiter: completion)
         connection.writeCommands(batch, as: .plain(commands))
-        scheduleTimeout(timeout, for: commands)
+        scheduleTimeout(timeout, for: commands, in: timeout, postponements: postponements)
     }
 
-    private func scheduleTimeout(_ timeout: Nanoseconds, for commands: PlainCommands) {
-        let deadline = access.environment.now() + timeout
-        let commands = NIOLoopBound(commands, eventLoop: eventLoop)
-        eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {
-            let hasTimedOut = commands.value.fail(NodeFault(.timedOut, "did not answer within \(timeout)"))
+    private func scheduleTimeout(_ timeout: Nanoseconds, for commands: PlainCommands, in delay: Nanoseconds, postponements: Int) {
+        let due = access.environment.now() + delay
+        let bound = NIOLoopBound(commands, eventLoop: eventLoop)
+        eventLoop.scheduleTask(in: .nanoseconds(delay.count)) {
+            let commands = bound.value
+            guard commands.isAwaited else { return }
+            let now = self.access.environment.now()
+            // After a blocking task, SwiftNIO runs the timers that are due before it reads any reply. Every delay counts
+            // here, because a task that has blocked for the whole timeout may end just after the deadline.
+            if now > due, postponements > 0 {
+                let lateness = min(now - due, timeout)
+                return self.scheduleTimeout(timeout, for: commands, in: lateness, postponements: postponements - 1)
+            }
+            commands.fail(NodeFault(.timedOut, "did not answer within \(timeout)"))
             // The network may have dropped the connection, and a tool has no coordinator that would check for stalls.
-            if hasTimedOut { self.check(at: self.access.environment.now(), due: deadline) }
+            self.check(at: now, due: due)
         }
     }
 
