@@ -3,10 +3,10 @@ import TestSupport
 import Testing
 
 @Suite(.takesTurns) struct FencingParametersTests {
-    @Test("Counters live ten minutes, or ten quarantines if that is longer")
+    @Test("Counters live ten minutes, or two quarantines beyond the age of their first refresh if that is longer")
     func timeToLive() {
         #expect(FencingParameters(quarantine: .seconds(31)).timeToLive == .seconds(600))
-        #expect(FencingParameters(quarantine: .seconds(10_000)).timeToLive == .seconds(100_000))
+        #expect(FencingParameters(quarantine: .seconds(10_000)).timeToLive == .seconds(20_060))
         #expect(FencingParameters(quarantine: Nanoseconds(.max)).timeToLive.count == .max)
     }
 

@@ -104,7 +104,7 @@ import Testing
                 try await lease.extend()
                 try await Task.sleep(for: .milliseconds(50))
             }
-            #expect(try await left() > 30_000_000)
+            #expect(try await left() > 7_000_000)
             try await fleet[0].perform("FLUSHALL")
             try await eventually("the counter is back") {
                 try await lease.extend()
@@ -137,7 +137,7 @@ import Testing
         }
     }
 
-    /// Nodes that save every write still forget a counter that was not used for ten times `maxTTL`.
+    /// Nodes that save every write still forget a counter that was not used for ten minutes.
     @Test(.enabled(if: NodeClocks.missing == nil, "needs clocks that can be set"))
     func `without a quarantine, clocks that are an hour apart are warned about, too`() async throws {
         let clock = try await NodeClocks(nodes: 1)
@@ -162,6 +162,16 @@ import Testing
             try await shop.set("stock", to: "8", fencingToken: 7)
             #expect(try await shop.get("stock", fencingToken: 7) == "8")
             await #expect(throws: StaleFencingToken.self) { try await shop.set("stock", to: "7", fencingToken: 0) }
+        }
+    }
+
+    @Test func `a guard's write removes a key's expiry, and its read of a missing key leaves a fence for good`() async throws {
+        try await withRedisServer { server in
+            let shop = try await RedisFencingGuard(server.url)
+            try await server.perform("SET", "stock", "10", "EX", "600")
+            try await shop.set("stock", to: "9", fencingToken: 5)
+            #expect(try await shop.get("missing", fencingToken: 5) == nil)
+            for key in ["stock", "redlock.guard:stock", "redlock.guard:missing"] { #expect(try await server.cli("TTL", key) == "-1") }
         }
     }
 

@@ -27,7 +27,8 @@ ASSUMPTIONS = [
     Assumption(
         'A fencing counter expires only when all clocks have passed it.',
         ['a counter expires', 'counter_changes'],
-        [Stated('A5', 'within 10 minutes'), Tested('LeaseScriptTests', 'the counter stays for ten minutes')]),
+        [Stated('A5', 'within 10 minutes, or twice `maxTTL`'), Enforced('FencingParameters'),
+         Tested('LeaseScriptTests', 'the counter stays for ten minutes')]),
 
     # --- Clients ---
     Assumption(

@@ -3,10 +3,6 @@ import RedlockNode
 
 /// Encodes the leases' requests and releases into the tick's `CommandBatch`.
 extension CoordinatorState {
-    /// After how long a lease's extensions also restore its fencing counter. Counters expire or are lost in a restart,
-    /// and a lease that has been held for this long may be held for weeks.
-    private static let counterRefreshAge = Nanoseconds.seconds(60)
-
     // MARK: Requests
 
     /// Adds a lease's new request to the batch.
@@ -43,7 +39,7 @@ extension CoordinatorState {
     ) {
         // All nodes get the same hint, so that they usually propose the same fencing token and no second round is needed.
         let hint = ticket.kind.isFenced ? environment.wallClock() : 0
-        let refreshesCounter = record.fence > 0 && record.isHeld(for: Self.counterRefreshAge, at: now)
+        let refreshesCounter = record.fence > 0 && record.isHeld(for: FencingParameters.counterRefreshAge, at: now)
         let fence = refreshesCounter ? record.fence : 0
         func add(to nodes: NodeSet, at position: QueuePosition? = nil) {
             guard !nodes.isEmpty else { return }

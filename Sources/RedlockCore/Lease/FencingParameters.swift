@@ -1,5 +1,9 @@
 /// The constants of fencing, all derived from the restart quarantine Q (Protocol.md#fencing-tokens).
 package struct FencingParameters: Hashable, Sendable {
+    /// After how long a lease's extensions also restore its fencing counter. Counters expire or are lost in a restart,
+    /// and a lease that has been held for this long may be held for weeks.
+    package static let counterRefreshAge = Nanoseconds.seconds(60)
+
     /// How far a fencing token that a node proposes may be from that node's own clock. Protocol.md calls this S. It
     /// is one second, or a quarter of the restart quarantine Q if that is less.
     ///
@@ -7,8 +11,13 @@ package struct FencingParameters: Hashable, Sendable {
     /// difference of the nodes' clocks (C11b). With S at most Q/4, half of even a short quarantine is left for that
     /// difference.
     package var hintClamp: Nanoseconds
-    /// How long a node keeps an unused fencing counter. The length of the restart quarantine would suffice if the
-    /// nodes' clocks agreed; the extra time tolerates clocks that are further apart.
+    /// How long a node keeps an unused fencing counter. Each lock's name takes memory for that long.
+    ///
+    /// A counter must outlast its lease, because `leader(of:)` and a forced release read the holder's token from it. It is
+    /// stored up to Q before the grant, and refreshed up to Q after `counterRefreshAge`.
+    ///
+    /// The lifetime is at least ten minutes, because clocks replace an expired counter (A5). Suppose that it were one minute,
+    /// and a replica's clock, which `redlock doctor` cannot see, were five minutes behind. Tokens would fall after a failover.
     package var timeToLive: Nanoseconds
     /// How far two nodes' clocks may be apart, because clocks replace the counters that a restarted node has lost (A5).
     ///
@@ -19,6 +28,6 @@ package struct FencingParameters: Hashable, Sendable {
     package init(quarantine: Nanoseconds) {
         hintClamp = min(.seconds(1), quarantine / 4)
         clockTolerance = quarantine - hintClamp * 2
-        timeToLive = max(.seconds(600), quarantine * 10)
+        timeToLive = max(.seconds(600), Self.counterRefreshAge + quarantine * 2)
     }
 }

@@ -54,6 +54,9 @@ final class InProcessNode: @unchecked Sendable {
     func stepClock(by step: Nanoseconds) -> Bool {
         let seconds = (Double(clock().nanoseconds) + Double(step.count)) / 1e9
         guard Self.clockRange.contains(seconds) else { return false }
+        // The model only hides expired keys. Redis has deleted them, so a backward step does not bring them back.
+        let node = server.node
+        server.node.keys = node.keys.filter { node.entry($0.key, at: clock()) != nil }
         clockSkew = clockSkew + step
         return true
     }

@@ -3,6 +3,8 @@ package import Testing
 
 package enum LongChecks {
     package static let areEnabled = ProcessInfo.processInfo.environment["REDLOCK_LONG_CHECKS"] == "1"
+    /// Whether the nightly workflow runs the tests, which has time for more cases than CI has on each push.
+    package static let isNightly = ProcessInfo.processInfo.environment["REDLOCK_NIGHTLY_CHECKS"] == "1"
 
     /// The cases of a slow test: `all` in the long checks, and otherwise only `plain`, which is the first by default.
     package static func cases<Case>(_ all: some Collection<Case>, plain: [Case]? = nil) -> [Case] {
