@@ -135,6 +135,12 @@ struct DiagnosisTests {
         }
     }
 
+    @Test(arguments: [true, false]) func `a scan that has seen only fencing counters counts no keys`(isComplete: Bool) throws {
+        let findings = diagnosis(nodes: 1, { $0[0].leftovers = .init(seen: 0, isComplete: isComplete) }).findings
+        let leftovers = try #require(findings.first { $0.check == .leftovers })
+        #expect(leftovers.detail == (isComplete ? "none without a ttl under the prefix" : "not known"))
+    }
+
     private static func saving(_ policy: String?) -> @Sendable (inout [NodeFacts]) -> Void {
         { for index in $0.indices { $0[index].server?.keepsAppendOnlyFile = true; $0[index].file.syncPolicy = policy } }
     }

@@ -95,16 +95,28 @@ extension Diagnosis {
             guard node.memory != nil, server.maxmemory != nil else {
                 return Finding.unknown(.memory, "does not evict; how near it is to its limit is not known")
             }
-            // Report from 90 % of maxmemory on. Both sides are divided, so that nothing overflows.
-            guard let memory = node.memory, limit > 0, memory.used / 9 >= limit / 10 else { return nil }
-            let isFull = memory.used >= limit
-            let mebibytes = max(limit, memory.used) >> 20
-            return Finding(
-                .memory, isFull ? .error : .warning,
-                "\(isFull ? "all" : "\(memory.used / (limit / 100 + 1))%") of its maxmemory (\(limit >> 20) MiB) is in use",
-                "\(NodeFault.cacheAdvice), and then let it evict; otherwise move other data away, or, if its machine has the memory, "
-                    + Self.configRemedy("maxmemory \(mebibytes * 2 + 1)mb"))
+            return findingOfFullMemory(on: node)
         }
+    }
+
+    /// The finding about a server that is full or nearly so. It names the fencing counters if they take half of the memory or more.
+    private func findingOfFullMemory(on node: NodeFacts) -> Finding? {
+        guard node.isNearlyFull, let (used, limit) = node.memory else { return nil }
+        let isFull = used >= limit
+        let level: Finding.Level = isFull ? .error : .warning
+        let detail = "\(isFull ? "all" : "\(used / (limit / 100 + 1))%") of its maxmemory (\(limit >> 20) MiB) is in use"
+        let mebibytes = max(limit, used) >> 20
+        let raiseLimit = "if its machine has the memory, " + Self.configRemedy("maxmemory \(mebibytes * 2 + 1)mb")
+        guard let counterBytes = node.counterBytes, counterBytes >= Double(used) / 2 else {
+            let remedy = "\(NodeFault.cacheAdvice), and then let it evict; otherwise move other data away, or, \(raiseLimit)"
+            return Finding(.memory, level, detail, remedy)
+        }
+        let lifetime = TimeText.span(deployment.fences.timeToLive)
+        return Finding(
+            .memory, level, "\(detail), mostly by fencing counters, going by a sample of its keys",
+            "\(raiseLimit); or take fewer new locks, and wait up to \(lifetime) for the counters to expire; "
+                + "or turn fencing off for locks whose tokens no storage checks",
+            why: "Each lock's name leaves a counter for \(lifetime), which keeps its tokens rising. A full server grants no locks.")
     }
 
     var rights: [Finding] {
@@ -160,8 +172,11 @@ extension Diagnosis {
     var leftovers: [Finding] {
         let scans = facts.compactMap(\.leftovers)
         let scope = deployment.prefix.isEmpty ? "" : " under the prefix"
-        let extent =
-            "\(scans.allSatisfy(\.isComplete) ? "all" : "the first") \(scans.map(\.seen).max() ?? 0) keys\(scope)"
+        let isComplete = !scans.isEmpty && scans.allSatisfy(\.isComplete)
+        // A scan skips the library's own keys. Among millions of fencing counters, it can run out of time before it has seen another.
+        let seen = scans.map(\.seen).max() ?? 0
+        let isKnown = isComplete || seen > 0
+        let extent = seen == 0 ? scope : " among \(isComplete ? "all" : "the first") \(seen) keys\(scope)"
         let foreignKeys = nodeFindings { node in
             guard let foreignKey = node.foreignKey else { return nil }
             return Finding(
@@ -180,8 +195,6 @@ extension Diagnosis {
                         + "`DEL` only an abandoned lock"
                     : "`redlock inspect` shows who holds it; `DEL` only an abandoned lock")
         }
-        return ok(
-            .leftovers, scans.isEmpty ? "not known" : "none without a ttl among \(extent)", isKnown: !scans.isEmpty,
-            unless: left + foreignKeys)
+        return ok(.leftovers, isKnown ? "none without a ttl\(extent)" : "not known", isKnown: isKnown, unless: left + foreignKeys)
     }
 }

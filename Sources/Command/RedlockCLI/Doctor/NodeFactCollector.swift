@@ -16,6 +16,8 @@ struct NodeFacts: Sendable {
     var addresses = AddressSurvey()
     /// The server's `used_memory` and `maxmemory` in bytes. A limit of 0 means no limit.
     var memory: (used: Int64, limit: Int64)?
+    /// The estimated memory of the fencing counters, in bytes. Only a server that `isNearlyFull` is examined for them.
+    var counterBytes: Double?
     /// The measured round-trip times, shortest first.
     var roundTrips: [Nanoseconds] = []
     /// The offset of the server's wall clock from our monotonic clock, estimated at the midpoint of a round trip.
@@ -64,6 +66,13 @@ struct NodeFacts: Sendable {
     /// Why clients would reject this server as a node when they connect, or nil if they would accept it. A server
     /// that is listed twice is detected elsewhere.
     var refusal: NodeFault? { server.flatMap(Preflight.refusal(of:)) }
+
+    /// Whether 90 % of `maxmemory` or more is in use.
+    var isNearlyFull: Bool {
+        guard let memory, memory.limit > 0 else { return false }
+        // Both sides are divided, so that nothing overflows.
+        return memory.used / 9 >= memory.limit / 10
+    }
 
     /// Whether the user has all ACL permissions that locking itself needs.
     var mayLock: Bool { missing.allSatisfy { !$0.purposes.contains(.locks) } }
@@ -217,6 +226,9 @@ struct NodeFactCollector: Sendable {
             let replies = try await node.replies(to: probe.attempts.map(\.arguments))
             (facts.missing, facts.writeFault) = probe.read(replies, of: node.spelling)
             try await readAppendOnlyFile(node, &facts)
+            if facts.isNearlyFull {
+                facts.counterBytes = try await CounterSample.all(on: node, of: deployment).map(\.counterBytes).reduce(0, +)
+            }
             try await readRoundTrips(node, &facts, until: end)
             try await readLeftovers(node, &facts, until: end)
             // CLIENT LIST comes last: it can be slow with thousands of clients, and the other facts matter more.

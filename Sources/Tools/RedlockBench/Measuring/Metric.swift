@@ -19,6 +19,7 @@ struct Metric: Sendable {
     static let rate = Metric("cycles/s", .perSecond) { $0.seconds > 0 ? Double($0.cycles) / $0.seconds : 0 }
     static let clientCPU = Metric("client CPU/cycle", .microseconds) { $0.perCycle($0.clientCPU) }
     static let serverCPU = Metric("servers' CPU/cycle", .microseconds) { $0.perCycle($0.serverCPU) }
+    static let serverMemory = Metric("server's memory/cycle", .bytes) { $0.perCycle($0.memory.map(Double.init)) }
     static let allocations = Metric("allocations/cycle", .count) { $0.perCycle($0.allocations.map(Double.init)) }
     static let roundTrips = Metric("round trips/acquire", .count) { $0.perCycle($0.serverReads.map(Double.init)) }
     /// The smallest number of acquisitions among the tasks that contend for one lock.

@@ -10,7 +10,7 @@ struct Trial: Sendable, Decodable {
     var allocations: Int?
     /// How often the server read requests from a socket, if that was counted.
     var serverReads: Int?
-    /// The growth of resident memory, or the peak of a child process, in bytes, if it was measured.
+    /// The growth of resident memory or of a server's `used_memory`, or the peak of a child process, in bytes, if it was measured.
     var memory: Int?
     /// The number of calls that ended with an error, if they were counted.
     var failures: Int?

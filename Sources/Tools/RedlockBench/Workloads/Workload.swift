@@ -34,6 +34,7 @@ struct Workload: Sendable {
         Workload(name: "W15", title: "one busy lock: 16 to 1,000 clients, beside each --peer") { try await $0.oneBusyLock(on: $1) },
         Workload(name: "W16", title: "one overloaded lock, whose callers give up") { try await $0.overload(on: $1) },
         Workload(name: "W17", title: "one node with and without an append-only file") { bench, _ in try await bench.persistence() },
+        Workload(name: "W18", title: "a server's CPU and memory for locks with new names") { bench, _ in try await bench.newNames() },
         Workload(name: "PEERS", title: "redlock-py, pottery, redis-py's lock, and each --peer") { try await $0.peers(on: $1) },
     ]
 }
