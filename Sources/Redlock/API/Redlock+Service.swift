@@ -13,8 +13,8 @@ public import ServiceLifecycle
 ///
 /// When the shutdown begins, bodies of `withLock` may finish, and calls in these services still get free locks. A call
 /// for a lock that has a holder throws `cancelled` or `contended` at once, unless
-/// ``RedlockConfiguration/waitsThroughShutdown`` is on. The body of `lead` is cancelled, so that another process can
-/// lead.
+/// ``RedlockConfiguration/waitsThroughShutdown`` is on, or the call is made in the run of a job. The body of `lead` is
+/// cancelled, so that another process can lead.
 ///
 /// This conformance needs the package trait `ServiceLifecycle`, which is on by default. Without the trait, the
 /// dependency is not built either.

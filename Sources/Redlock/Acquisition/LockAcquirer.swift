@@ -40,7 +40,7 @@ final class LockAcquirer: Sendable {
         return LockRequest(
             resource: resource, key: try configuration.key(resource), mode: mode,
             ttl: ttl ?? min(Self.defaultTTL, configuration.maxTTL.duration), waiting: waiting, options: options,
-            onGracefulShutdown: configuration.settings.waitsThroughShutdown ? .keepsWaiting : .takesOnlyFreeLock)
+            shutdownPolicy: runtime.shutdownPolicy)
     }
 
     /// Throws if the request's ttl or options cannot be used. For a call that may wait before it makes the request.
@@ -54,14 +54,16 @@ final class LockAcquirer: Sendable {
         let warning = request.mode == .shared ? nesting.scheduleWarning(forReader: request) : nil
         defer { warning?.cancel() }
         let startedAt = runtime.now
+        let giveUpAt = startedAt + (try configuration.waiting(request.waiting))
         do {
-            let giveUpAt = startedAt + (try configuration.waiting(request.waiting))
             return try await requestLease(request, startedAt: startedAt, giveUpAt: giveUpAt)
         } catch  where isEndedByGracefulShutdown(error, request) {
             guard let lease = try await acquireIfFree(request) else { throw error }
             return lease
         } catch {
-            throw nesting.explainNesting(error, request)
+            let error = nesting.explainNesting(error, request)
+            let isWaitLeftOut = error.code == .contended && request.shutdownPolicy.endsWait && runtime.now < giveUpAt
+            throw isWaitLeftOut && error.cause != .foreignKey ? error.continuing(with: .waitEndedByShutdown) : error
         }
     }
 
@@ -97,7 +99,7 @@ final class LockAcquirer: Sendable {
 
     /// Whether a graceful shutdown has ended a request, possibly before any node had answered. A free lock is still granted.
     private func isEndedByGracefulShutdown(_ error: RedlockError, _ request: LockRequest) -> Bool {
-        error.code == .cancelled && !Task.isCancelled && request.onGracefulShutdown != .stops
+        error.code == .cancelled && !Task.isCancelled && request.shutdownPolicy != .stops
     }
 
     /// How long a request of `call` may be postponed while the client connects or is overloaded.
@@ -111,35 +113,34 @@ final class LockAcquirer: Sendable {
     private func requestLease(
         _ request: LockRequest, startedAt: Instant, giveUpAt: Instant?
     ) async throws(RedlockError) -> Lease {
-        let (record, watchesShutdown) = try makeRecord(for: request, startedAt: startedAt, giveUpAt: giveUpAt)
+        let (record, policy) = try makeRecord(for: request, startedAt: startedAt, giveUpAt: giveUpAt)
         #if Services || Tracing
         if let tracer {
             let result = await tracer.trace(record) {
-                watchesShutdown ? await submitAndWaitUnlessServiceEnds(record) : await submitAndWait(record)
+                policy == .keepsWaiting ? await submitAndWait(record) : await submitAndWait(record, under: policy)
             }
             return try result.get()
         }
         #endif
-        let result = watchesShutdown ? await submitAndWaitUnlessServiceEnds(record) : await submitAndWait(record)
+        let result = policy == .keepsWaiting ? await submitAndWait(record) : await submitAndWait(record, under: policy)
         return try result.get()
     }
 
-    /// Validates a request, and creates its `LeaseRecord`. Also returns whether a graceful shutdown must end the wait.
+    /// Validates a request, and creates its `LeaseRecord`. Also returns what a graceful shutdown does to the wait for its answer.
     ///
     /// Never inlined, because the caller's task would keep this function's 3 KB of temporaries while it is suspended.
     @inline(never)
     private func makeRecord(
         for request: LockRequest, startedAt: Instant, giveUpAt: Instant?
-    ) throws(RedlockError) -> (record: LeaseRecord, watchesShutdown: Bool) {
-        let stopsWaitingAtShutdown = request.onGracefulShutdown != .keepsWaiting
-        let mustNotWait = stopsWaitingAtShutdown && GracefulShutdown.hasBegun
+    ) throws(RedlockError) -> (record: LeaseRecord, policy: ShutdownPolicy) {
+        let mustNotWait = request.shutdownPolicy.endsWait
         let giveUpAt = giveUpAt.map { mustNotWait ? startedAt : $0 }
         var parameters = try configuration.leaseParameters(request, startedAt: startedAt, giveUpAt: giveUpAt)
         if mustNotWait { parameters.budget?.stopWaitingForNodes(at: startedAt) }
 
         let waitsForHolder = giveUpAt != nil && !mustNotWait
         let waitsForNodes = (parameters.budget?.waitingForNodes ?? .zero) > .zero
-        let watchesShutdown = stopsWaitingAtShutdown && (waitsForHolder || waitsForNodes)
+        let policy = waitsForHolder || waitsForNodes ? request.shutdownPolicy : .keepsWaiting
 
         // A first attempt must end one attempt timeout after `giveUpAt`. Postponing it may use up half of that time.
         let waiting = try configuration.waiting(request.waiting)
@@ -148,7 +149,7 @@ final class LockAcquirer: Sendable {
         let record = LeaseRecord(
             request, coordinator: runtime.coordinator(of: request.key), parameters: parameters, startedAt: startedAt,
             firstAttemptBy: firstAttemptBy, journal: makeJournalIfTraced())
-        return (record, watchesShutdown)
+        return (record, policy)
     }
 
     private func makeJournalIfTraced() -> LeaseJournal? {
@@ -159,15 +160,15 @@ final class LockAcquirer: Sendable {
         #endif
     }
 
-    /// Submits `record` and waits for the grant, but cancels the request if the caller's `ServiceGroup` shuts down.
-    private func submitAndWaitUnlessServiceEnds(_ record: LeaseRecord) async -> Result<Lease, RedlockError> {
-        let result = await GracefulShutdown.watch {
+    /// Submits `record` and waits for the grant, but cancels the request if a graceful shutdown ends that wait.
+    private func submitAndWait(_ record: LeaseRecord, under policy: ShutdownPolicy) async -> Result<Lease, RedlockError> {
+        let result = await policy.watch {
             await submitAndWait(record)
-        } onBegin: {
+        } onEnd: {
             record.coordinator.submit(.cancel(record))
         }
         if case .failure(let error) = result, error.code == .cancelled, !Task.isCancelled {
-            return .failure(GracefulShutdown.error(record.resource))
+            return .failure(RedlockError(.cancelled, about: record.resource, .cancelledByShutdown))
         }
         return result
     }

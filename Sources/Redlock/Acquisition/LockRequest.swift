@@ -2,16 +2,6 @@ import RedlockCore
 
 /// A caller's request for one lock, before it is validated and becomes a `LeaseRecord`.
 struct LockRequest: Sendable {
-    /// What a request does when the `ServiceGroup` around its call begins to shut down.
-    enum OnGracefulShutdown {
-        /// The request keeps waiting.
-        case keepsWaiting
-        /// The request stops waiting, but is still granted if the lock is free.
-        case takesOnlyFreeLock
-        /// The request is cancelled even if the lock is free, because a new leader would have to step down at once.
-        case stops
-    }
-
     /// What a lock is for, which decides how it is reported.
     enum Role {
         case lock
@@ -40,7 +30,7 @@ struct LockRequest: Sendable {
     /// How long to wait for a holder; nil for the client's setting.
     var waiting: Duration?
     var options: LeaseOptions
-    var onGracefulShutdown = OnGracefulShutdown.takesOnlyFreeLock
+    var shutdownPolicy = ShutdownPolicy.givesUp
     /// The call of which this request is a part; nil if the request is the whole call.
     var call: CompositeCall?
     /// Whether the caller does not get the lock at its grant, because it is only a step of the call. Until `Lease.beginHold`,

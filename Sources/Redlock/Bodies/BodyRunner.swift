@@ -98,7 +98,7 @@ struct BodyRunner {
         let lease = scope.lease
         // Read before the release, which ends the lease in any case. The outermost body may release the lease itself.
         let finishedInTime = lease.isValid || (scope.isOutermost && lease.isReleased)
-        let lossError = lease.lossError
+        let lossError = lease.lossError.map { $0.code == .shutDown ? $0.saying(.shutDownUnderBody) : $0 }
         warnIfBodiesAreCutOff(in: scope)
 
         let wasLastBody = scope.close()

@@ -110,7 +110,7 @@ public struct RedlockConfiguration: Sendable {
     public var waitingForNodes: Duration?
 
     /// Whether calls keep waiting for a lock after their `ServiceGroup` has begun to shut down. Off by default: waiting
-    /// calls then throw `cancelled` at once, so that the service ends soon.
+    /// calls then throw `cancelled` at once, so that the service ends soon. Calls in the run of a job wait in any case.
     ///
     /// Turn this on for a service that must not refuse requests while a new version replaces it. The group's
     /// `maximumGracefulShutdownDuration` then ends the waits, so keep ``waiting`` shorter than that. `lead` always

@@ -33,7 +33,7 @@ extension CoordinatorRequest {
     func refuse(at now: Instant) {
         switch self {
         case .acquire(let record, let call): call.resume(returning: .failure(record.shutDownError))
-        case .change(let record, _, let call): call.resume(returning: .failure(record.shutDownError))
+        case .change(let record, _, let call): call.resume(returning: .failure(record.shutDownErrorOfHolder))
         case .release(let record, _, let call):
             record.markReleased(at: now)
             record.notifyObservers(of: nil)

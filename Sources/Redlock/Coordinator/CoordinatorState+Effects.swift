@@ -108,7 +108,7 @@ extension CoordinatorState {
         if record.phase == .held { record.end(.mustStop) }
         let loss = shutdown.hasBegun ? .shutDown : nodeGroup.errors.loss(of: record, at: now)
         note(loss, of: record, at: now)
-        let error = shutdown.hasBegun ? record.shutDownError : nodeGroup.errors.error(.lost, record, at: now).adding("\(loss)")
+        let error = shutdown.hasBegun ? record.shutDownErrorOfHolder : nodeGroup.errors.error(.lost, record, at: now).adding("\(loss)")
         record.notifyObservers(of: loss, error: error)
         if record.wasRefusedExtension { warnOfOverrun(of: record) }
     }
@@ -155,7 +155,7 @@ extension CoordinatorState {
     }
 
     private func error(_ failure: ExtensionFailure, _ record: LeaseRecord, at now: Instant) -> RedlockError {
-        if shutdown.hasBegun { return record.shutDownError }
+        if shutdown.hasBegun { return record.shutDownErrorOfHolder }
         let error = nodeGroup.errors.error(failure.code, record, at: now)
         return failure == .refused ? error.adding("\(nodeGroup.errors.refusedLoss(of: record, at: now))") : error
     }

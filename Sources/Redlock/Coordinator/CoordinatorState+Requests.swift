@@ -130,7 +130,7 @@ extension CoordinatorState {
         _ event: LeaseEvent, of record: LeaseRecord, _ call: SuspendedCall<Result<Void, RedlockError>>, at now: Instant
     ) {
         guard record.isOpen, !shutdown.hasBegun else {
-            let reason = shutdown.hasBegun ? record.shutDownError : nodeGroup.errors.error(.lost, record, at: now)
+            let reason = shutdown.hasBegun ? record.shutDownErrorOfHolder : nodeGroup.errors.error(.lost, record, at: now)
             return call.resume(returning: .failure(reason))
         }
         record.call?.expectNextStep(after: now)

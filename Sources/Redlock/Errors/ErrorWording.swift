@@ -12,10 +12,15 @@ struct ErrorWording: Sendable {
     private var pieces = [""]
     /// What the message blames, for code that must react to it.
     private(set) var cause: RedlockError.Cause?
+    /// The next step, which ends the message. It is kept apart where a later caller may know a better one.
+    private var remedy: String?
+
+    init(remedy: String) { self.remedy = remedy }
 
     /// The message about the lock on `resource`, or about all locks if that is nil.
     func text(about resource: String?) -> String {
-        pieces.joined(separator: resource.map { "\"\(NodeFault.safe($0))\"" } ?? "anything")
+        let statement = pieces.joined(separator: resource.map { "\"\(NodeFault.safe($0))\"" } ?? "anything")
+        return remedy.map { "\(statement); \($0)" } ?? statement
     }
 
     /// Returns a copy that has this cause.
@@ -41,9 +46,12 @@ extension ErrorWording: ExpressibleByStringInterpolation, StringInterpolationPro
     mutating func appendInterpolation(_ value: some CustomStringConvertible) { appendLiteral(value.description) }
     mutating func appendInterpolation(_: Placeholder) { pieces.append("") }
 
+    /// Appends `other`. If that has a remedy, it replaces this one's.
     mutating func appendInterpolation(_ other: ErrorWording) {
+        if let remedy, other.remedy == nil { appendLiteral("; \(remedy)") }
         appendLiteral(other.pieces[0])
         pieces += other.pieces.dropFirst()
         cause = cause ?? other.cause
+        remedy = other.remedy
     }
 }

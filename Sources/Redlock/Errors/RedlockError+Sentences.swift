@@ -19,7 +19,20 @@ extension ErrorWording {
     /// The message for a lock that another client holds. `holder` is that client's name, if it is known.
     static func held(by holder: String?) -> ErrorWording {
         let name = holder.map(NodeFault.safe) ?? "another client"
-        return "\(.lockName) is held by \(name); try again later"
+        return "\(.lockName) is held by \(name)" + ErrorWording(remedy: "try again later")
+    }
+
+    /// The end of a message about a call whose wait a graceful shutdown has ended.
+    static var waitEndedByShutdown: ErrorWording {
+        ", and the call waits no longer because the service is shutting down" + ErrorWording(remedy: "to wait, set waitsThroughShutdown")
+    }
+
+    /// The message for a call that a graceful shutdown has cancelled.
+    static var cancelledByShutdown: ErrorWording { "\(.lockName) is not locked yet" + waitEndedByShutdown }
+
+    /// The message for a body whose lock was lost to the shutdown of its client.
+    static var shutDownUnderBody: ErrorWording {
+        "the client was shut down after the body under \(.lockName) had begun, so it may have done some or all of its work"
     }
 
     /// The message for a lock that a call did not get, although it found no holder.
@@ -63,6 +76,11 @@ extension LeaseRecord {
     /// A `lost` error for this lease, with `reason` appended to the standard message.
     func lostError(_ reason: String) -> RedlockError { RedlockError(.lost, about: resource).adding(reason) }
 
-    /// The error for a request on this lease that fails because the client was shut down.
+    /// The error for a request for this lease that fails because the client was shut down.
     var shutDownError: RedlockError { RedlockError(.shutDown, about: resource) }
+
+    /// The error for the holder of this lease after the client was shut down.
+    var shutDownErrorOfHolder: RedlockError {
+        RedlockError(.shutDown, about: resource, "the lease on \(.lockName) is not extended any more, because the client was shut down")
+    }
 }

@@ -83,7 +83,7 @@ public struct RedlockError: Error, Sendable {
         /// The error is not a `CancellationError`, because callers match on this code. If a framework expects a
         /// `CancellationError`, begin your `catch` with `try Task.checkCancellation()`.
         public static let cancelled = Code(value: .cancelled)
-        /// The client was shut down, so it neither grants nor extends locks.
+        /// The client was shut down, so it neither grants nor extends locks. The message says if a body had begun.
         public static let shutDown = Code(value: .shutDown)
         /// A setting or an argument cannot be used. The error's message says what to change.
         public static let invalidConfiguration = Code(value: .invalidConfiguration)
@@ -214,9 +214,13 @@ extension RedlockError {
     var isRetryable: Bool { [.contended, .unreachable, .expired].contains(code) }
 
     /// Returns a copy with `clause` appended to the message.
-    func adding(_ clause: String) -> RedlockError {
-        copy(wordingOrMessage + ": \(clause)", about: resource, underlyingError: underlyingError)
-    }
+    func adding(_ clause: String) -> RedlockError { continuing(with: ": \(clause)") }
+
+    /// Returns a copy whose message goes on with `ending`. A remedy there replaces that of the message.
+    func continuing(with ending: ErrorWording) -> RedlockError { saying(wordingOrMessage + ending) }
+
+    /// Returns a copy with another message.
+    func saying(_ wording: ErrorWording) -> RedlockError { copy(wording, about: resource, underlyingError: underlyingError) }
 
     /// Returns a copy that carries the error which a body threw after its lease was lost.
     func withUnderlyingError(_ error: any Error) -> RedlockError { copy(wordingOrMessage, about: resource, underlyingError: error) }

@@ -89,7 +89,7 @@ extension Redlock {
                 return .changed(store.record ?? changed)
             } catch {
                 guard !runtime.isClosed else { throw RedlockError(.shutDown, about: name) }
-                guard !Task.isCancelled, !GracefulShutdown.hasBegun else { throw RedlockError(.cancelled, about: name) }
+                guard !Task.isCancelled, !runtime.mustStopWaiting else { throw RedlockError(.cancelled, about: name) }
                 let doubt = isChanged ? "may or may not have been changed" : "was not changed"
                 let message = "the job \"\(NodeFault.safe(name))\" \(doubt): \(error.reason)"
                 guard runtime.now < giveUpAt else { throw RedlockError(.unreachable, message, resource: name) }

@@ -108,6 +108,9 @@ final class JobReporter: Sendable {
         log(.warning, "a job has completed, but too few nodes have stored that; if this process ends first, another may run it again")
     }
 
+    /// Whether `completionIsNotStored` was reported, and no `recordIsStored` since.
+    var awaitsStoredCompletion: Bool { hasUnstoredCompletion.load(ordering: .relaxed) }
+
     func recordIsStored() {
         guard hasUnstoredCompletion.exchange(false, ordering: .relaxed) else { return }
         log(.notice, "enough nodes have now stored a job's latest run")

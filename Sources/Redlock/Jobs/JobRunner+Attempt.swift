@@ -4,6 +4,9 @@ import Synchronization
 
 /// One run of a job's body, from the open scope to the release of the lock.
 extension JobRunner {
+    /// How long a process that is shutting down keeps trying to store a completed run, which another one would otherwise repeat.
+    private static let storingAtShutdown = Nanoseconds.seconds(5)
+
     /// Runs the body, stores the outcome and releases the lock.
     mutating func perform(_ attempt: JobRecord, in scope: HeldScope) async -> JobRecord {
         // A second scope keeps the lock held after the body's scope has closed, until the outcome is stored.
@@ -28,7 +31,7 @@ extension JobRunner {
         return Task(executorPreference: runtime.taskExecutor) { [runtime, reporter] in
             // A timer can fire early by the client's clock.
             while runtime.now < overdueAt {
-                await runtime.sleep(until: overdueAt)
+                await runtime.sleep(until: overdueAt, atShutdown: .stops)
                 guard !Task.isCancelled, !GracefulShutdown.hasBegun, !runtime.isClosed else { return }
             }
             reporter.overdue(sinceMs: dueMs, because: .longRun, "its previous run, in this process, has not ended")
@@ -44,7 +47,7 @@ extension JobRunner {
         let hasReturned = Flag()
         do {
             try await bodies.run(in: scope) { [body, reporter] lease in
-                try await body(Redlock.JobRun(attempt, lease: lease))
+                try await RunningJob.run { try await body(Redlock.JobRun(attempt, lease: lease)) }
                 if Task.isCancelled { reporter.returnedAfterCancellation(attempt) }
                 hasReturned.value.store(true, ordering: .releasing)
             }
@@ -68,12 +71,21 @@ extension JobRunner {
             var store = before
             while (try? await store.write(outcome)) == nil {
                 guard lease.isValid, runtime.now < giveUpAt, !GracefulShutdown.hasBegun, !runtime.isClosed else { return (store, false) }
-                await runtime.sleep(until: runtime.now + retry)
+                await runtime.sleep(until: runtime.now + retry, atShutdown: .stops)
             }
             return (store, true)
         }
         let isStored: Bool
         (store, isStored) = await writer.value
         if !isStored, outcome.state == .completed { reporter.completionIsNotStored() }
+    }
+
+    /// Makes the last tries to store a completed run, when a graceful shutdown has ended the loop. Cancellation ends them.
+    mutating func storeCompletionBeforeLeaving() async {
+        let giveUpAt = runtime.now + Self.storingAtShutdown
+        while reporter.awaitsStoredCompletion, !Task.isCancelled, !runtime.isClosed {
+            if (try? await refresh()) != nil || runtime.now >= giveUpAt { return }
+            await runtime.sleep(until: runtime.now + min(outageRetry, readInterval), atShutdown: .keepsWaiting)
+        }
     }
 }

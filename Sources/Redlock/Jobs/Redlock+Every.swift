@@ -45,7 +45,8 @@ extension Redlock {
     ///
     /// If the body throws or its process dies, a process tries again after a backoff. The body's errors go to the log
     /// and the metrics, and do not end the call. The call returns when its task is cancelled, which cancels the body, or
-    /// when a `ServiceGroup` around it begins to shut down, which lets the body finish.
+    /// when a `ServiceGroup` around it begins to shut down, which lets the body finish. The calls inside the body then still
+    /// wait for their locks.
     ///
     /// **Guaranteed:** as with `withLock`, the body is cancelled before another process can run the job. While the nodes
     /// store that a run has completed, or a process that reaches them knows it, no other begins in that period.

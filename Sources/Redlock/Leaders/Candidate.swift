@@ -28,7 +28,7 @@ struct Candidate {
         var outageWarning = OutageWarning(after: .zero)
         var nextTermAt = runtime.now
         while true {
-            await runtime.sleep(until: nextTermAt)
+            await runtime.sleep(until: nextTermAt, atShutdown: .stops)
             guard !Task.isCancelled, !GracefulShutdown.hasBegun else { return }
             var isElected = false
             do {
@@ -74,7 +74,7 @@ struct Candidate {
         options.reentrant = false
         var request = try acquirer.request(resource, ttl: ttl, waiting: Self.electionWait, options)
         request.call = beginCandidacy()
-        request.onGracefulShutdown = .stops
+        request.shutdownPolicy = .stops
         return request
     }
 

@@ -8,6 +8,8 @@ struct LeaderWatch {
     private static let shortestPollInterval = Nanoseconds.milliseconds(1)
     /// The longest time after a poll without an answer, as the first one is on a client that is still connecting.
     private static let longestRetryInterval = Duration.milliseconds(250)
+    /// A watch has no end of its own, so with `waitsThroughShutdown` it would keep its service from ending.
+    private static let shutdownPolicy = ShutdownPolicy.givesUp
 
     let runtime: ClientRuntime
 
@@ -37,7 +39,7 @@ struct LeaderWatch {
     ) async {
         var lastReported = LeaderStatus.unknown
         var outageWarning = OutageWarning()
-        while !Task.isCancelled && !runtime.isClosed && !GracefulShutdown.hasBegun {
+        while !Task.isCancelled && !runtime.isClosed && !Self.shutdownPolicy.endsWait {
             let status = await readLeader(of: key, using: poll)
             if case .known(let leader) = status {
                 if status != lastReported { onChange(leader) }
@@ -47,7 +49,7 @@ struct LeaderWatch {
                 runtime.logWarning("too few servers answer to say who leads", about: resource)
             }
             let delay = status == .unknown ? min(interval, Self.longestRetryInterval) : interval
-            await runtime.sleep(until: runtime.now + max(Nanoseconds(delay), Self.shortestPollInterval))
+            await runtime.sleep(until: runtime.now + max(Nanoseconds(delay), Self.shortestPollInterval), atShutdown: Self.shutdownPolicy)
         }
     }
 

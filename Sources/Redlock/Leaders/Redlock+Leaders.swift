@@ -64,7 +64,8 @@ extension Redlock {
     ///   - resource: The name of the election, as given to `lead`.
     ///   - interval: How often to poll the nodes. A term that is shorter than this may be missed.
     /// - Returns: A sequence whose elements are the leader, or nil while nobody leads. It ends when its task is
-    ///   cancelled, or when its service or the client shuts down. If `resource` is not a valid name, a warning is
+    ///   cancelled, or when its service or the client shuts down. In the run of a job, it outlasts the service's
+    ///   graceful shutdown until that run has ended. If `resource` is not a valid name, a warning is
     ///   logged and the sequence is empty.
     public func leader(
         of resource: String, every interval: Duration = .seconds(1)

@@ -79,8 +79,11 @@ final class ClientRuntime: Sendable {
     /// Whether at least one coordinator has completed its shutdown.
     var isClosed: Bool { coordinators.contains(where: \.mailbox.isClosed) }
 
-    /// Whether the `ServiceGroup` around the calling task is shutting down, so that the call may only take a free lock.
-    var mustStopWaiting: Bool { GracefulShutdown.hasBegun && !configuration.settings.waitsThroughShutdown }
+    /// What a graceful shutdown does to the waits of this client's calls, apart from `lead` and `every`.
+    var shutdownPolicy: ShutdownPolicy { configuration.settings.waitsThroughShutdown ? .keepsWaiting : .givesUp }
+
+    /// Whether a graceful shutdown has ended the calling task's wait, so that the call may only take a free lock.
+    var mustStopWaiting: Bool { shutdownPolicy.endsWait }
 
     // MARK: Time and randomness
 
@@ -94,16 +97,18 @@ final class ClientRuntime: Sendable {
     /// A random number from the client's environment, which is reproducible in a simulation.
     func randomNumber() -> UInt64 { coordinators[0].environment.seed() }
 
-    /// Sleeps until `end`. Returns sooner if the task is cancelled, or if its `ServiceGroup` or the event loop shuts
-    /// down. A client that is closed does not begin to sleep.
-    func sleep(until end: Instant) async {
+    /// Sleeps until `end`. Returns sooner if the task is cancelled, or if the event loop shuts down. A client that is
+    /// closed does not begin to sleep.
+    ///
+    /// - Parameter policy: Whether a graceful shutdown ends the sleep; nil for the client's `shutdownPolicy`.
+    func sleep(until end: Instant, atShutdown policy: ShutdownPolicy? = nil) async {
         guard end > now else { return }
         let (wakeUp, continuation) = AsyncStream.makeStream(of: Void.self)
         let timer = schedule(in: end - now) {}
         timer.whenOver { continuation.finish() }
-        await GracefulShutdown.watch {
+        await (policy ?? shutdownPolicy).watch {
             for await _ in wakeUp {}
-        } onBegin: {
+        } onEnd: {
             continuation.finish()
         }
         timer.cancel()

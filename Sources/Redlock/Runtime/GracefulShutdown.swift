@@ -1,5 +1,3 @@
-import RedlockNode
-
 #if Services || ServiceLifecycle
 import ServiceLifecycle
 #endif
@@ -7,8 +5,7 @@ import ServiceLifecycle
 /// Observes the graceful shutdown of the `ServiceGroup` around the calling task. Without the `ServiceLifecycle` package
 /// trait, a shutdown never begins.
 ///
-/// Once a shutdown has begun, calls still take free locks but wait for none, unless
-/// ``RedlockConfiguration/waitsThroughShutdown`` is on. Running bodies may finish, except those of leaders.
+/// Running bodies may finish, except those of leaders. `ShutdownPolicy` says what becomes of a wait.
 enum GracefulShutdown {
     #if Services || ServiceLifecycle
     /// Whether the `ServiceGroup` around the calling task is shutting down.
@@ -33,9 +30,4 @@ enum GracefulShutdown {
         await operation()
     }
     #endif
-
-    /// The `cancelled` error of a call whose wait for `resource` was ended by a graceful shutdown.
-    static func error(_ resource: String) -> RedlockError {
-        RedlockError(.cancelled, about: resource, "the service is shutting down, so the call waits no longer for \(.lockName)")
-    }
 }

@@ -161,15 +161,11 @@ struct PermitSearch {
         timer.cancel()
     }
 
-    /// Sleeps as `sleep(until:)` does, and also wakes when a graceful shutdown begins that ends the call's wait.
+    /// Sleeps as `sleep(until:)` does, and also wakes when a graceful shutdown ends the call's wait.
     func sleepUnlessShuttingDown(until deadline: Instant) async {
-        if runtime.configuration.settings.waitsThroughShutdown {
+        await runtime.shutdownPolicy.watch {
             await sleep(until: deadline)
-            return
-        }
-        await GracefulShutdown.watch {
-            await sleep(until: deadline)
-        } onBegin: { [waiter] in
+        } onEnd: { [waiter] in
             waiter.wake()
         }
     }
@@ -184,7 +180,7 @@ struct PermitSearch {
     /// The error after verifying that all permits are taken: `contended`, or `cancelled` if a graceful shutdown has cut
     /// the wait short.
     var allTakenError: RedlockError {
-        if hasTimeToWait, runtime.mustStopWaiting { return GracefulShutdown.error(semaphore.name) }
+        if hasTimeToWait, runtime.mustStopWaiting { return error(.cancelled, .cancelledByShutdown) }
         return error(.contended, "\(allPermitsPhrase) \(semaphore.permits == 1 ? "is" : "are") taken; try again later")
     }
 

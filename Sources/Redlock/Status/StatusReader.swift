@@ -27,8 +27,7 @@ struct StatusReader {
             }
             let elapsed = runtime.now - startedAt
             let failure = error(after: elapsed, fault)
-            // During a graceful shutdown, a sleep ends at once.
-            guard failure.code == .unreachable, elapsed < timeout * 2, !GracefulShutdown.hasBegun else { throw failure }
+            guard failure.code == .unreachable, elapsed < timeout * 2, !runtime.mustStopWaiting else { throw failure }
             await runtime.sleep(until: runtime.now + max(elapsed / 4, .milliseconds(5)))
         }
     }

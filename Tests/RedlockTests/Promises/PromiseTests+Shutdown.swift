@@ -19,6 +19,10 @@ extension PromiseTests {
             #expect(await !cell.hasKeys())
             if kind == .job { await cell.fleet.advance(by: .seconds(60)) }
             #expect(holder.error?.code == .shutDown && waiter.error?.code == .shutDown)
+            // `every` logs how a run has ended.
+            let holdersMessages = kind == .job ? cell.log.lines : [holder.error?.message ?? ""]
+            #expect(holdersMessages.contains { $0.contains("had begun") }, "\(holdersMessages)")
+            #expect(waiter.error?.message.contains("had begun") == waiter.hasBegun)
         }
     }
 
