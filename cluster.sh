@@ -231,6 +231,11 @@ node_numbers() { seq 1 "$NODES"; }
 is_sentinel() { [ "$KIND" = sentinel ] && [ "$1" -ge 3 ]; }
 is_before_redis_7() { [[ $(redis server --version) = *v=[2-6].* ]]; }
 
+# Whether the server refuses a Cluster bus without TLS by default: Redis 8.12, whose release candidates are numbered 8.11.
+protects_cluster_bus() {
+    [[ $(redis server --version) =~ ^Redis\ server\ v=([0-9]+)\.([0-9]+) ]] && ((BASH_REMATCH[1] * 1000 + BASH_REMATCH[2] >= 8011))
+}
+
 described() {
     case $KIND in
         sentinel) printf 'a Sentinel group of ' ;;
@@ -362,6 +367,8 @@ group_configuration() {
     [ -z "$PASSWORD" ] || echo "masterauth \"$password\""
     if [ "$KIND" = cluster ]; then
         printf '%s\n' "cluster-enabled yes" "cluster-node-timeout 2000" "cluster-config-file \"$DIR/node-$1/nodes.conf\""
+        # The bus listens only on loopback. Valkey and most older versions reject this setting.
+        ! protects_cluster_bus || echo "cluster-bus-port-protected-mode no"
     elif [ "$1" = 2 ]; then
         echo "replicaof 127.0.0.1 $PORT"
     fi

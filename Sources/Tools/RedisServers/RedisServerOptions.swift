@@ -43,6 +43,19 @@ extension RedisServer.Options {
         return [username, password]
     }
 
+    /// These options, with what a Cluster node needs to start on the installed server.
+    ///
+    /// Redis 8.12 refuses a Cluster bus without TLS unless a setting allows it, which Valkey and most older versions reject.
+    /// The bus listens only on the server's loopback address. cluster.sh has the same rule.
+    func allowingClusterBus() async throws -> Self {
+        guard extra.contains("cluster-enabled yes") else { return self }
+        let banner = try await Program(program).run(["--version"], seconds: 60)
+        guard let match = banner.firstMatch(of: /Redis server v=(\d+)\.(\d+)/) else { return self }
+        let version = (Int(match.1) ?? 0, Int(match.2) ?? 0)
+        // The release candidates of 8.12 are numbered 8.11.
+        return version >= (8, 11) ? prepending(["cluster-bus-port-protected-mode no"]) : self
+    }
+
     /// The text of the server's redis.conf. Passwords go into this file, because every user can see a command line.
     func configuration(port: Int, in directory: TemporaryDirectory) -> String {
         var lines = [

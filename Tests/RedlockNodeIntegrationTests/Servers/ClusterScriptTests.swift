@@ -31,7 +31,7 @@ struct ClusterScriptTests {
     }
 
     /// The first of some adjacent free ports, outside the range that other tests use.
-    private func freePorts(_ count: Int, from range: ClosedRange<Int> = 27_000...31_000) throws -> Int {
+    func freePorts(_ count: Int, from range: ClosedRange<Int> = 27_000...31_000) throws -> Int {
         try #require(
             (0..<50).lazy.map { _ in Int.random(in: range) }.first { first in
                 (first..<first + count).allSatisfy { (try? HeldPort($0)) != nil }
