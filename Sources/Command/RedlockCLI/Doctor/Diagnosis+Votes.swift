@@ -136,10 +136,13 @@ extension Diagnosis {
     }
 
     private func sharedShardFinding(of voter: ClusterVoter, with other: NodeFacts) -> Finding {
-        Finding(
+        let isValkey = other.server?.flavour == "valkey"
+        let fix = "`\(isValkey ? "valkey" : "redis")-cli --cluster fix HOST:PORT`"
+        let warning = isValkey ? " (Redis's tool, or one before Valkey 9, would lose the slot's keys outside database 0)" : ""
+        return Finding(
             .distinct, .warning, "is on the same shard as \(other.name)",
             "move its slot to a shard without a voter, and add one if there is none: `CLUSTER SETSLOT \(voter.slot) IMPORTING SOURCE_ID` "
-                + "on the target, `CLUSTER SETSLOT \(voter.slot) MIGRATING TARGET_ID` on the source, then `redis-cli --cluster fix HOST:PORT`",
+                + "on the target, `CLUSTER SETSLOT \(voter.slot) MIGRATING TARGET_ID` on the source, then \(fix)\(warning)",
             why: "Locks are safe all the same, but both voters fail together, and may then leave no quorum.")
     }
 
