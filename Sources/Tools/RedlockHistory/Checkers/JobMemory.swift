@@ -73,8 +73,16 @@ struct JobMemory {
         // After a cancellation, another process may have got the lock and read the record before the body returned.
         if run.cancelledAt != nil, window.length < recovery { return false }
         // A node that has lost the record may have been silent for its whole quarantine.
-        if losses.overlaps(window), stalls.overlaps(window) { return false }
+        if stalls.overlaps(window), losses.overlaps(window) || isSilentSinceLoss(during: run) { return false }
         return later.beganAt < member.leftAt && isUndisturbed(member.process, in: window)
+    }
+
+    /// Whether a node has lost its data during a run, and may have been silent from before the processes had reconnected until its end.
+    private func isSilentSinceLoss(during run: Job.Run) -> Bool {
+        guard let loss = losses.parts(in: run.beganAt...run.endedAt).last else { return false }
+        let reconnectedAt = loss.upperBound + recovery
+        let span = reconnectedAt...max(reconnectedAt, run.endedAt)
+        return stalls.parts(in: span) == [span]
     }
 
     /// Whether a process was running, and had no fault of its own.
