@@ -73,6 +73,23 @@ import Testing
         }
     }
 
+    /// A file of the library that cites a numbered rule decides it, unless it is listed here.
+    @Test func mapOfSafetyIsWhole() throws {
+        let onlyCiting = [
+            "HandoverPolicy.swift", "HeirObstacle.swift", "NodeClientOptions.swift", "NodeTicket.swift", "PermitSearch.swift",
+        ]
+        let article = try Repository.text("Sources/Redlock/Redlock.docc/Architecture.md")
+        let map = try #require(article.split(separator: "\n## ").first { $0.hasPrefix("Where safety is decided") })
+        let citing = Repository.files.filter { file in
+            file.path.contains(/^Sources\/Redlock(Core|Node)?\/.*\.swift$/) && file.text.contains(/[ (][CFLR][0-9]{1,2}[a-c]?[),.]/)
+        }
+        #expect(citing.map(\.name).filter { !map.contains("`\($0)`") }.sorted() == onlyCiting)
+
+        let mutants = try ["core", "node", "client"].map { try Repository.text("Fixtures/mutants/\($0).txt") }.joined()
+        let named = map.matches(of: /`([a-z]+(?:-[a-z]+)+)`/).map(\.1)
+        #expect(named.filter { !mutants.contains("\n== \($0)\n") } == [])
+    }
+
     /// Lists all broken references at once, so that one run is enough to fix them.
     private func expectNone(
         in isIncluded: (String) -> Bool = { _ in true }, sourceLocation: SourceLocation = #_sourceLocation,
