@@ -67,6 +67,22 @@ struct UninterruptedTests {
         }
     }
 
+    @Test("The caller's cancellation interrupts the body, unless the call has a task of its own", arguments: [false, true])
+    func cancelled(hasOwnTask: Bool) async throws {
+        try await withVirtualClient { fleet, redlock in
+            @Sendable func charge() async throws { try await fleet.clock.sleep(for: .seconds(5)) }
+            let request = Task {
+                guard hasOwnTask else { return try await redlock.withUninterruptedLock("orders/42") { try await charge() } }
+                // example: TakingLocks
+                try await Task { try await redlock.withUninterruptedLock("orders/42") { try await charge() } }.value
+                // end
+            }
+            await fleet.advance(by: .seconds(1))
+            request.cancel()
+            #expect(((try? await request.value) != nil) == hasOwnTask)
+        }
+    }
+
     @Test("Nested calls are refused, or use the same lease")
     func nested() async throws {
         try await withVirtualClient { _, redlock in

@@ -109,7 +109,7 @@ extension Redlock {
     ///
     /// Use it for work of a few milliseconds that would not stop halfway anyway. The body runs in the caller's task,
     /// which saves creating one, and lets it use and return values that are not `Sendable` or not copyable. For longer
-    /// work, use `withLock`, which cancels its body after a loss.
+    /// work, use `withLock`, which cancels its body after a loss. Cancelling the caller interrupts this body too.
     ///
     /// ```swift
     /// let left = try await redlock.withUninterruptedLock("stock/42") { _ in try await stock.takeOne() }
