@@ -21,11 +21,11 @@ extension Bench {
             return PeerContestant(name: library, concurrency: 64, hold: Self.hold / .seconds(1), command: command, servers: [server])
         }
         let possible: [(any Contestant)?] = [
-            try contestant("Redlock, in line", fleet, clients: 64),
-            try contestant("Redlock, in line, one node", oneNode, clients: 64),
+            try contestant("Wait queue, five nodes", fleet, clients: 64),
+            try contestant("Wait queue, one node", oneNode, clients: 64),
             threads("PostgreSQL", postgres?.directory),
             threads("redis-py", "\(fleet[0].port)"),
-            try contestant("Redlock, random retries", fleet, clients: 64, as: "impatient:x@"),
+            try contestant("Random retries, five nodes", fleet, clients: 64, as: "impatient:x@"),
         ]
         let contestants = possible.compactMap(\.self)
 
