@@ -2,11 +2,11 @@ import RedlockCore
 import TestSupport
 import Testing
 
-/// Regression tests for bugs in the lease rules.
+/// Corners of the lease rules that are easy to get wrong.
 @Suite(.takesTurns) struct RegressionTests {
     @Test("A wait that nothing shortens ends: with a base of zero, too, attempts stop at the deadline")
     func retryEnds() {
-        // The bug: left >= base is true forever if both are zero, so attempts repeated in an endless loop.
+        // A time left of zero is not less than a base of zero, and must still end the attempts.
         var bench = Bench(.usual(giveUpAt: .ms(3000), retry: RetrySchedule(base: .zero, cap: .zero)))
         bench.start()
         var wakes = 0
@@ -20,7 +20,7 @@ import Testing
 
     @Test("Contention is never reported as an outage because the last attempt had no time left")
     func contentionIsNoOutage() {
-        // The bug: an attempt that was cut short by giveUpAt got no answers, and replaced the known reason.
+        // An attempt that giveUpAt cuts short gets no answers, and must not replace the known reason.
         let failures = (0..<100).map(failureWhereAllRefuse)
         let outages = failures.filter { $0 != .failed(.contended) }.count
         #expect(outages == 0)
@@ -53,7 +53,7 @@ import Testing
         bench.votes([0, 1], at: .ms(2001))
         let effects = bench.handle(.releaseRequested, at: .ms(3000))
         guard case .release(_, _, let until)? = effects.last else { return #expect(Bool(false), "\(effects)") }
-        // The bug: releaseDeadline used parameters.ttl instead of the ttl of the extension.
+        // The deadline follows from the extension's ttl, which is longer than the lease's own.
         #expect(until >= .ms(2001 + 60_000), "a node that cannot be reached until then keeps the key until \(Instant.ms(62_001).text)")
     }
 
@@ -62,7 +62,7 @@ import Testing
         var bench = Bench.held(.usual(auto: AutoExtension()))
         bench.handle(.extensionRequested(ttl: .seconds(3600)), at: .ms(1000))
         bench.votes([0, 1], .failed, at: .ms(1001))
-        // The bug: the backoff used the requested ttl. 3600 s / 64 is after the end of the lease.
+        // The backoff follows from the lease's own ttl, because 3600 s / 64 is after the end of the lease.
         bench.wakeOnTime()
         let extending = bench.machine.isExtending
         #expect(extending)
@@ -76,7 +76,7 @@ import Testing
         bench.vote(1, .refused, at: .ms(2))
         bench.vote(2, .granted(fence: 7), at: .ms(3))
         let effects = bench.vote(0, .unknown, at: .ms(4))
-        // The bug: a node that refused the first round counted as unreachable in the second.
+        // A node that has refused the first round does not count as unreachable in the second.
         #expect(effects.last == .failed(.contended), "one node silent, one refused: \(effects.map(\.text))")
     }
 
@@ -86,7 +86,7 @@ import Testing
         bench.start()
         bench.votes([0, 1], .refused, at: .ms(1))
         let effects = bench.wake(at: .ms(3000))
-        // The bug: the state backingOff did not check giveUpAt again.
+        // The state backingOff checks giveUpAt again when it ends.
         #expect(effects.requests == [.probeHolder], "\(effects.map(\.text))")
     }
 
@@ -96,7 +96,7 @@ import Testing
         let wakeAt = try #require(bench.machine.wakeAt)
         #expect(wakeAt < .ms(5000))
         let effects = bench.wake(at: .ms(5002))
-        // The bug: maximumHold was checked when an extension was planned, but not when it began.
+        // maximumHold is checked when an extension begins, and not only when it is planned.
         #expect(effects.isEmpty, "\(effects.map(\.text))")
     }
 
@@ -105,22 +105,20 @@ import Testing
         var bench = Bench.held()
         bench.handle(.extensionRequested(ttl: .seconds(10)), at: .ms(2000))
         let effects = bench.handle(.extensionRequested(ttl: .seconds(10)), at: .ms(2001))
-        // The bug: every refusal had the same reason, notHeld.
         #expect(effects == [.extensionFailed(.underWay, requested: true)])
         #expect(bench.votes([0, 1], at: .ms(2002)) == [.extended(requested: true)])
     }
 
     @Test("No division of spans traps")
     func division() async {
-        // The bug: Int64.min / -1 overflowed.
+        // Int64.min / -1 does not fit into an Int64.
         await #expect(processExitsWith: .success) { _ = Nanoseconds(.min) / -1 }
     }
 
     @Test("A lease that extends itself does so before its holder is told to stop, however large the margin")
     func automaticBeforeLargeMargin() {
         var bench = Bench.held(.usual(margin: .seconds(7), auto: AutoExtension()))
-        // The bug: with a safety margin of two thirds of the ttl or more, the first extension was planned after stopAt, so there
-        // was none.
+        // With a safety margin of two thirds of the ttl or more, the usual time of the first extension is after stopAt.
         bench.wakeOnTime()
         #expect(bench.machine.isExtending, "told to stop after \(Instant.ms(2898).text) without having tried to extend")
     }

@@ -119,12 +119,17 @@ import Configuration
     @Test(arguments: [1, 3]) func `the first lock`(nodes: Int) async throws {
         let fleet = try await TestFleet(nodes: nodes)
         let redlock = try Redlock(nodes: fleet.urls)
+        let (output, printer) = AsyncStream.makeStream(of: String.self)
+        @Sendable func print(_ line: String) { printer.yield(line) }
         // example: README, GettingStarted
         try await redlock.withLock("orders/42") { lease in
             print("Nobody else has order 42. Fencing token: \(lease.fencingToken)")
         }
         await redlock.shutdown()
         // end
+        printer.finish()
+        let lines = await output.reduce(into: []) { $0.append($1) }
+        #expect(lines.count == 1 && lines.allSatisfy { $0.contains(/Fencing token: [1-9]\d+$/) }, "\(lines)")
         withExtendedLifetime(fleet) {}
     }
 
