@@ -200,12 +200,11 @@ int child_start(const char *path, char **arguments, char **environment, unsigned
 static void watch(unsigned whole_grace) {
     unsigned grace = whole_grace;
     pid_t group = 0, number = 0;
-    for (char byte, last = '\n'; read(0, &byte, 1) == 1; last = byte) {
+    for (char byte; read(0, &byte, 1) == 1;) {
         if (byte != '\n') {
             number = number * 10 + byte - '0';
             continue;
         }
-        if (last == '\n') return;
         if (number == 0) grace = 0;
         else if (number == 1) grace = whole_grace;
         else group = number;

@@ -50,7 +50,7 @@ int child_start(const char *path, char **arguments, char **environment, unsigned
 ///   - seconds: the grace period from SIGTERM to SIGKILL, as the argument of the script.
 ///   - grace: the grace period in milliseconds.
 ///   - end: receives the writing end of a pipe to the guard. Each line is a message: the id of the process group, 0 to
-///     skip the grace period, 1 to restore it, or an empty line to dismiss the guard.
+///     skip the grace period, or 1 to restore it.
 /// - Returns: 0 or an errno value.
 int child_start_guard(const char *script, const char *seconds, unsigned grace, pid_t *process, int *end);
 

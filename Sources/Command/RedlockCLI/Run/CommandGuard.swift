@@ -14,10 +14,9 @@ struct CommandGuard {
         # Ends the command if redlock is killed.
         exec >/dev/null 2>&1
         grace=$1
-        # A line has the command's process group, 0 to skip the grace, or 1 to restore it. An empty one says that all is over.
+        # A line has the command's process group, 0 to skip the grace, or 1 to restore it.
         while read -r line; do
             case $line in
-                '') exit ;;
                 0) grace=0.0 ;;
                 1) grace=$1 ;;
                 *) group=$line ;;
@@ -53,8 +52,19 @@ struct CommandGuard {
 
     func restoreGrace() { send("1") }
 
-    /// Tells the guard to exit without signalling the command.
-    func dismiss() { send("") }
+    /// Ends the guard before it can signal the command. A message would not do, because a stopped guard reads none.
+    func dismiss() {
+        if isRunning() { kill(process, SIGKILL) }
+    }
+
+    /// Reaps a guard that was dismissed. The wait has a limit, because a debugger can hold back even a killed process.
+    func reap() {
+        let deadline = ContinuousClock.now + RunMachine.killTimeout
+        while isRunning(), .now < deadline { usleep(200) }
+    }
+
+    /// Also reaps a guard that has died. Its number may be a stranger's from then on.
+    private func isRunning() -> Bool { waitpid(process, nil, WNOHANG) == 0 }
 
     /// Whether the guard has died. The pipe to it then has no reader.
     ///

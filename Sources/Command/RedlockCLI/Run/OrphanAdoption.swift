@@ -20,6 +20,11 @@ struct OrphanAdoption {
         mark = child_exists() ? UUID().uuidString : nil
     }
 
+    /// Reaps every child that has ended. At our exit they would pass to process 1, which in some containers never reaps them.
+    static func reapEnded() {
+        while waitpid(-1, nil, WNOHANG) > 0 {}
+    }
+
     /// Adds the mark to the command's variables, after those of outer runs.
     func addMark(to variables: inout [String: String?]) {
         guard let mark else { return }

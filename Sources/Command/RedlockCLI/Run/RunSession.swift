@@ -66,6 +66,8 @@ final class RunSession: @unchecked Sendable {
         while !isOver {
             executor.runOnce { if RunMachine.endingSignals.contains($0) { ending.cancel() } }
         }
+        childGuard?.reap()
+        OrphanAdoption.reapEnded()
         RunMessages.finish(within: 2)
         return outcome ?? .status(ExitStatus.lost)
     }
