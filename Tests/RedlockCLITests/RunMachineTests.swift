@@ -44,7 +44,13 @@ struct RunMachineTests {
             "the lock is not released if processes survive SIGKILL", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true),
             .graceOver, .graceOver,
             gives: [.letLockExpire, .finish(.status(9))]),
-        Scenario("the command has caught Ctrl-C, and exited", .interrupted, .childEnded(.status(1), lockIsValid: true), gives: clear),
+        Scenario(
+            "the command has caught Ctrl-C, and exited", .interrupted, .childEnded(.status(1), lockIsValid: true),
+            gives: [.armGrace(.seconds(2)), .spareNohupJobs, .watchGroup]),
+        Scenario("Ctrl-C has killed the command", .interrupted, .childEnded(.signal(SIGINT), lockIsValid: true), gives: clear),
+        Scenario(
+            "a command that was also asked to end keeps no nohup job", .signalled(SIGTERM), .interrupted,
+            .childEnded(.status(1), lockIsValid: true), gives: clear),
         Scenario("Ctrl-C reached the whole group", .childEnded(.signal(SIGINT), lockIsValid: true), gives: clear),
         Scenario(
             "SIGKILL hit the command alone", .childEnded(.signal(SIGKILL), lockIsValid: true),

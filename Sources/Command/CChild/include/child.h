@@ -27,6 +27,8 @@ struct child_process_row {
     pid_t parent, group;
     int threads;
     long long start;
+    /// A bit mask, in which bit N - 1 stands for signal N.
+    unsigned long long ignored;
 };
 
 /// Reads a row of Linux's process table. Returns false if the process is gone.

@@ -8,6 +8,8 @@ import Foundation
 ///
 /// Hours can pass between two readings, as after a SIGHUP, and numbers may be reused meanwhile. So a process is remembered with its
 /// start time, and a group only while a remembered process stays in it, or while it is polled.
+///
+/// A *nohup job* is a group of steps of which one ignores SIGHUP, as after `nohup server &` in a shell, with all that descends from it.
 struct CommandFamily {
     /// The members at the last reading, each with its process group.
     private var members: [ProcessEntry.Identity: pid_t] = [:]
@@ -15,13 +17,21 @@ struct CommandFamily {
     private var groups: Set<pid_t> = []
     /// The members that were alive at the last reading.
     private(set) var living: [ProcessEntry] = []
-    /// The arguments for kill(2) that reach each living step once. A founded group is signalled whole, so that no fork escapes. A
-    /// step in any other group is signalled alone, because it may have joined our caller's.
-    private(set) var stepTargets: Set<pid_t> = []
+    /// The living members outside the command's group.
+    private var steps: [ProcessEntry] = []
+    /// The process groups of the nohup jobs that are to live on.
+    private var sparedGroups: Set<pid_t> = []
     private var lastReading: ContinuousClock.Instant?
 
     /// A gap between two readings in which the system cannot go through all its process IDs.
     private static let pollingGap = Duration.milliseconds(500)
+
+    /// The arguments for kill(2) that reach each living step once, unless it is spared. A founded group is signalled whole, so that no
+    /// fork escapes. A step in any other group is signalled alone, because it may have joined our caller's.
+    var stepTargets: Set<pid_t> {
+        let targeted = steps.filter { !sparedGroups.contains($0.group) }
+        return Set(targeted.map { groups.contains($0.group) ? -$0.group : $0.pid })
+    }
 
     func contains(group: pid_t) -> Bool { groups.contains(group) || members.values.contains(group) }
 
@@ -48,7 +58,22 @@ struct CommandFamily {
             }
         }
         living = table.filter { members[$0.identity] != nil && $0.isAlive }
-        let steps = living.filter { $0.group != commandGroup }
-        stepTargets = Set(steps.map { groups.contains($0.group) ? -$0.group : $0.pid })
+        steps = living.filter { $0.group != commandGroup }
+        spareDescendants()
+    }
+
+    /// Spares the nohup jobs of the last reading. A step that ignores SIGHUP only later, as some do while they clean up, is not spared.
+    mutating func spareNohupJobs() {
+        sparedGroups = Set(steps.filter(\.ignoresHangUp).map(\.group))
+        spareDescendants()
+    }
+
+    private mutating func spareDescendants() {
+        while true {
+            let parents = Set(steps.filter { sparedGroups.contains($0.group) }.map(\.pid))
+            let groupsOfChildren = Set(steps.filter { parents.contains($0.parent) }.map(\.group))
+            if groupsOfChildren.isSubset(of: sparedGroups) { return }
+            sparedGroups.formUnion(groupsOfChildren)
+        }
     }
 }

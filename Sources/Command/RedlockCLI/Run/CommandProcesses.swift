@@ -16,8 +16,12 @@ struct CommandProcesses {
     private var hasCommandEnded = false
     /// When the steps get SIGTERM at the latest; nil before the command's end, and after that signal.
     private var terminatesStepsBy: ContinuousClock.Instant?
+    /// Whether a step has got that SIGTERM.
+    private(set) var hasTerminatedSteps = false
     private var isKilled = false
 
+    /// Whether nohup jobs can be told from other steps. If our caller ignores SIGHUP, every step inherits that.
+    private static let canTellNohupJobs = !InheritedState.atStart.ignoredSignals.contains(SIGHUP)
     /// The signals that we send, and that end a script without a trap.
     private static let fatalSignals = RunMachine.endingSignals + [SIGUSR1, SIGUSR2]
 
@@ -77,6 +81,18 @@ struct CommandProcesses {
 
     // MARK: Ending
 
+    /// Leaves the present nohup jobs out of all that follows: they get no signal, and nobody waits for them.
+    mutating func spareNohupJobs() {
+        survey()
+        if Self.canTellNohupJobs { family.spareNohupJobs() }
+    }
+
+    /// Whether the command, which has ended, has left a member of its group or a step.
+    mutating func hasLeftovers() -> Bool {
+        let isGroupAlive = survey() && group.map { Self.exists(-$0) } == true
+        return isGroupAlive || !family.stepTargets.isEmpty
+    }
+
     /// Schedules the steps' SIGTERM. It waits for the command's end, because a supervisor stops its workers in its own order. The
     /// command may be only a shell around a supervisor, so it also waits for the rest of the group, for half of the grace that is left.
     mutating func commandDidEnd(graceEndsAt: ContinuousClock.Instant) {
@@ -92,6 +108,7 @@ struct CommandProcesses {
             terminatesStepsBy = nil
             // A stopped process handles SIGTERM only after SIGCONT.
             survey(sendingSteps: [SIGTERM, SIGCONT])
+            hasTerminatedSteps = !family.stepTargets.isEmpty
         }
         if isGroupAlive || !family.stepTargets.isEmpty { return true }
         // A reading misses a process whose parent has started it and died meanwhile.

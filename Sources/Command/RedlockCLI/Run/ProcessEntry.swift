@@ -18,6 +18,7 @@ struct ProcessEntry: Sendable, Hashable {
     let isStopped: Bool
     /// Whether a tracer has halted the process. `strace` does that for a moment at each system call, and for as long as it is stopped.
     var isHaltedByTracer = false
+    var ignoresHangUp = false
 
     var pid: pid_t { identity.pid }
 }
@@ -43,6 +44,7 @@ extension ProcessEntry {
         let identity = Identity(pid: pid, start: row.start)
         self.init(identity: identity, parent: row.parent, group: row.group, isAlive: isAlive, isStopped: state == "T")
         isHaltedByTracer = state == "t"
+        ignoresHangUp = row.ignored & (1 << (SIGHUP - 1)) != 0
     }
 }
 #else
@@ -69,6 +71,7 @@ extension ProcessEntry {
         // A process that is exiting has left its session before it becomes a zombie.
         let isAlive = state != SZOMB && row.kp_proc.p_flag & P_WEXIT == 0
         self.init(identity: identity, parent: row.kp_eproc.e_ppid, group: row.kp_eproc.e_pgid, isAlive: isAlive, isStopped: state == SSTOP)
+        ignoresHangUp = row.kp_proc.p_sigignore & (1 << (SIGHUP - 1)) != 0
     }
 }
 #endif

@@ -45,6 +45,8 @@ struct RunMachine: Hashable {
     private(set) var isAskedToEnd = false
     /// Whether the lease was still valid when the command ended. It may expire after that, while the outcome is written.
     private(set) var hasEndedUnderLock = false
+    /// Whether the command has exited with a status of its own: no signal has killed it, and we were not ending it for its lock.
+    private(set) var hasCommandExited = false
 
     /// The signals that ask a process to end.
     static let endingSignals = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
@@ -159,6 +161,7 @@ struct RunMachine: Hashable {
 
     private mutating func childEnded(_ end: Outcome, _ lockIsValid: Bool) -> [Effect] {
         hasEndedUnderLock = lockIsValid
+        hasCommandExited = end.signal == nil
         let announcement: [Effect] = lockIsValid ? [] : [.announceLateEnd]
         let outcome = lockIsValid ? end : .status(ExitStatus.lost)
         // A script with `set -m` passes the terminal on to a step, and reports that step's Ctrl-C only by its own exit status.
@@ -167,11 +170,16 @@ struct RunMachine: Hashable {
         guard isAskedToEnd || isInterrupted || reportsCtrlC || end.signal != nil else { return announcement + finish(outcome) }
         // Without the lock, descendants that are stopped must not resume even briefly.
         state = .ending(outcome, isKilled: !lockIsValid)
-        guard lockIsValid else { return [.armGrace(Self.killTimeout), .signalGroup(SIGKILL), .watchGroup] + announcement }
+        // The interrupt may have been meant for something else, as in a shell whose user leaves much later.
+        let sparing: [Effect] = hasCommandExited && !isAskedToEnd ? [.spareNohupJobs] : []
+        guard lockIsValid else {
+            let killing: [Effect] = [.signalGroup(SIGKILL), .watchGroup]
+            return [.armGrace(Self.killTimeout)] + sparing + killing + announcement
+        }
         // The terminal sends these signals to the whole group, so the descendants have already received one.
         let isGroupSignalled = isAskedToEnd || isInterrupted || [SIGINT, SIGQUIT, SIGHUP].contains(end.signal)
         let request: [Effect] = isGroupSignalled ? [] : [.signalGroup(SIGTERM), .signalGroup(SIGCONT)]
-        return [.armGrace(descendantGrace)] + request + [.watchGroup]
+        return [.armGrace(descendantGrace)] + sparing + request + [.watchGroup]
     }
 
     /// Terminates the running command, kills it, or lets it continue without the lock, as `--on-lost` says.
@@ -259,6 +267,8 @@ extension RunMachine {
         /// Start a timer that delivers ``Event/stoppedTooLong(grace:)`` after one ttl, so that a suspended command
         /// cannot keep the lock forever.
         case armSuspensionLimit
+        /// Let the command's nohup jobs live on (see ``CommandFamily``).
+        case spareNohupJobs
         /// The command has ended: send SIGTERM to its steps, and deliver ``Event/groupGone`` when they and its process group are gone.
         case watchGroup
         /// Move the command to the terminal's foreground.

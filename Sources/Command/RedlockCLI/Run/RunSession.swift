@@ -30,6 +30,7 @@ final class RunSession: @unchecked Sendable {
     private var lossExplanation: String
     private var isLost = false
     private var letsLockExpire = false
+    private var hasAnnouncedLeftovers = false
     private var outcome: RunMachine.Outcome?
     private var isOver = false
 
@@ -207,7 +208,9 @@ final class RunSession: @unchecked Sendable {
     /// Polls with exponential backoff until the command's process group and its steps are gone.
     private func pollGroup(next delay: Duration) {
         guard outcome == nil else { return }
-        guard processes?.pollSurvivors() == true else {
+        let hasSurvivors = processes?.pollSurvivors() == true
+        if machine.hasCommandExited, processes?.hasTerminatedSteps == true { announceLeftovers() }
+        guard hasSurvivors else {
             handle(.groupGone)
             return
         }
@@ -259,6 +262,7 @@ final class RunSession: @unchecked Sendable {
             // The listener would hide that the command runs as another user, and on a Mac take our SIGINT for Ctrl-C.
             if number == SIGKILL || RunMachine.endingSignals.contains(number) { terminal?.listener?.leaveGroup() }
             if number == SIGCONT, machine.state == .running(stop: nil), !isLost { childGuard?.restoreGrace() }
+            if machine.hasCommandExited, number == SIGTERM || number == SIGKILL, processes?.hasLeftovers() == true { announceLeftovers() }
             if processes?.signal(number) == false {
                 RunMessages.log(
                     "the command runs as another user, so redlock cannot end it; write sudo redlock run, not redlock run … sudo"
@@ -283,6 +287,7 @@ final class RunSession: @unchecked Sendable {
                     "the lock on \(session.request.name) is lost: the command was stopped for \(stop)"
                 session.handle(.stoppedTooLong(grace: session.graceLeft))
             }
+        case .spareNohupJobs: processes?.spareNohupJobs()
         case .watchGroup:
             terminal?.listener?.leaveGroup()
             processes?.commandDidEnd(graceEndsAt: graceEndsAt)
@@ -312,6 +317,15 @@ final class RunSession: @unchecked Sendable {
             )
         case .finish(let outcome): self.outcome = outcome
         }
+    }
+
+    /// Says once that we end what the command has left. Its user has seen it exit, and may expect those programs to live on.
+    private func announceLeftovers() {
+        guard !hasAnnouncedLeftovers else { return }
+        hasAnnouncedLeftovers = true
+        RunMessages.log(
+            "ending the programs that the command has left, because it has exited after a signal or Ctrl-C; "
+                + "start a program with setsid if it must outlive the lock on \(request.name)")
     }
 
     private func reclaimTerminal(restoringModes: Bool = false) {
