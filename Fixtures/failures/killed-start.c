@@ -17,8 +17,9 @@ ssize_t write(int descriptor, const void *bytes, size_t count) {
     const char *text = bytes;
     size_t digits = 0;
     while (digits < count && text[digits] >= '0' && text[digits] <= '9') digits++;
-    // A line with a number and nothing else.
-    if (redlock && digits > 0 && digits + 1 == count) {
+    // The guard's first orders: a process group, and two flags.
+    const char flags[] = " 1 1\n";
+    if (redlock && digits > 0 && digits + strlen(flags) == count && memcmp(text + digits, flags, strlen(flags)) == 0) {
         kill(redlock, SIGKILL);
         while (getppid() == redlock) usleep(1000);
     }

@@ -154,9 +154,10 @@ static void remove_variable(char **environment, const char *variable) {
 static int run(const char *path, char **arguments, char **environment, unsigned ignored, int guard, pid_t redlock) {
     leave_group(ignored);
     if (guard >= 0) {
-        char line[16];
+        // The first `GuardOrders`: this group, with a grace, and no steps.
+        char line[24];
         write_number(line, getpid());
-        strcat(line, "\n");
+        strcat(line, " 1 1\n");
         if (write(guard, line, strlen(line)) < 0) return errno;
         // The guard acts on end of file, which needs every copy of the writing end to be closed.
         close(guard);
@@ -197,28 +198,83 @@ int child_start(const char *path, char **arguments, char **environment, unsigned
     return error;
 }
 
-/// The guard for systems without /bin/sh: a C version of the shell script in `CommandGuard`.
-static void watch(unsigned whole_grace) {
-    unsigned grace = whole_grace;
-    pid_t group = 0, number = 0;
+/// The numbers of one line of `GuardOrders`. A forked process may not allocate, so steps beyond the array's size are left out.
+struct orders {
+    int count;
+    pid_t numbers[1 << 16];
+};
+/// The places of the fields in a line.
+enum { GROUP, HAS_GRACE, TERMINATES_STEPS, FIRST_STEP };
+
+/// Reads standard input to its end, and returns the last complete line. That has no numbers if there is none.
+static struct orders *read_orders(void) {
+    static struct orders lines[2];
+    struct orders *complete = &lines[0], *partial = &lines[1];
+    const int capacity = sizeof partial->numbers / sizeof(pid_t);
+    pid_t number = 0, sign = 1;
     for (char byte; read(0, &byte, 1) == 1;) {
-        if (byte != '\n') {
+        if (byte == '-') {
+            sign = -1;
+        } else if (byte >= '0') {
             number = number * 10 + byte - '0';
-            continue;
+        } else {
+            if (partial->count < capacity) partial->numbers[partial->count++] = sign * number;
+            number = 0;
+            sign = 1;
         }
-        if (number == 0) grace = 0;
-        else if (number == 1) grace = whole_grace;
-        else group = number;
-        number = 0;
+        if (byte != '\n') continue;
+        struct orders *former = complete;
+        complete = partial;
+        partial = former;
+        partial->count = 0;
     }
-    if (group == 0) return;
-    if (grace > 0) {
-        kill(-group, SIGTERM);
-        kill(-group, SIGCONT);
-        struct timespec left = {grace / 1000, grace % 1000 * 1000000};
-        nanosleep(&left, NULL);
+    return complete;
+}
+
+/// Signals each target but 0, and returns whether one is left. A target that has ended becomes 0, because a stranger may get its number.
+static bool signal_targets(pid_t *targets, int count, int number) {
+    bool is_any_left = false;
+    for (pid_t *target = targets; target < targets + count; target++) {
+        if (*target != 0 && kill(*target, number) == 0) is_any_left = true;
+        else *target = 0;
     }
-    kill(-group, SIGKILL);
+    return is_any_left;
+}
+
+static void terminate(pid_t *targets, int count) {
+    signal_targets(targets, count, SIGTERM);
+    signal_targets(targets, count, SIGCONT);
+}
+
+static long long milliseconds_now(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+}
+
+/// The guard for systems without /bin/sh: a C version of the shell script in `CommandGuard`.
+static void watch(unsigned grace) {
+    struct orders *orders = read_orders();
+    if (orders->count < FIRST_STEP) return;
+    pid_t group = -orders->numbers[GROUP], *steps = orders->numbers + FIRST_STEP;
+    int step_count = orders->count - FIRST_STEP;
+    bool terminates_steps = orders->numbers[TERMINATES_STEPS];
+    if (orders->numbers[HAS_GRACE] && grace > 0) {
+        terminate(&group, 1);
+        for (long long deadline = milliseconds_now() + grace; milliseconds_now() < deadline;) {
+            struct timespec pause = {0, 20 * 1000000};
+            nanosleep(&pause, NULL);
+            bool has_group = signal_targets(&group, 1, 0);
+            bool has_steps = signal_targets(steps, step_count, 0);
+            if (!has_group && !has_steps) return;
+            if (!has_group && terminates_steps) {
+                terminate(steps, step_count);
+                terminates_steps = false;
+            }
+        }
+    }
+    signal_targets(&group, 1, SIGKILL);
+    signal_targets(steps, step_count, SIGKILL);
 }
 
 int child_start_guard(const char *script, const char *seconds, unsigned grace, pid_t *process, int *end) {
@@ -258,10 +314,13 @@ static volatile sig_atomic_t heard;
 /// For how long a Ctrl-C counts as recent.
 static const unsigned recent_seconds = 3;
 
-/// The listener's handler of SIGINT and SIGQUIT. A program may signal its own group, as `timeout` does, and that is no Ctrl-C. Only
-/// Linux says that a signal comes from the terminal.
+/// The listener's handler of SIGINT, SIGQUIT and SIGHUP. A program may signal its own group, as `timeout` does, and that is no Ctrl-C.
+/// Only Linux says that a signal comes from the terminal.
 static void note_signal(int number, siginfo_t *info, void *context) {
     (void)info, (void)context;
+    kill(getppid(), CHILD_LISTENER_ALERT);
+    // The terminal itself shows whether it has hung up.
+    if (number == SIGHUP) return;
     heard |= CHILD_HEARD_SIGNAL;
     if (number != SIGINT) return;
 #ifdef __linux__
@@ -286,10 +345,12 @@ int child_start_listener(pid_t *listener, int *end) {
         sigfillset(&action.sa_mask);
         sigaction(SIGINT, &action, NULL);
         sigaction(SIGQUIT, &action, NULL);
+        sigaction(SIGHUP, &action, NULL);
         sigset_t others;
         sigfillset(&others);
         sigdelset(&others, SIGINT);
         sigdelset(&others, SIGQUIT);
+        sigdelset(&others, SIGHUP);
         sigprocmask(SIG_SETMASK, &others, NULL);
         for (char byte; read(0, &byte, 1) < 0 && errno == EINTR;) {}
         unsigned seconds_left = alarm(0);

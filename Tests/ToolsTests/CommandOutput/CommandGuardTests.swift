@@ -1,4 +1,5 @@
 import Foundation
+import RedisServers
 import TestSupport
 import Testing
 
@@ -19,6 +20,42 @@ import Testing
         }
     }
 
+    @Test func `a full pipe holds up nobody, and the guard gets whole lines and the latest orders`() async {
+        await #expect(processExitsWith: .success) {
+            let pipe = Pipe()
+            var commandGuard = CommandGuard(process: getpid(), pipe: pipe.fileHandleForWriting.fileDescriptor)
+            let large = GuardOrders(group: 7, steps: Set(100_000..<130_000))
+            let latest = GuardOrders(group: 7, hasGrace: false, steps: [-8])
+            commandGuard.send(large)
+            commandGuard.send(GuardOrders(group: 7, steps: [9]))
+            var received = Data()
+            while received.count < large.line.utf8.count + latest.line.utf8.count {
+                commandGuard.send(latest)
+                received += pipe.fileHandleForReading.availableData
+            }
+            let isRight = received == Data((large.line + "7 0 1 -8\n").utf8)
+            #expect(isRight)
+        }
+    }
+
+    @Test func `a guard obeys the last complete line, even if it was stopped`() async {
+        await #expect(processExitsWith: .success) {
+            let step = try ChildProcess("/bin/sleep", ["60"])
+            let stranger = try ChildProcess("/bin/sleep", ["60"])
+            var commandGuard = try CommandGuard.start(grace: .zero)
+            kill(commandGuard.process, SIGSTOP)
+            commandGuard.send(GuardOrders(steps: [stranger.pid]))
+            commandGuard.send(GuardOrders(steps: [step.pid]))
+            let partial = String(GuardOrders(steps: [stranger.pid]).line.dropLast())
+            _ = write(commandGuard.pipe, partial, partial.utf8.count)
+            close(commandGuard.pipe)
+            #expect(step.wait().status == 128 + SIGKILL)
+            commandGuard.reap()
+            stranger.signal(SIGUSR1)
+            #expect(stranger.wait().status == 128 + SIGUSR1)
+        }
+    }
+
     @Test func `a message to a guard that was killed does not end redlock`() async {
         await #expect(processExitsWith: .success) {
             // As on macOS, where SwiftNIO leaves the signal alone.
@@ -30,7 +67,8 @@ import Testing
             try SignalRelay.start([SIGCHLD])
             let pipe = Pipe()
             try pipe.fileHandleForReading.close()
-            CommandGuard(process: 0, pipe: pipe.fileHandleForWriting.fileDescriptor).skipGrace()
+            var commandGuard = CommandGuard(process: 0, pipe: pipe.fileHandleForWriting.fileDescriptor)
+            commandGuard.send(GuardOrders(hasGrace: false))
             withExtendedLifetime(pipe) {}
         }
     }

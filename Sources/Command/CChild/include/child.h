@@ -1,6 +1,7 @@
 #ifndef CHILD_H
 #define CHILD_H
 
+#include <signal.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -45,14 +46,13 @@ bool child_read_process(pid_t process, struct child_process_row *row);
 /// - Returns: 0 or an errno value. The program never starts if this process dies first.
 int child_start(const char *path, char **arguments, char **environment, unsigned ignored, int guard, pid_t *child);
 
-/// Starts the guard: a watchdog process that kills a process group if this process dies.
+/// Starts the guard: a watchdog process that kills a process group and its steps if this process dies.
 ///
 /// - Parameters:
 ///   - script: the guard's script for /bin/sh. Without a shell, the forked process does the same work in C.
 ///   - seconds: the grace period from SIGTERM to SIGKILL, as the argument of the script.
 ///   - grace: the grace period in milliseconds.
-///   - end: receives the writing end of a pipe to the guard. Each line is a message: the id of the process group, 0 to
-///     skip the grace period, or 1 to restore it.
+///   - end: receives the writing end of a pipe to the guard. It takes the lines of `GuardOrders`.
 /// - Returns: 0 or an errno value.
 int child_start_guard(const char *script, const char *seconds, unsigned grace, pid_t *process, int *end);
 
@@ -60,6 +60,9 @@ int child_start_guard(const char *script, const char *seconds, unsigned grace, p
 #define CHILD_HEARD_SIGNAL 1
 #define CHILD_HEARD_CTRL_C 2
 #define CHILD_HEARD_RECENTLY 4
+
+/// The signal by which a listener tells its parent at once that it has heard something. Other parents ignore it by default.
+static const int CHILD_LISTENER_ALERT = SIGURG;
 
 /// Starts the process of an `InterruptListener`, in a new process group.
 ///

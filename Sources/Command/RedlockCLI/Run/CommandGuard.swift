@@ -4,32 +4,55 @@ import Foundation
 /// The *guard*: a process that kills the child command if `redlock` is killed or crashes, because nothing would extend
 /// the lock then.
 ///
-/// The guard is a shell in its own process group. It reads a pipe from this process, and acts when that reaches end of
-/// file.
+/// The guard is a shell in its own process group. It reads ``GuardOrders`` from a pipe, and acts when that reaches end of file.
+///
+/// The guard cannot read the process table, so it ends only the steps that we have named. It sends them SIGTERM once the command's
+/// group is gone: a supervisor stops its own workers first, and a script would answer the end of one step by starting the next.
 struct CommandGuard {
     let process: pid_t
     let pipe: Int32
+    /// The orders of the last line that we have begun to write.
+    private var orders: GuardOrders?
+    /// The rest of that line, for which the pipe had no room.
+    private var unwritten: ArraySlice<UInt8> = []
 
     private static let script = """
         # Ends the command if redlock is killed.
         exec >/dev/null 2>&1
         grace=$1
-        # A line has the command's process group, 0 to skip the grace, or 1 to restore it.
-        while read -r line; do
-            case $line in
-                0) grace=0.0 ;;
-                1) grace=$1 ;;
-                *) group=$line ;;
-            esac
-        done
-        [ "$group" ] || exit
-        if [ "$grace" != 0.0 ]; then
-            kill -s TERM -- "-$group"
-            kill -s CONT -- "-$group"
-            sleep "$grace"
+        while read -r line; do orders=$line; done
+        [ "$orders" ] || exit
+        set -- $orders
+        [ "$1" = 0 ] || group=-$1
+        has_grace=$2 terminates_steps=$3
+        shift 3
+        steps=$*
+        # A trap also runs if the shell gives up because it cannot fork.
+        trap 'kill -s KILL -- $group $steps' EXIT
+        terminate() { kill -s TERM -- "$@"; kill -s CONT -- "$@"; }
+        if [ "$has_grace" = 1 ] && [ "$grace" != 0.0 ]; then
+            terminate $group
+            sleep "$grace" &
+            while [ "$group$steps" ] && kill -s 0 $!; do
+                sleep 0.02
+                # Forget whatever has ended, because a stranger may get its number.
+                kill -s 0 -- $group || group=
+                living=
+                for step in $steps; do kill -s 0 -- "$step" && living="$living $step"; done
+                steps=$living
+                if [ -z "$group" ] && [ "$terminates_steps" = 1 ]; then
+                    terminate $steps
+                    terminates_steps=0
+                fi
+            done
         fi
-        kill -s KILL -- "-$group"
         """
+
+    init(process: pid_t, pipe: Int32) {
+        self.process = process
+        self.pipe = pipe
+        _ = fcntl(pipe, F_SETFL, O_NONBLOCK)
+    }
 
     /// Starts the guard. Call this before starting the command.
     ///
@@ -44,13 +67,23 @@ struct CommandGuard {
         return CommandGuard(process: process, pipe: pipe)
     }
 
-    /// Tells a restarted guard which process group to kill. The first guard learns that from the forked child instead.
-    func watch(_ command: ChildCommand) { send("\(command.group)") }
+    /// Gives the guard new orders, and never blocks. If the pipe is full, a later call finishes the line, and then writes its own orders.
+    mutating func send(_ newOrders: GuardOrders) {
+        writeRest()
+        guard unwritten.isEmpty, newOrders != orders else { return }
+        orders = newOrders
+        unwritten = ArraySlice(newOrders.line.utf8)
+        writeRest()
+    }
 
-    /// Tells the guard to leave out the grace period, because the lock is about to end or is no longer extended.
-    func skipGrace() { send("0") }
-
-    func restoreGrace() { send("1") }
+    private mutating func writeRest() {
+        guard !unwritten.isEmpty else { return }
+        let count = unwritten.withUnsafeBytes { write(pipe, $0.baseAddress, $0.count) }
+        guard count >= 0 || errno == EAGAIN else { return }
+        unwritten = unwritten.dropFirst(max(count, 0))
+        // The pipe has a reader, so the number is still the guard's. A stopped guard would fall behind, and obey stale orders.
+        kill(process, SIGCONT)
+    }
 
     /// Ends the guard before it can signal the command. A message would not do, because a stopped guard reads none.
     func dismiss() {
@@ -73,6 +106,4 @@ struct CommandGuard {
         var state = pollfd(fd: pipe, events: Int16(POLLOUT), revents: 0)
         return poll(&state, 1, 0) > 0 && state.revents & Int16(POLLERR | POLLHUP | POLLNVAL) != 0
     }
-
-    private func send(_ line: String) { _ = write(pipe, line + "\n", line.utf8.count + 1) }
 }

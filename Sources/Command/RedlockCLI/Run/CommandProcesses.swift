@@ -3,12 +3,12 @@ import Foundation
 
 /// Signals the command's process group and its steps (see ``CommandFamily``), and tells when all are stopped or gone.
 ///
-/// The process table is read only while the run is being ended or suspended. Without it, only the group is reached.
+/// The process table is read only once the run is asked to end, interrupted or suspended. Without it, only the group is reached.
 struct CommandProcesses {
     /// Returns the present guard and listener, which are our children but not the command's.
     private let helpers: () -> [pid_t]
     /// Nil once the group is gone, because its number may then become another group's.
-    private var group: pid_t?
+    private(set) var group: pid_t?
     private let adoption: OrphanAdoption?
     private var family = CommandFamily()
     /// Set from the start of a suspension until the next SIGCONT.
@@ -19,6 +19,8 @@ struct CommandProcesses {
     /// Whether a step has got that SIGTERM.
     private(set) var hasTerminatedSteps = false
     private var isKilled = false
+    /// Whether the last try to read the process table has succeeded.
+    private var isFamilyFresh = false
 
     /// Whether nohup jobs can be told from other steps. If our caller ignores SIGHUP, every step inherits that.
     private static let canTellNohupJobs = !InheritedState.atStart.ignoredSignals.contains(SIGHUP)
@@ -51,6 +53,15 @@ struct CommandProcesses {
     mutating func contains(group candidate: pid_t) -> Bool {
         survey()
         return family.contains(group: candidate)
+    }
+
+    /// The present steps, as arguments for kill(2). None if the table cannot be read, because older numbers may be a stranger's.
+    mutating func findSteps(exceptNohupJobs: Bool) -> Set<pid_t> {
+        survey()
+        guard isFamilyFresh else { return [] }
+        var present = family
+        if exceptNohupJobs, Self.canTellNohupJobs { present.spareNohupJobs() }
+        return present.stepTargets
     }
 
     // MARK: Suspending
@@ -125,6 +136,7 @@ struct CommandProcesses {
         let helpers = helpers()
         let table = ProcessEntry.readSession()?.filter { $0.parent != us || !helpers.contains($0.pid) }
         forgetGroupIfGone()
+        isFamilyFresh = table != nil
         guard let table else { return group != nil }
         family.update(from: table, commandGroup: group, adopted: adoption?.adopted(in: table) ?? [], at: .now)
         for target in family.stepTargets {

@@ -16,6 +16,9 @@ struct InterruptListener {
         case other
     }
 
+    /// The signal that we get as soon as the command's group has got SIGINT, SIGQUIT or SIGHUP.
+    static let alert = CHILD_LISTENER_ALERT
+
     private(set) var process: pid_t = 0
     /// The listener ends when this pipe closes, so it cannot outlive us.
     private var pipe: Int32 = -1

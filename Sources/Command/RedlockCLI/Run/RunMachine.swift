@@ -41,6 +41,8 @@ struct RunMachine: Hashable {
     private(set) var usesTerminal = false
     /// Whether the terminal has sent Ctrl-C, Ctrl-\ or a hang-up to the command, and not to us.
     private(set) var isInterrupted = false
+    /// Whether the command's group has got such a signal at any time, even if the command has dealt with it.
+    private(set) var hasHeardInterrupt = false
     /// Whether one of the `endingSignals` was forwarded to the command.
     private(set) var isAskedToEnd = false
     /// Whether the lease was still valid when the command ended. It may expire after that, while the outcome is written.
@@ -55,6 +57,16 @@ struct RunMachine: Hashable {
     static let cancellationTimeout = Duration.seconds(5)
     /// How long processes may take to disappear after SIGKILL. Only uninterruptible I/O takes longer.
     static let killTimeout = Duration.seconds(1)
+
+    /// The steps that the ``CommandGuard`` must know: those that we would end if the command exited now.
+    var guardedSteps: GuardedSteps {
+        switch state {
+        case .ending: .all
+        case .running where isAskedToEnd: .all
+        case .running where hasHeardInterrupt: .exceptNohupJobs
+        default: .none
+        }
+    }
 
     /// Updates the state for one event, and returns the effects that the caller must perform. An event that is
     /// irrelevant in the current state is ignored.
@@ -110,6 +122,9 @@ struct RunMachine: Hashable {
             state = .ending(outcome.map { _ in .status(ExitStatus.lost) }, isKilled: false)
             return onLost == .ignore ? continueWithoutLock() : [.armGrace(grace), .announceLoss]
 
+        case (.running, .interruptHeard):
+            hasHeardInterrupt = true
+            return [.watchSteps]
         case (.running, .interrupted):
             isInterrupted = true
             return []
@@ -227,6 +242,8 @@ extension RunMachine {
         /// The command has been suspended for a whole ttl, so the lock is given up. If the command is then sent
         /// SIGTERM, it has `grace` to exit.
         case stoppedTooLong(grace: Duration)
+        /// The command's group has just got Ctrl-C, Ctrl-\ or a hang-up. The command may end, or go on.
+        case interruptHeard
         /// The command has ended after Ctrl-C, Ctrl-\ or a hang-up, which it may have caught. ``childEnded(_:lockIsValid:)`` follows.
         case interrupted
         case childEnded(Outcome, lockIsValid: Bool)
@@ -239,6 +256,10 @@ extension RunMachine {
         case graceOver
         /// The last process of the command's group and its steps has exited.
         case groupGone
+    }
+
+    enum GuardedSteps: Hashable {
+        case none, exceptNohupJobs, all
     }
 
     /// Which job is in the foreground of the controlling terminal.
@@ -255,8 +276,11 @@ extension RunMachine {
         case takeLock
         case stopWaiting
         case startCommand
-        /// Send a signal to the command's process group. SIGKILL also goes to its steps, and SIGCONT undoes ``stopAll``.
+        /// Send a signal to the command's process group. SIGKILL also goes to its steps, and SIGCONT undoes ``stopAll``. Before one of
+        /// the `endingSignals`, do as for ``watchSteps``.
         case signalGroup(Int32)
+        /// Tell the guard the `guardedSteps`, now and whenever they change.
+        case watchSteps
         /// Print that the lock is ending, and what happens to the command.
         case announceLoss
         /// Print that the lock expired before the command exited.

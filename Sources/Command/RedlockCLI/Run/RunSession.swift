@@ -9,6 +9,7 @@ import RedlockNode
 final class RunSession: @unchecked Sendable {
     private static let signals = [
         SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH, SIGTSTP, SIGTTIN, SIGTTOU, SIGCONT, SIGCHLD,
+        InterruptListener.alert,
     ]
 
     private let request: RunRequest
@@ -23,6 +24,9 @@ final class RunSession: @unchecked Sendable {
     private var child: ChildCommand?
     private var processes: CommandProcesses?
     private var childGuard: CommandGuard?
+    private var guardGivesGrace = true
+    /// When the command was last asked to end or interrupted. Nil before that, and once ``pollGroup(next:)`` follows its steps.
+    private var watchesStepsSince: ContinuousClock.Instant?
     /// How often the timer has been set, so that one that was replaced is ignored when it fires.
     private var timerGeneration = 0
     private var graceEndsAt = ContinuousClock.now
@@ -146,6 +150,7 @@ final class RunSession: @unchecked Sendable {
     private func take(signal number: Int32) {
         switch number {
         case SIGCHLD: pollChild()
+        case InterruptListener.alert: handle(.interruptHeard)
         case SIGCONT: handle(.continued(lockIsValid: isLockValid))
         default:
             if number == SIGTTIN || number == SIGTTOU { terminal?.isRestOfJobStopped = true }
@@ -183,7 +188,7 @@ final class RunSession: @unchecked Sendable {
             }
             handle(event)
         }
-        if outcome == nil, let child { replaceGuard(of: child) }
+        if outcome == nil, child != nil { replaceGuard() }
     }
 
     private func foreground(of child: ChildCommand) -> RunMachine.Foreground {
@@ -214,6 +219,7 @@ final class RunSession: @unchecked Sendable {
             handle(.groupGone)
             return
         }
+        informGuard()
         executor.after(delay) { self.pollGroup(next: min(delay * 2, .milliseconds(100))) }
     }
 
@@ -229,22 +235,52 @@ final class RunSession: @unchecked Sendable {
         executor.after(left <= .zero ? .seconds(1) : min(left, .seconds(1))) { self.watch(lease, child) }
     }
 
-    /// Restarts the `CommandGuard` if it was killed. It is a child of this process, so SIGCHLD reports its death at once.
-    private func replaceGuard(of child: ChildCommand) {
-        guard childGuard?.isGone == true, let another = try? CommandGuard.start(grace: request.timing.grace) else {
-            return
-        }
-        another.watch(child)
-        if isLost { another.skipGrace() }
-        childGuard = another
-    }
-
     private func explainWait() {
         guard case .waiting = machine.state, request.explainsWait, !pauseWaiter.isWaiting else { return }
         start { session in
             let explanation = await session.request.explanation()
             if case .waiting = session.machine.state { RunMessages.log("still waiting: \(explanation)") }
         }
+    }
+
+    // MARK: The guard
+
+    /// Restarts the `CommandGuard` if it was killed. It is a child of this process, so SIGCHLD reports its death at once.
+    private func replaceGuard() {
+        guard childGuard?.isGone == true, let another = try? CommandGuard.start(grace: request.timing.grace) else {
+            return
+        }
+        childGuard = another
+        informGuard()
+    }
+
+    private func setGuardGrace(_ hasGrace: Bool) {
+        guardGivesGrace = hasGrace
+        informGuard()
+    }
+
+    /// Keeps the guard's list of steps fresh from now on, because whoever has asked the run to end may kill this process next.
+    private func watchSteps() {
+        let now = ContinuousClock.now
+        watchesStepsSince = now
+        pollSteps(since: now)
+    }
+
+    private func pollSteps(since start: ContinuousClock.Instant) {
+        guard outcome == nil, childGuard != nil, watchesStepsSince == start else { return }
+        informGuard()
+        executor.after(GuardOrders.lifetime(after: .now - start)) { self.pollSteps(since: start) }
+    }
+
+    /// Sends the guard its present orders. Reads the process table only if they include steps.
+    private func informGuard() {
+        guard childGuard != nil else { return }
+        var orders = GuardOrders(hasGrace: guardGivesGrace, terminatesSteps: processes?.hasTerminatedSteps != true)
+        if machine.guardedSteps != .none {
+            orders.steps = processes?.findSteps(exceptNohupJobs: machine.guardedSteps == .exceptNohupJobs) ?? []
+        }
+        orders.group = processes?.group
+        childGuard?.send(orders)
     }
 
     // MARK: Effects
@@ -261,15 +297,17 @@ final class RunSession: @unchecked Sendable {
         case .signalGroup(let number):
             // The listener would hide that the command runs as another user, and on a Mac take our SIGINT for Ctrl-C.
             if number == SIGKILL || RunMachine.endingSignals.contains(number) { terminal?.listener?.leaveGroup() }
-            if number == SIGCONT, machine.state == .running(stop: nil), !isLost { childGuard?.restoreGrace() }
+            if number == SIGCONT, machine.state == .running(stop: nil), !isLost { setGuardGrace(true) }
+            if RunMachine.endingSignals.contains(number) { watchSteps() }
             if machine.hasCommandExited, number == SIGTERM || number == SIGKILL, processes?.hasLeftovers() == true { announceLeftovers() }
             if processes?.signal(number) == false {
                 RunMessages.log(
                     "the command runs as another user, so redlock cannot end it; write sudo redlock run, not redlock run … sudo"
                 )
             }
+        case .watchSteps: watchSteps()
         case .announceLoss:
-            childGuard?.skipGrace()
+            setGuardGrace(false)
             RunMessages.log("\(lossExplanation); \(consequence)")
         case .announceLateEnd:
             RunMessages.log(
@@ -290,6 +328,7 @@ final class RunSession: @unchecked Sendable {
         case .spareNohupJobs: processes?.spareNohupJobs()
         case .watchGroup:
             terminal?.listener?.leaveGroup()
+            watchesStepsSince = nil
             processes?.commandDidEnd(graceEndsAt: graceEndsAt)
             executor.after(.zero) { self.pollGroup(next: .milliseconds(10)) }
         case .giveTerminal: if let child { terminal?.lend(to: child.group) }
@@ -304,7 +343,7 @@ final class RunSession: @unchecked Sendable {
         case .stopAll: arm(.zero) { $0.pollSuspension() }
         case .suspendSelf(let number, let group):
             // If we are killed while suspended, the lock may have expired, so the command must not be resumed to clean up.
-            childGuard?.skipGrace()
+            setGuardGrace(false)
             reclaimTerminal()
             SignalRelay.stopProcess(by: number, group: group)
             // If we were really suspended and resumed, SIGCONT is handled well before this timer fires.
