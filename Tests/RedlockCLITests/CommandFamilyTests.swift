@@ -51,6 +51,21 @@ struct CommandFamilyTests {
         #expect(targets(before: step, after: [process(20, group: 20, isAlive: false)]).isEmpty)
     }
 
+    /// Process 31 ignores SIGHUP. It shares a group with process 30, and later starts process 40.
+    @Test func `a nohup job is spared with its group and descendants, but not a step that ignores SIGHUP only later`() {
+        var server = process(31, parent: 10, group: 30)
+        server.ignoresHangUp = true
+        var table = [process(10, group: 10), process(30, parent: 10, group: 30), server] + step
+        var family = CommandFamily()
+        family.update(from: table, commandGroup: 10, adopted: [], at: .now)
+        #expect(family.stepTargets == [-20, -30])
+        family.spareNohupJobs()
+        #expect(family.stepTargets == [-20])
+        for index in table.indices { table[index].ignoresHangUp = true }
+        family.update(from: table + [process(40, parent: 31, group: 40)], commandGroup: 10, adopted: [], at: .now)
+        #expect(family.stepTargets == [-20])
+    }
+
     /// Process 11 ignores Ctrl-Z. The step 20 is a nested run, and process 30 is its command.
     @Test(arguments: [true, false])
     func `a suspension forces what ignores it, but leaves a nested run to stop its own command`(doesNestedRunStop: Bool) {

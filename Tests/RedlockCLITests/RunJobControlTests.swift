@@ -119,6 +119,46 @@ extension EndToEnd {
             }
         }
 
+        /// Ctrl-C reaches the shell itself, or its foreground job. The nohup job has a step of its own, which does not ignore SIGHUP.
+        @Test(arguments: ["echo $$ >front", "sh -c 'echo $$ >front; exec sleep 99'"], [false, true])
+        func `the nohup job of a locked shell lives on, and the end of its other jobs is announced`(front: String, hasOtherJob: Bool)
+            async throws
+        {
+            let files = ["profile": "PS1='locked> '", "server": "timeout 99 sh -c 'echo $$ >worker; exec sleep 99'; true"]
+            try await typing("./redlock run x -- bash --rcfile profile; echo $? >status", files: files) { shell in
+                try await shell.wait(for: "locked> ", in: "screen")
+                if hasOtherJob { try shell.type("sleep 99 & echo $! >other\n") }
+                try shell.type("nohup sh server >/dev/null 2>&1 &\n")
+                let worker = try await shell.pid(in: "worker")
+                try shell.type(front + "\n")
+                _ = try await shell.pid(in: "front")
+                try shell.type("\u{3}")
+                try await eventually("a prompt after Ctrl-C") { shell["screen"].contains(#/(?s)\^C.*locked> /#) }
+                try shell.type("exit\n")
+                try await shell.wait(for: "\n", in: "status")
+                #expect(shell["status"] == "130\n")
+                let others = hasOtherJob ? [try await shell.pid(in: "other")] : []
+                #expect(try ProcessTable.alive(among: others + [worker]) == [worker])
+                #expect(shell["screen"].ranges(of: "ending the programs that the command has left").count == others.count)
+            }
+        }
+
+        @Test func `the nohup job of a locked shell lives on if redlock is killed after Ctrl-C`() async throws {
+            let files = ["profile": "PS1='locked> '; echo $PPID >run", "server": "echo $$ >servers; exec sleep 99"]
+            try await typing("./redlock run x --grace 100ms -- bash --rcfile profile", files: files) { shell in
+                try await shell.wait(for: "locked> ", in: "screen")
+                try shell.type("nohup sh server >/dev/null 2>&1 & sleep 99 & disown; echo $! >other\n")
+                let server = try await shell.pid(in: "servers")
+                let other = try await shell.pid(in: "other")
+                try shell.type("\u{3}")
+                try await eventually("a prompt after Ctrl-C") { shell["screen"].contains(#/(?s)\^C.*locked> /#) }
+                try await Task.sleep(for: .seconds(1))
+                kill(try await shell.pid(in: "run"), SIGKILL)
+                try await eventually("the end of the other job") { try ProcessTable.alive(among: [other]).isEmpty }
+                #expect(try ProcessTable.alive(among: [server]) == [server])
+            }
+        }
+
         /// No signal ends these scripts, and in all but the first, the key reaches another group than the script's.
         @Test(arguments: [
             ("trap 'exit 1' QUIT; timeout 99 sh step & sh front", "\u{1C}"),

@@ -150,6 +150,19 @@ struct RunMachineTests {
         #expect(effects == scenario.effects)
     }
 
+    private static let guardedSteps: [(events: [RunMachine.Event], steps: RunMachine.GuardedSteps)] = [
+        ([], .none), ([.signalled(SIGUSR1)], .none), ([.childStopped(by: SIGTSTP, foreground: .ours)], .none),
+        ([.interruptHeard], .exceptNohupJobs), ([.interruptHeard, .signalled(SIGHUP)], .all), ([.signalled(SIGTERM)], .all),
+        ([.lost(grace: second)], .all), ([.timeOver(grace: second)], .all), ([.childEnded(.signal(SIGSEGV), lockIsValid: true)], .all),
+    ]
+
+    @Test(arguments: guardedSteps)
+    func `the guard knows the steps only of a run that may be ending`(events: [RunMachine.Event], steps: RunMachine.GuardedSteps) {
+        var machine = RunMachine()
+        for event in [.locked(isUsable: true)] + events { _ = machine.handle(event) }
+        #expect(machine.guardedSteps == steps)
+    }
+
     @Test("a lock that has nearly expired before the command could start is taken again")
     func stoppedAfterGrant() {
         var machine = RunMachine()

@@ -188,6 +188,20 @@ extension EndToEnd {
             }
         }
 
+        @Test(arguments: [("", 0), ("set -m; sleep 60 &", 1), ("(trap '' TERM; echo ready >>\"$0\"; exec sleep 60) &", 1)])
+        func `one line says that the leftovers of a command that has exited are ended`(leftover: String, count: Int) async throws {
+            let script = "trap 'exit 3' TERM; \(leftover) set +m; " + Self.idle
+            try await withStep(script) { _, program in
+                let holder = try await Holder(program, "--quiet", "--grace=300ms", script: #"exec bash -c "$STEP" "$0" 2>/dev/null"#)
+                defer { holder.remove() }
+                if leftover.contains("ready") { try await holder.log.wait(for: "ready") }
+                holder.process.signal(SIGTERM)
+                let end = await holder.process.end
+                #expect(end.status == 3)
+                #expect(end.errors.ranges(of: "ending the programs that the command has left").count == count, "\(end)")
+            }
+        }
+
         @Test func `a step lives on after a normal exit`() async throws {
             try await withStep(Self.idle) { _, program in
                 let script = #"exec >/dev/null 2>&1; (\#(Self.script)) & until grep -q started "$0"; do sleep 0.01; done"#

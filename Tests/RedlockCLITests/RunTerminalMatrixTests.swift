@@ -8,8 +8,8 @@ extension EndToEnd {
     ///
     /// Whatever happens, the job does no work beside the next holder, the lock becomes free, and the user's shell and its other job live on.
     @Suite(
-        "redlock run under every caller and event on a terminal", .takesTurns(alone: LongChecks.areEnabled), .timeLimit(.minutes(30)),
-        .enabled(if: Machine.hasTerminals, "needs script(1) of util-linux"))
+        "redlock run under every caller and event on a terminal", .takesTurns(alone: LongChecks.areEnabled || LongChecks.isNightly),
+        .timeLimit(.minutes(30)), .enabled(if: Machine.hasTerminals, "needs script(1) of util-linux"))
     struct RunTerminalMatrixTests {
         /// What the user types. `RUN` stands for the run, and `OUTER` for one with another lock.
         enum Caller: String, CaseIterable {
@@ -39,6 +39,11 @@ extension EndToEnd {
 
         enum Event: CaseIterable {
             case key, ctrlC, ctrlZ, bg, hangUp, callerKilled, scriptKilled
+            /// The run does not end soon enough for its user, who sends `redlock` SIGKILL.
+            case ctrlCThenKilled, hangUpThenKilled, termThenKilled
+
+            var killsRun: Bool { [.ctrlCThenKilled, .hangUpThenKilled, .termThenKilled].contains(self) }
+            var hangsUp: Bool { self == .hangUp || self == .hangUpThenKilled }
         }
 
         struct Case: CustomStringConvertible {
@@ -54,9 +59,10 @@ extension EndToEnd {
 
             var description: String { "\(caller)/\(job)/\(event)" }
 
-            /// A job under `timeout` is in the background, where it cannot ask, with or without `redlock`.
+            /// A job under `timeout` is in the background, where it cannot ask and gets no Ctrl-C, with or without `redlock`.
             var isPossible: Bool {
-                (event != .callerKilled || caller.rawValue.contains(">caller")) && (caller != .nestedInStep || job != .asks)
+                if caller == .nestedInStep, event == .ctrlCThenKilled { return false }
+                return (event != .callerKilled || caller.rawValue.contains(">caller")) && (caller != .nestedInStep || job != .asks)
             }
         }
 
@@ -67,7 +73,7 @@ extension EndToEnd {
         private static let sample = [
             Case(.pager, .asks, .key), Case(.parallel, .plain, .key), Case(.script, .plain, .callerKilled), Case(.logged, .step, .hangUp),
             Case(.direct, .step, .scriptKilled), Case(.direct, .deafOrphan, .ctrlZ), Case(.nestedInStep, .deafOrphan, .ctrlZ),
-            Case(.nestedInPipe, .asks, .bg), Case(.direct, .trapsAboveStep, .ctrlC),
+            Case(.nestedInPipe, .asks, .bg), Case(.direct, .trapsAboveStep, .ctrlC), Case(.direct, .step, .ctrlCThenKilled),
         ]
 
         private static let files = [
@@ -82,7 +88,9 @@ extension EndToEnd {
         private static let width = 12
 
         @Test func `the job ends before the next holder begins, and harms nothing else`() async throws {
-            let cases = LongChecks.cases(Self.all.filter(\.isPossible), plain: Self.sample)
+            let possible = Self.all.filter(\.isPossible)
+            let long = possible.filter { !$0.event.killsRun } + Self.sample.filter(\.event.killsRun)
+            let cases = LongChecks.isNightly ? possible : LongChecks.cases(long, plain: Self.sample)
             try await withRedisServer { server in
                 let program = Program(trusting: [server.url])
                 await withTaskGroup(of: Void.self) { group in
@@ -99,7 +107,7 @@ extension EndToEnd {
         private static func run(_ one: Case, _ program: Program) async throws {
             let lock = UUID().uuidString
             var files = files
-            files["job"] = "echo $$ >script; " + one.job.rawValue
+            files["job"] = "echo $PPID >run; echo $$ >script; " + one.job.rawValue
             // The outer lock lasts longer, so only the inner run knows that its job must not resume.
             let line = one.caller.rawValue.replacing("OUTER", with: "./redlock run outer-\(lock) --pass-nodes --")
                 .replacing("RUN", with: "./redlock run \(lock) --ttl 5s -- bash job")
@@ -118,29 +126,34 @@ extension EndToEnd {
                 let next = try await program("run", lock, "--wait=7s", "--", "sh", "-c", #"echo new >>"$0"; sleep 0.3"#, log)
                 if next.status != 0 { try shell.create("over") }
                 let hasEnded = try await eventually(within: .seconds(60), every: .milliseconds(300)) {
-                    if one.event != .hangUp { try shell.type("q\n") }
+                    if !one.event.hangsUp { try shell.type("q\n") }
                     return try !ProcessTable.mentions("^[.]/redlock run .*\(lock)")
                 }
                 #expect(hasEnded, "\(one): the run does not end: \(shell["screen"])")
                 #expect(try await program("run", lock, "--wait=60s", "--", "true").status == 0, "\(one): the lock stays taken")
                 #expect(!shell["log"].contains("new\nold"), "\(one): the job works beside the next holder")
-                if one.event != .hangUp { try await expectUnharmed(shell, one) }
+                if !one.event.hangsUp { try await expectUnharmed(shell, one) }
             }
         }
 
         private static func cause(_ event: Event, in shell: InteractiveShell) async throws {
             switch event {
             case .key: try shell.type(" \n")
-            case .ctrlC: try shell.type("\u{3}")
+            case .ctrlC, .ctrlCThenKilled: try shell.type("\u{3}")
             case .ctrlZ: try shell.type("\u{1A}")
             case .bg:
                 try shell.type("\u{1A}")
                 try await Task.sleep(for: .seconds(1))
                 try shell.type("bg\n")
-            case .hangUp: shell.hangUp()
+            case .hangUp, .hangUpThenKilled: shell.hangUp()
             case .callerKilled: kill(try await shell.pid(in: "caller"), SIGTERM)
             case .scriptKilled: kill(try await shell.pid(in: "script"), SIGKILL)
+            case .termThenKilled: kill(try await shell.pid(in: "run"), SIGTERM)
             }
+            guard event.killsRun else { return }
+            let run = try await shell.pid(in: "run")
+            let hasEnded = await eventually(within: .seconds(2), every: .milliseconds(50)) { !ProcessTable.contains(run) }
+            if !hasEnded { kill(run, SIGKILL) }
         }
 
         /// A shell that has lost its terminal can still get the one line for which it was waiting, so it must answer several times.

@@ -10,6 +10,9 @@ enum Machine {
     /// A command prefix that hides /proc, as in a plain chroot.
     static let withoutProc = "unshare -rm sh -c 'mount -t tmpfs none /proc && exec \"$@\"' sh"
     static let canHideProc = succeeds("\(withoutProc) true")
+    /// A command prefix that makes /bin/sh unusable, as in an image without a shell. Scripts then need bash.
+    static let withoutShell = "unshare -rm bash -c 'mount --bind /dev/null /bin/sh && exec \"$@\"' bash"
+    static let canHideShell = succeeds("\(withoutShell) bash -c true")
     /// A command prefix that gives a command process IDs of its own, of which it can choose the next.
     static let withOwnPids = "unshare -rpf --mount-proc --kill-child"
     static let canChoosePids = succeeds("\(withOwnPids) sh -c 'echo 9 >/proc/sys/kernel/ns_last_pid'")
