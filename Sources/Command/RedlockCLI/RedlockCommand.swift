@@ -24,6 +24,9 @@ struct RedlockCommand: AsyncParsableCommand {
             Keep passwords off the command line, which other users of this machine can see. Set \
             REDLOCK_USER and REDLOCK_PASSWORD, or write user and password-file in the file.
 
+            The manual, with Runbook.md, is in /usr/share/doc/redlock/manual, or in share/doc/redlock/manual \
+            of the archive. In the source, it is in Sources/Redlock/Redlock.docc.
+
             EXAMPLES
               export REDLOCK_NODES=redis://10.0.0.1,redis://10.0.0.2,redis://10.0.0.3
               redlock run nightly-report -- ./report.sh

@@ -31,7 +31,7 @@ struct RunCommand: ParsableCommand, Sendable {
             After a node's first use, restart or failover, its votes do not count for a while. redlock \
             waits through that pause, even with --try, unless --wait or --wait-for-nodes sets a limit.
 
-            The manual has the rest, in CommandLine.md and Cron.md.
+            See CommandLine.md and Cron.md in /usr[/local]/share/doc/redlock/manual.
 
             EXAMPLES
               redlock run nightly-report --ttl 1m --wait 10m -- ./report.sh
