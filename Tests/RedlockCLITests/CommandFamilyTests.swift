@@ -51,6 +51,16 @@ struct CommandFamilyTests {
         #expect(targets(before: step, after: [process(20, group: 20, isAlive: false)]).isEmpty)
     }
 
+    @Test func `a script comes before its step, whatever their numbers`() {
+        let table = [
+            process(8, parent: 20, group: 8, start: 2), process(10, group: 10), process(20, parent: 10, group: 20, start: 1),
+            process(21, parent: 20, group: 20, start: 4), process(30, parent: 8, group: 30, start: 3),
+        ]
+        var family = CommandFamily()
+        family.update(from: table, commandGroup: 10, adopted: [], at: .now)
+        #expect(family.stepTargetsByAge == [-20, -8, -30])
+    }
+
     /// Process 31 ignores SIGHUP. It shares a group with process 30, and later starts process 40.
     @Test func `a nohup job is spared with its group and descendants, but not a step that ignores SIGHUP only later`() {
         var server = process(31, parent: 10, group: 30)

@@ -87,7 +87,7 @@ extension EndToEnd {
         private static let files = [
             "work": "echo yes >>steps; while :; do echo old >>log; sleep 0.1; done",
             "witness": "trap 'echo yes >>asked; exit' INT TERM HUP; trap 'echo yes >>echoes' WINCH; echo yes >>ready; "
-                + "while :; do sleep 0.1; done",
+                + "while :; do sleep 0.1; done 2>/dev/null",
         ]
 
         /// A case mostly waits for a lock to expire, so several run at once.

@@ -24,7 +24,7 @@ import Testing
         await #expect(processExitsWith: .success) {
             let pipe = Pipe()
             var commandGuard = CommandGuard(process: getpid(), pipe: pipe.fileHandleForWriting.fileDescriptor)
-            let large = GuardOrders(group: 7, steps: Set(100_000..<130_000))
+            let large = GuardOrders(group: 7, steps: Array(100_000..<130_000))
             let latest = GuardOrders(group: 7, hasGrace: false, steps: [-8])
             commandGuard.send(large)
             commandGuard.send(GuardOrders(group: 7, steps: [9]))

@@ -28,9 +28,15 @@ struct CommandFamily {
 
     /// The arguments for kill(2) that reach each living step once, unless it is spared. A founded group is signalled whole, so that no
     /// fork escapes. A step in any other group is signalled alone, because it may have joined our caller's.
-    var stepTargets: Set<pid_t> {
+    var stepTargets: Set<pid_t> { Set(stepTargetsByAge) }
+
+    /// The ``stepTargets``, oldest first. In this order, a script is killed before it can answer the death of its step with another.
+    var stepTargetsByAge: [pid_t] {
         let targeted = steps.filter { !sparedGroups.contains($0.group) }
-        return Set(targeted.map { groups.contains($0.group) ? -$0.group : $0.pid })
+        let byAge = targeted.sorted { ($0.identity.start, $0.pid) < ($1.identity.start, $1.pid) }
+        let targets: [pid_t] = byAge.map { groups.contains($0.group) ? -$0.group : $0.pid }
+        var seen: Set<pid_t> = []
+        return targets.filter { seen.insert($0).inserted }
     }
 
     func contains(group: pid_t) -> Bool { groups.contains(group) || members.values.contains(group) }

@@ -56,12 +56,12 @@ struct CommandProcesses {
     }
 
     /// The present steps, as arguments for kill(2). None if the table cannot be read, because older numbers may be a stranger's.
-    mutating func findSteps(exceptNohupJobs: Bool) -> Set<pid_t> {
+    mutating func findSteps(exceptNohupJobs: Bool) -> [pid_t] {
         survey()
         guard isFamilyFresh else { return [] }
         var present = family
         if exceptNohupJobs, Self.canTellNohupJobs { present.spareNohupJobs() }
-        return present.stepTargets
+        return present.stepTargetsByAge
     }
 
     // MARK: Suspending

@@ -11,13 +11,13 @@ struct GuardOrders: Equatable {
     var hasGrace = true
     /// False once the steps have had their SIGTERM, because a second one would disturb their clean-up.
     var terminatesSteps = true
-    /// The steps, as arguments for kill(2).
-    var steps: Set<pid_t> = []
+    /// The steps, as arguments for kill(2), in the order in which they are signalled.
+    var steps: [pid_t] = []
 
     /// The fields in their order, as numbers. The guard's script and child.c read this format.
     var line: String {
         let head: [pid_t] = [group ?? 0, hasGrace ? 1 : 0, terminatesSteps ? 1 : 0]
-        return (head + steps.sorted()).map { "\($0)" }.joined(separator: " ") + "\n"
+        return (head + steps).map { "\($0)" }.joined(separator: " ") + "\n"
     }
 
     /// How long the steps in the orders may go without a new reading of the process table, this long after a request to end.
