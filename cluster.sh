@@ -20,7 +20,7 @@ A Redlock cluster on this machine: N independent Redis or Valkey servers on 127.
 
   setup             install what the checks lack: hiredis, Redis, Z3, SQLite, openssl, strace and linters. demo, test, docs
                     and package install only what they use. Without apt-get or brew, they say what to install
-      --long                also PostgreSQL and Prometheus, for the long checks
+      --long                also PostgreSQL, Prometheus and BusyBox, for the long checks
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
                     If a node restarts later, its votes are ignored for about a minute
       --nodes N             how many (5)
@@ -94,7 +94,7 @@ has_tool() {
         redis-server | redis-cli) have "$1" || have "${1/redis/valkey}" ;;
         ca-certificates) ! have apt-get || [ -s /etc/ssl/certs/ca-certificates.crt ] ;;
         ps) have ps && have pgrep ;;
-        strace) have strace || [ "$(uname -s)" != Linux ] ;;
+        strace | busybox) have "$1" || [ "$(uname -s)" != Linux ] ;;
         z3) "$ROOT/Fixtures/proof/run" -c '' 2>/dev/null ;;
         postgresql) have initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
         *) have "$1" ;;
@@ -177,7 +177,7 @@ provide() {
 
 TEST_TOOLS=(hiredis sqlite redis-server redis-cli openssl ca-certificates strace ps python3)
 LINTERS=(flake8 mypy shellcheck)
-LONG_TOOLS=(postgresql promtool)
+LONG_TOOLS=(postgresql promtool busybox)
 
 # --- settings --------------------------------------------------------------------------------------------------------
 

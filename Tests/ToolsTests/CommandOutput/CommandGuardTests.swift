@@ -56,6 +56,27 @@ import Testing
         }
     }
 
+    /// BusyBox is the /bin/sh of Alpine.
+    private static let shells = [["dash"], ["bash", "--posix"], ["busybox", "sh"]].filter { (try? RedisServers.Program($0[0])) != nil }
+
+    @Test(arguments: shells) func `in each shell, the guard kills a command and a step that outlast the grace`(shell: [String]) async throws
+    {
+        // SIGUSR1 ends whatever the guard has left.
+        let scene = """
+            set -m
+            trap '' TERM
+            sleep 60 & command=$!
+            sleep 60 & step=$!
+            echo "$command 1 1 -$step" | "$@"
+            kill -s USR1 $command $step
+            wait $command; first=$?
+            wait $step; echo "statuses $first $?"
+            """
+        let output = try await RedisServers.Program("bash").run(
+            ["-c", scene, "scene"] + shell + ["-c", CommandGuard.script, "guard", "0.2"], seconds: 60)
+        #expect(output.contains("statuses 137 137"))
+    }
+
     @Test func `a message to a guard that was killed does not end redlock`() async {
         await #expect(processExitsWith: .success) {
             // As on macOS, where SwiftNIO leaves the signal alone.

@@ -16,7 +16,7 @@ struct CommandGuard {
     /// The rest of that line, for which the pipe had no room.
     private var unwritten: ArraySlice<UInt8> = []
 
-    private static let script = """
+    static let script = """
         # Ends the command if redlock is killed.
         exec >/dev/null 2>&1
         grace=$1
@@ -35,10 +35,10 @@ struct CommandGuard {
             sleep "$grace" &
             while [ "$group$steps" ] && kill -s 0 $!; do
                 sleep 0.02
-                # Forget whatever has ended, because a stranger may get its number.
-                kill -s 0 -- $group || group=
+                # Forget whatever has ended, because a stranger may get its number. BusyBox's kill would fail at `--`.
+                kill -0 $group || group=
                 living=
-                for step in $steps; do kill -s 0 -- "$step" && living="$living $step"; done
+                for step in $steps; do kill -0 "$step" && living="$living $step"; done
                 steps=$living
                 if [ -z "$group" ] && [ "$terminates_steps" = 1 ]; then
                     terminate $steps
