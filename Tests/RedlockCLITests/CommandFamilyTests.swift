@@ -61,19 +61,20 @@ struct CommandFamilyTests {
         #expect(family.stepTargetsByAge == [-20, -8, -30])
     }
 
-    /// Process 31 ignores SIGHUP. It shares a group with process 30, and later starts process 40.
-    @Test func `a nohup job is spared with its group and descendants, but not a step that ignores SIGHUP only later`() {
-        var server = process(31, parent: 10, group: 30)
-        server.ignoresHangUp = true
-        var table = [process(10, group: 10), process(30, parent: 10, group: 30), server] + step
+    /// Process 30 leads a group with process 31. One of them ignores SIGHUP, and later starts process 40.
+    @Test(arguments: [30, 31] as [pid_t])
+    func `a nohup job is spared with its own group and descendants, but not a step that ignores SIGHUP only later`(server: pid_t) {
+        var table = [process(10, group: 10), process(30, parent: 10, group: 30), process(31, parent: 10, group: 30)] + step
+        for index in table.indices { table[index].ignoresHangUp = table[index].pid == server }
         var family = CommandFamily()
         family.update(from: table, commandGroup: 10, adopted: [], at: .now)
         #expect(family.stepTargets == [-20, -30])
         family.spareNohupJobs()
-        #expect(family.stepTargets == [-20])
+        let others: Set<pid_t> = server == 30 ? [-20] : [-20, 30]
+        #expect(family.stepTargets == others)
         for index in table.indices { table[index].ignoresHangUp = true }
-        family.update(from: table + [process(40, parent: 31, group: 40)], commandGroup: 10, adopted: [], at: .now)
-        #expect(family.stepTargets == [-20])
+        family.update(from: table + [process(40, parent: server, group: 40)], commandGroup: 10, adopted: [], at: .now)
+        #expect(family.stepTargets == others)
     }
 
     /// Process 11 ignores Ctrl-Z. The step 20 is a nested run, and process 30 is its command.

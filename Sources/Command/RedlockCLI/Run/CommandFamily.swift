@@ -9,7 +9,8 @@ import Foundation
 /// Hours can pass between two readings, as after a SIGHUP, and numbers may be reused meanwhile. So a process is remembered with its
 /// start time, and a group only while a remembered process stays in it, or while it is polled.
 ///
-/// A *nohup job* is a group of steps of which one ignores SIGHUP, as after `nohup server &` in a shell, with all that descends from it.
+/// A *nohup job* is a step that ignores SIGHUP, as after `nohup server &` in a shell, with its descendants and the groups that they lead.
+/// The rest of a group that it has only joined is no part of it: that may be a script at work, which has started a helper.
 struct CommandFamily {
     /// The members at the last reading, each with its process group.
     private var members: [ProcessEntry.Identity: pid_t] = [:]
@@ -19,25 +20,28 @@ struct CommandFamily {
     private(set) var living: [ProcessEntry] = []
     /// The living members outside the command's group.
     private var steps: [ProcessEntry] = []
-    /// The process groups of the nohup jobs that are to live on.
-    private var sparedGroups: Set<pid_t> = []
+    /// The processes of the nohup jobs that are to live on.
+    private var spared: Set<ProcessEntry.Identity> = []
     private var lastReading: ContinuousClock.Instant?
 
     /// A gap between two readings in which the system cannot go through all its process IDs.
     private static let pollingGap = Duration.milliseconds(500)
 
     /// The arguments for kill(2) that reach each living step once, unless it is spared. A founded group is signalled whole, so that no
-    /// fork escapes. A step in any other group is signalled alone, because it may have joined our caller's.
+    /// fork escapes. A step in any other group is signalled alone, because it may have joined our caller's. So is one beside a spared step.
     var stepTargets: Set<pid_t> { Set(stepTargetsByAge) }
 
     /// The ``stepTargets``, oldest first. In this order, a script is killed before it can answer the death of its step with another.
     var stepTargetsByAge: [pid_t] {
-        let targeted = steps.filter { !sparedGroups.contains($0.group) }
+        let wholeGroups = groups.subtracting(sparedSteps.map(\.group))
+        let targeted = steps.filter { !spared.contains($0.identity) }
         let byAge = targeted.sorted { ($0.identity.start, $0.pid) < ($1.identity.start, $1.pid) }
-        let targets: [pid_t] = byAge.map { groups.contains($0.group) ? -$0.group : $0.pid }
+        let targets: [pid_t] = byAge.map { wholeGroups.contains($0.group) ? -$0.group : $0.pid }
         var seen: Set<pid_t> = []
         return targets.filter { seen.insert($0).inserted }
     }
+
+    private var sparedSteps: [ProcessEntry] { steps.filter { spared.contains($0.identity) } }
 
     func contains(group: pid_t) -> Bool { groups.contains(group) || members.values.contains(group) }
 
@@ -70,16 +74,16 @@ struct CommandFamily {
 
     /// Spares the nohup jobs of the last reading. A step that ignores SIGHUP only later, as some do while they clean up, is not spared.
     mutating func spareNohupJobs() {
-        sparedGroups = Set(steps.filter(\.ignoresHangUp).map(\.group))
+        spared = Set(steps.filter(\.ignoresHangUp).map(\.identity))
         spareDescendants()
     }
 
     private mutating func spareDescendants() {
         while true {
-            let parents = Set(steps.filter { sparedGroups.contains($0.group) }.map(\.pid))
-            let groupsOfChildren = Set(steps.filter { parents.contains($0.parent) }.map(\.group))
-            if groupsOfChildren.isSubset(of: sparedGroups) { return }
-            sparedGroups.formUnion(groupsOfChildren)
+            let pids = Set(sparedSteps.map(\.pid))
+            let dependents = Set(steps.filter { pids.contains($0.parent) || pids.contains($0.group) }.map(\.identity))
+            if dependents.isSubset(of: spared) { return }
+            spared.formUnion(dependents)
         }
     }
 }
