@@ -61,6 +61,14 @@ jobs:
         run: .ci/other-libraries
       - if: ${{ !cancelled() }}
         run: Fixtures/servers/run
+  # The suites of which CI runs only a sample.
+  all-cases:
+    runs-on: ubuntu-latest
+    container: swift:6.3-bookworm
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+      - run: REDLOCK_NIGHTLY_CHECKS=1 ./cluster.sh test --long --filter '(RunSupervisorMatrix|RunTerminalMatrix|CounterLifetime|ClusterBus)Tests/'
   thread-sanitizer:
     runs-on: ubuntu-latest
     container:
