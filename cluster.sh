@@ -81,99 +81,11 @@ usage_error() { printf 'cluster.sh: %s\nsee: ./cluster.sh help\n' "$*" >&2; exit
 # redis server|cli ARGS: runs that program of Redis, or else Valkey's.
 redis() { if have "redis-$1"; then "redis-$1" "${@:2}"; else "valkey-$1" "${@:2}"; fi; }
 
-has_header() {
-    local folder
-    for folder in /usr /usr/local /opt/homebrew; do [ ! -f "$folder/include/$1" ] || return 0; done
-    clang -E - <<<"#include <$1>" >/dev/null 2>&1
-}
+# Installs those of the tools that are missing, or fails with the command that does.
+provide() { "$BASH" "$ROOT/.ci/install" "$@"; }
 
-has_tool() {
-    case $1 in
-        hiredis) has_header hiredis/read.h ;;
-        sqlite) has_header sqlite3.h ;;
-        redis-server | redis-cli) have "$1" || have "${1/redis/valkey}" ;;
-        ca-certificates) ! have apt-get || [ -s /etc/ssl/certs/ca-certificates.crt ] ;;
-        ps) have ps && have pgrep ;;
-        strace | busybox) have "$1" || [ "$(uname -s)" != Linux ] ;;
-        z3) "$ROOT/Fixtures/proof/run" -c '' 2>/dev/null ;;
-        postgresql) have initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
-        *) have "$1" ;;
-    esac
-}
-
-# package_of MANAGER TOOL: prints the name by which a package manager knows a tool.
-package_of() {
-    case $1:$2 in
-        apt-get:hiredis) echo libhiredis-dev ;;
-        apt-get:sqlite) echo libsqlite3-dev ;;
-        apt-get:redis-cli) echo redis-tools ;;
-        apt-get:ps | brew:ps) echo procps ;;
-        apt-get:z3 | dnf:z3 | dnf:flake8 | dnf:mypy) echo "python3-$2" ;;
-        dnf:hiredis | dnf:sqlite) echo "$2-devel" ;;
-        dnf:redis-*) echo valkey ;;
-        dnf:ps) echo procps-ng ;;
-        dnf:shellcheck) echo ShellCheck ;;
-        dnf:postgresql) echo postgresql-server ;;
-        dnf:promtool) echo /usr/bin/promtool ;;
-        brew:redis-*) echo redis ;;
-        *:promtool) echo prometheus ;;
-        *) echo "$2" ;;
-    esac
-}
-
-# Sets MISSING to those of the tools that this machine lacks, and PACKAGES to what its MANAGER, if any, must install.
-find_missing() {
-    local tool package
-    MISSING='' PACKAGES=''
-    for MANAGER in apt-get dnf brew ''; do ! have "$MANAGER" || break; done
-    for tool; do
-        ! has_tool "$tool" || continue
-        MISSING+=" $tool"
-        package=$(package_of "$MANAGER" "$tool")
-        [[ "$PACKAGES " = *" $package "* ]] || PACKAGES+=" $package"
-    done
-}
-
-# Fails with the command that installs the missing tools, if there are any.
-need() {
-    find_missing "$@"
-    [ -n "$MISSING" ] || return 0
-    case $MANAGER in
-        '') fail "missing:$MISSING; install that with your package manager, on a Mac with Homebrew (https://brew.sh)" ;;
-        brew) fail "missing:$MISSING; run: brew install$PACKAGES" ;;
-        *) fail "missing:$MISSING; run as root: $MANAGER install$PACKAGES" ;;
-    esac
-}
-
-install_with_apt() {
-    local root=()
-    [ "$(id -u)" = 0 ] || root=(sudo)
-    [ ${#root[@]} = 0 ] || have sudo || return 1
-    echo "installing with apt-get: $*"
-    # shellcheck disable=SC2016
-    ${root[@]+"${root[@]}"} env DEBIAN_FRONTEND=noninteractive bash -ec '
-        # Debian starts every server that it installs, unless this file forbids it.
-        policy=/usr/sbin/policy-rc.d
-        [ -e $policy ] || { trap "rm -f $policy" EXIT && printf "#!/bin/sh\nexit 101\n" >$policy && chmod 755 $policy; }
-        apt-get -qq -o DPkg::Lock::Timeout=300 update || echo "trying with the package lists that are here" >&2
-        apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$@" >/dev/null
-        for server in redis-server postgresql prometheus; do
-            [[ " $* " != *" $server "* ]] || ! command -v systemctl >/dev/null || systemctl -q disable $server || true
-        done
-    ' setup "$@" </dev/null
-}
-
-# Installs those of the tools that are missing. Where it cannot, it fails as `need` does.
-# shellcheck disable=SC2086 # PACKAGES is a list of words.
-provide() {
-    find_missing "$@"
-    [ -n "$MISSING" ] || return 0
-    case $MANAGER in
-        apt-get) install_with_apt $PACKAGES || true ;;
-        brew) brew install $PACKAGES || true ;;
-    esac
-    need "$@"
-}
+# Like `provide`, but installs nothing. A copy of this script outside the repository starts nodes without this check.
+need() { [ ! -f "$ROOT/.ci/install" ] || provide --check "$@"; }
 
 TEST_TOOLS=(hiredis sqlite redis-server redis-cli openssl ca-certificates strace ps python3)
 LINTERS=(flake8 mypy shellcheck)
