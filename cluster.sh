@@ -20,7 +20,7 @@ A Redlock cluster on this machine: N independent Redis or Valkey servers on 127.
 
   setup             install what the checks lack: hiredis, Redis, Z3, SQLite, openssl, strace and linters. demo, test, docs
                     and package install only what they use. Without apt-get or brew, they say what to install
-      --long                also PostgreSQL, Prometheus and BusyBox, for the long checks
+      --long                also PostgreSQL, MariaDB, Prometheus and BusyBox, for the long checks
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
                     If a node restarts later, its votes are ignored for about a minute
       --nodes N             how many (5)
@@ -89,7 +89,7 @@ need() { [ ! -f "$ROOT/.ci/install" ] || provide --check "$@"; }
 
 TEST_TOOLS=(hiredis sqlite redis-server redis-cli openssl ca-certificates strace ps python3)
 LINTERS=(flake8 mypy shellcheck)
-LONG_TOOLS=(postgresql promtool busybox)
+LONG_TOOLS=(postgresql mariadb promtool busybox)
 
 # --- settings --------------------------------------------------------------------------------------------------------
 
