@@ -106,7 +106,8 @@ import Tracing
     /// Calls that can block are confined to the files that keep them off the event loop.
     @Test(
         arguments: [
-            ("import Foundation", ["RedlockError.swift"]), ("import Glibc", ["System.swift"]), ("import Dispatch", ["UserThreads.swift"]),
+            ("import Foundation", ["RedlockError.swift"]), ("import Dispatch", ["UserThreads.swift"]),
+            ("import Glibc", ["BootClock.swift", "System.swift", "System+Files.swift", "System+Network.swift", "SystemThread.swift"]),
             (".wait()", ["UserThreads.swift"]),
             ("logger.logLevel", ["LogQueue.swift"]), ("NIOSSLContext(", ["TLSContext.swift"]),
             ("fromPEMFile", ["TLSContext.swift", "TrustRoots.swift"]), ("System.addresses(", ["HostLookup.swift"]),
