@@ -2,7 +2,7 @@ import RedlockCore
 package import RedlockNode
 
 extension RedlockConfiguration {
-    /// The key prefix for a Cluster if the user has set none. Its hash tag puts all keys of all locks into one slot.
+    /// The key prefix for a Cluster without voters if the user has set none. Its hash tag puts all keys of all locks into one slot.
     package static let defaultClusterPrefix = "{redlock}"
 
     /// Copies the `failover` delay to the nodes that need one, divides a Cluster into its voters, and chooses the key

@@ -62,6 +62,9 @@ public struct RedlockConfiguration: Sendable {
     /// The text that is put before each resource name to form its key on the nodes: at most 1024 bytes.
     ///
     /// The prefix is empty by default, as in most Redlock libraries. <doc:Comparison> lists those that use one.
+    ///
+    /// If all nodes are Clusters without voters, an empty prefix stands for `{redlock}`, because their keys need a hash tag.
+    /// With voters it stays empty, so `{redlock}` would lock other keys.
     public var keyPrefix: String = ""
 
     /// How much faster one machine's clock may run than another's, as a fraction. 0.01 (1 %) by default, at most 0.5.
