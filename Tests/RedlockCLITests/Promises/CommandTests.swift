@@ -17,11 +17,11 @@ struct CommandTests {
         }
     }
 
-    @Test("--version prints the version, and Changes.md has a section for it")
+    @Test("--version prints the version, and Changes.md goes up to it")
     func version() async throws {
         let version = try await Program()("--version")
         #expect(version.status == 0 && version.errors.isEmpty && version.output == "\(Redlock.version)\n", "\(version)")
-        #expect(try Repository.text("Sources/Redlock/Redlock.docc/Changes.md").contains("\n## \(Redlock.version)"))
+        #expect(try Repository.text("Sources/Redlock/Redlock.docc/Changes.md").contains("goes up to \(Redlock.version)."))
     }
 
     @Test("every setting has its variable")
