@@ -13,7 +13,7 @@ import Configuration
 /// Compiles and runs the Swift examples of the README and the manual.
 ///
 /// Each line of an example must appear verbatim in some test, between an `example:` comment and an `end` comment. The
-/// last test of this suite checks that.
+/// last tests of this suite check that. Examples with a loop or a `catch` also run under faults, in the `…ExampleTests` of `RedlockTests`.
 @Suite(.takesTurns, .timeLimit(.minutes(2))) struct DocumentationExamplesTests {
     /// The fenced storage that the examples use.
     private struct Shop: Sendable {
@@ -33,24 +33,6 @@ import Configuration
     }
 
     private func writeReport() async throws {}
-
-    private func cancelled(_ redlock: Redlock) async throws {
-        try await Task {
-            withUnsafeCurrentTask { $0?.cancel() }
-            // example: TakingLocks
-            do {
-                try await redlock.withLock("orders/42") { try await writeReport() }
-            } catch {
-                try Task.checkCancellation()
-                await alert("\(error)")
-            }
-            // end
-            Issue.record("the cancellation was swallowed")
-        }.value
-    }
-
-    private func tryLater() async {}
-    private func alert(_ text: String) async {}
 
     /// Runs `body` with the URLs of three test nodes, and a fencing guard on a real server.
     private func withShop(_ body: (_ nodes: [String], _ shop: RedisFencingGuard) async throws -> Void) async throws {
@@ -200,19 +182,7 @@ import Configuration
             await lease.release()
         }
         // end
-        await #expect(throws: CancellationError.self) { try await cancelled(redlock) }
-        // example: TakingLocks
-        do throws(RedlockError) {
-            let lease = try await redlock.acquire("orders/42", ttl: .seconds(10), waiting: .seconds(5))
-            await lease.release()
-        } catch {
-            switch error.code {
-            case .contended: await tryLater()
-            case .unreachable: await alert(error.debugDescription)
-            default: throw error
-            }
-        }
-        // end
+        #expect(await fleet.nodes(holding: "reports/daily") < 2)
         await redlock.shutdown()
         withExtendedLifetime(fleet) {}
     }
@@ -248,8 +218,6 @@ import Configuration
         func transfer(from: Int, to: Int, fencingToken: UInt64) async throws {}
     }
 
-    private struct Scheduler { func tick(fencingToken: UInt64) async throws { throw CancellationError() } }
-
     private func render(on printer: String) async throws {}
 
     @Test func `each lock type`() async throws {
@@ -257,7 +225,6 @@ import Configuration
         let redlock = try Redlock(configuration: fleet.configuration)
         let catalogue = Catalogue()
         let bank = Bank()
-        let scheduler = Scheduler()
         let printers = ["a", "b", "c"]
         // example: LockTypes
         let prices = try await redlock.withLock("catalogue", .shared) { try await catalogue.prices() }
@@ -273,36 +240,30 @@ import Configuration
         }
         // end
         #expect(prices == [1])
-        await #expect(throws: CancellationError.self) {
-            // example: LockTypes
-            try await redlock.lead("scheduler", ttl: .seconds(10)) { term in
-                while !Task.isCancelled { try await scheduler.tick(fencingToken: term.fencingToken) }
-            }
-            // end
-        }
-        let watching = Task {
-            // example: LockTypes
-            for await leader in redlock.leader(of: "scheduler") { print(leader?.name ?? "nobody leads") }
-            // end
-        }
-        watching.cancel()
-        await watching.value
         await redlock.shutdown()
     }
 
     private func shopURL(_ resource: RedisFencingGuard) async throws -> String { resource.description }
 
-    @Test func `every line of Swift in the documents is compiled in a test`() throws {
-        let compiled = Repository.files.filter { $0.path.hasPrefix("Tests/") && $0.path.hasSuffix(".swift") }.flatMap {
-            blocks($0.text, from: { $0.hasPrefix("// example:") }, to: "// end").joined()
+    /// The blocks of code that tests have marked as examples.
+    private var testedExamples: [[String]] {
+        Repository.files.filter { $0.path.hasPrefix("Tests/") && $0.path.hasSuffix(".swift") }.flatMap {
+            blocks($0.text, from: { $0.hasPrefix("// example:") }, to: "// end")
         }
+    }
+
+    private var documents: [String] {
         let names = [
             "GettingStarted", "TakingLocks", "Fencing", "LockTypes", "ScheduledJobs", "TestingYourService", "ChaosHarness",
             "ChoosingSettings",
             "Comparison",
         ]
-        let articles = names.map { "Sources/Redlock/Redlock.docc/\($0).md" }
-        for document in ["README.md"] + articles {
+        return ["README.md"] + names.map { "Sources/Redlock/Redlock.docc/\($0).md" }
+    }
+
+    @Test func `every line of Swift in the documents is compiled in a test`() throws {
+        let compiled = Set(testedExamples.joined())
+        for document in documents {
             let text = try Repository.text(document)
             let shown = blocks(text, from: { $0 == "```swift" }, to: "```")
             #expect(!shown.isEmpty)
@@ -312,11 +273,25 @@ import Configuration
         }
     }
 
+    /// The right lines are not enough here, because one that is missing or misplaced changes what happens after an error.
+    @Test func `an example with a loop or a catch is tested as a whole, also if it is in a doc comment`() throws {
+        let tested = testedExamples
+        let sources = Repository.files.filter { $0.path.hasPrefix("Sources/") && $0.path.hasSuffix(".swift") }
+        for file in sources + Repository.files.filter({ documents.contains($0.path) }) where file.text.contains("```swift") {
+            let text = file.text.replacingOccurrences(of: "///", with: "")
+            for shown in blocks(text, from: { $0 == "```swift" }, to: "```") {
+                guard shown.contains(where: { $0.contains(/^(for|while) |\} catch/) }) else { continue }
+                let isTested = tested.contains(shown)
+                #expect(isTested, "\(file.path): \(shown[0])")
+            }
+        }
+    }
+
     /// The lines between each start line and the next `end` line, without indentation and empty lines.
     private func blocks(_ text: String, from start: (String) -> Bool, to end: String) -> [[String]] {
         var blocks: [[String]] = []
         var isInside = false
-        for line in text.split(separator: "\n").map({ $0.trimmingCharacters(in: .whitespaces) }) {
+        for line in text.split(separator: "\n").map({ $0.trimmingCharacters(in: .whitespaces) }) where !line.isEmpty {
             if isInside {
                 if line == end { isInside = false } else { blocks[blocks.count - 1].append(line) }
             } else if start(line) {

@@ -8,31 +8,6 @@ import Testing
 @Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct JobBodyTests {
     private static let warning = "warning a job has returned after it was cancelled, and counts as completed"
 
-    private actor Invoices {
-        private let fleet: TestFleet
-        private let ignoresCancellation: Bool
-        private var open = Array(0..<60)
-        private(set) var sent: [Int] = []
-
-        init(_ fleet: TestFleet, ignoresCancellation: Bool = false) {
-            self.fleet = fleet
-            self.ignoresCancellation = ignoresCancellation
-        }
-
-        func unsent() throws -> [Int] { open }
-
-        func send(_ invoice: Int) async throws {
-            if ignoresCancellation {
-                // Like a future of SwiftNIO, another task's value is awaited to its end.
-                try await Task { try await fleet.clock.sleep(for: .seconds(2)) }.value
-            } else {
-                try await fleet.clock.sleep(for: .seconds(1))
-            }
-            sent.append(invoice)
-            open.removeAll { $0 == invoice }
-        }
-    }
-
     /// Cuts off a job's first run by an outage or a deployment, and gives a second process the time to repeat it.
     private func cutOff(_ deployment: JobDeployment, byOutage: Bool, in fleet: TestFleet) async throws {
         try deployment.start(0)
@@ -51,7 +26,7 @@ import Testing
     @Test(arguments: [false, true])
     func `a body that swallows its cancellation completes with a warning, and an operator can run it again`(byOutage: Bool) async throws {
         try await inEachOrder(seeds: 0..<2) { fleet in
-            let invoices = Invoices(fleet)
+            let invoices = Backend(fleet, items: 60, latency: .seconds(1))
             let deployment = JobDeployment(fleet, period: .seconds(600)) { _ in
                 for invoice in try await invoices.unsent() { try? await invoices.send(invoice) }
             }
@@ -71,51 +46,30 @@ import Testing
     @Test(arguments: [false, true], [false, true])
     func `the loop of the manual sends each invoice once, although it is cut off`(byOutage: Bool, ignoresCancellation: Bool) async throws {
         try await inEachOrder(seeds: 0..<2) { fleet in
-            let invoices = Invoices(fleet, ignoresCancellation: ignoresCancellation)
+            let latency = Duration.seconds(ignoresCancellation ? 2 : 1)
+            let invoices = Backend(fleet, items: 60, latency: latency, ignoresCancellation: ignoresCancellation)
             let logger = RecordedLog().logger
-            let deployment = JobDeployment(fleet, period: .seconds(600)) { _ in
-                // example: ScheduledJobs
-                for invoice in try await invoices.unsent() {
-                    try Task.checkCancellation()
-                    do { try await invoices.send(invoice) } catch {
-                        try Task.checkCancellation()
-                        logger.warning("skipped \(invoice): \(error)")
-                    }
-                }
-                // end
-            }
+            let deployment = JobDeployment(fleet, period: .seconds(600)) { _ in try await sendInvoices(invoices, logger: logger) }
             try await cutOff(deployment, byOutage: byOutage, in: fleet)
             try await deployment.stopAll()
             #expect(deployment.runs.map(\.isCompleted) == [false, true])
-            #expect(await invoices.sent == Array(0..<60))
+            #expect(await invoices.done == Array(0..<60))
             #expect(deployment.log.count("info a job has completed") == 1)
             #expect(deployment.log.count(Self.warning) == 0)
         }
     }
 
-    @Test func `the manual's job with a button works on its schedule, and never beside itself`() async throws {
+    @Test func `a reentrant call in a job's body reuses the job's lease`() async throws {
         try await withVirtualClient(seeds: 0..<2) { fleet, redlock in
-            let reports = Shared(0)
-            let writeReport = { @Sendable in
-                reports.withLock { $0 += 1 }
-                try await fleet.clock.sleep(for: .seconds(10))
-            }
-            // example: ScheduledJobs
-            let report = { @Sendable in  // the button calls this too
-                _ = try await redlock.withLockIfAvailable("report", options: .reentrant) { try await writeReport() }
-            }
-            // end
+            let isSameToken = Shared<[Bool]>([])
             let job = Task {
-                // example: ScheduledJobs
-                try await redlock.every(.seconds(3600), "report") { try await report() }
-                // end
+                try await redlock.every(.seconds(3600), "report") { run in
+                    let token = try await redlock.withLockIfAvailable("report", options: .reentrant) { $0.fencingToken }
+                    isSameToken.withLock { $0.append(token == run.fencingToken) }
+                }
             }
-            for expected in [1, 2] {
-                await fleet.advance(by: .seconds(8))
-                #expect(reports.withLock { $0 } == 1)
-                try await report()
-                #expect(reports.withLock { $0 } == expected)
-            }
+            await fleet.advance(by: .seconds(8))
+            #expect(isSameToken.withLock { $0 } == [true])
             job.cancel()
             try await job.value
         }

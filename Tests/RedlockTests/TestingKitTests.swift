@@ -184,6 +184,7 @@ import Testing
         #expect(text.contains("without waiting for time to pass") && text.contains("sleep on fleet.clock"), "\(text)")
     }
 
+    #if Services || ServiceLifecycle
     @Test func `a day with three candidates can be fast-forwarded, and a new leader is elected after it`() async throws {
         try await TestFleet.inVirtualTime { fleet in
             let polls = Shared([0, 0, 0])
@@ -206,6 +207,7 @@ import Testing
             for candidate in candidates { candidate.cancel() }
         }
     }
+    #endif
 
     // MARK: Seeds
 

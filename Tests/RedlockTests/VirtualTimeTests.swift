@@ -225,6 +225,7 @@ import Testing
         #expect(text.contains("wait for the lock \"orders/42\"") && text.contains("paused: redis+unix:///TestFleet/node2"), "\(text)")
     }
 
+    #if Services || ServiceLifecycle
     @Test func `tests in parallel have clocks of their own, and other threads take real time`() async throws {
         try await withThrowingTaskGroup { group in
             for minutes in 1...8 {
@@ -247,18 +248,5 @@ import Testing
             try await group.waitForAll()
         }
     }
+    #endif
 }
-
-// example: TestingYourService
-struct Poller {
-    var clock: any Clock<Duration> = ContinuousClock()
-    let poll: @Sendable () async throws -> Void
-
-    func run() async throws {
-        while true {
-            try await poll()
-            try await clock.sleep(for: .seconds(60))
-        }
-    }
-}
-// end

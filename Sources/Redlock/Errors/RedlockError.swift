@@ -14,9 +14,7 @@ public import Foundation
 /// do {
 ///     try await redlock.withLock("orders/42") { try await charge(order: 42) }
 /// } catch RedlockError.contended {
-///     // Another client holds the lock, and the body has not run.
-/// } catch RedlockError.lost {
-///     // The lease ended early. The body may have done some or all of its work.
+///     await tryLater()  // another client holds the lock
 /// }
 /// ```
 ///
@@ -81,7 +79,7 @@ public struct RedlockError: Error, Sendable {
         /// held.
         ///
         /// The error is not a `CancellationError`, because callers match on this code. If a framework expects a
-        /// `CancellationError`, begin your `catch` with `try Task.checkCancellation()`.
+        /// `CancellationError`, write `catch RedlockError.cancelled { throw CancellationError() }`.
         public static let cancelled = Code(value: .cancelled)
         /// The client was shut down, so it neither grants nor extends locks. The message says if a body had begun.
         public static let shutDown = Code(value: .shutDown)

@@ -64,8 +64,8 @@ extension Redlock {
     ///   - options: How the lease is kept. By default, it extends itself. Set `maximumHold` to cancel a run that hangs.
     ///     An `atLeast` must be shorter than the period.
     ///   - body: The work. It receives the ``JobRun``, and may omit that parameter. A body that returns counts as
-    ///     completed, so it must throw if it stops early. Call `try Task.checkCancellation()` before each item of a loop,
-    ///     and after catching an error.
+    ///     completed, so it must throw if it leaves work undone. Call `try Task.checkCancellation()` before each item of a
+    ///     loop.
     /// - Throws: ``RedlockError`` with `invalidConfiguration`, or with `shutDown` within a minute of the client's
     ///   shutdown.
     public func every(

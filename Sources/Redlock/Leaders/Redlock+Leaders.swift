@@ -17,7 +17,15 @@ extension Redlock {
     ///
     /// ```swift
     /// try await redlock.lead("scheduler", ttl: .seconds(10)) { term in
-    ///     while !Task.isCancelled { try await scheduler.tick(fencingToken: term.fencingToken) }
+    ///     do {
+    ///         while true {
+    ///             try await scheduler.tick(fencingToken: term.fencingToken)
+    ///             try await clock.sleep(for: .seconds(1))
+    ///         }
+    ///     } catch {
+    ///         try Task.checkCancellation()
+    ///         logger.warning("stepping down, so that another process can try: \(error)")
+    ///     }
     /// }
     /// ```
     ///
