@@ -48,6 +48,35 @@ import Testing
         }
     }
 
+    @Test func `after a quiet spell, accesses wait together for a short pause of writes`() async throws {
+        try await withRedisServer { server in
+            let shop = try await RedisFencingGuard(server.url)
+            try await Task.sleep(for: Self.quietSpell)
+            try await server.perform("CLIENT", "PAUSE", "400", "WRITE")
+            try await withThrowingDiscardingTaskGroup { accesses in
+                for number in 0..<3 {
+                    accesses.addTask { try await shop.set("stock/\(number)", to: "9", fencingToken: 5) }
+                    try await Task.sleep(for: .milliseconds(50))
+                }
+            }
+            #expect(try await Self.scriptCalls(on: server) == "calls=3")
+        }
+    }
+
+    /// A probe comes behind a slow access if the quiet spell ends during that access.
+    @Test func `a probe does not abort a slow command that is ahead of it`() async throws {
+        try await withRedisServer { server in
+            let client = try CommandClient(NodeEndpoint(server.url), on: MultiThreadedEventLoopGroup.singleton.next())
+            let link = client.link
+            defer { withExtendedLifetime(client) { link.close() } }
+            try await link.waitUntilUp()
+            async let reply = link.command(["BLPOP", "nothing", "0.3"], timeout: .seconds(30))
+            _ = try await eventually(within: .seconds(1)) { try await link.eventLoop.submit { link.unanswered > 0 }.get() }
+            try await link.probe()
+            #expect(try await reply == .null)
+        }
+    }
+
     @Test func `a busy connection stays`() async throws {
         try await withRedisServer { server in
             let shop = try await RedisFencingGuard(server.url)

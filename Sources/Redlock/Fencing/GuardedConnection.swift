@@ -51,6 +51,7 @@ final class GuardedConnection: Sendable {
             guard error.kind != .timedOut else { throw error }
             try await link.waitUntilUp(failingFast: failsFast)
         }
+        lastReplyAt.withLock { $0 = BootClock.now() }
     }
 
     /// Sends a command once, and returns its reply, which may be an error.

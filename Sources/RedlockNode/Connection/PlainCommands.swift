@@ -73,14 +73,27 @@ extension NodeLink {
     /// Tests a connection that the network may have dropped without a word, with a command that changes nothing. If no answer comes
     /// soon, a second connection races it, as `StallMonitor` describes. May be called from any thread.
     ///
+    /// A probe starts no race while an earlier command still has time for its reply. That command may just be slow, as a write is
+    /// during `CLIENT PAUSE`, and a replacement would abort it with an unknown outcome.
+    ///
     /// - Throws: the timeout, or the reason why the connection has ended or was replaced.
     package func probe() async throws(NodeFault) {
-        let race = eventLoop.scheduleTask(in: .nanoseconds(access.options.replacementTimeout.count)) {
-            if self.unanswered > 0 { self.openReplacement() }
-        }
-        defer { race.cancel() }
         // Every user may run INFO, because the handshake needs it. This section is the shortest.
-        _ = try await command(["INFO", "cluster"])
+        let command = ["INFO", "cluster"].map { Array($0.utf8) }
+        let timeout = Nanoseconds.seconds(1)
+        let outcome: PlainCommands.Outcome = await withCheckedContinuation { continuation in
+            eventLoop.execute {
+                let now = self.access.environment.now()
+                let isBehindCommand = self.silentSince.map { now - $0 < timeout } ?? false
+                let raceDelay = TimeAmount.nanoseconds(self.access.options.replacementTimeout.count)
+                let race = isBehindCommand ? nil : self.eventLoop.scheduleTask(in: raceDelay) { self.openReplacement() }
+                self.send([command], timeout: timeout, postponements: Self.mostPostponements) { outcome in
+                    race?.cancel()
+                    continuation.resume(returning: outcome)
+                }
+            }
+        }
+        _ = try outcome.get()
     }
 
     /// The form of `commands(_:timeout:)` for code on the event loop. `completion` is called exactly once.
