@@ -198,7 +198,61 @@ import Testing
                 let error = await #expect(throws: RedlockError.self) { try await shop.set("stock", to: "9", fencingToken: 8) }
                 #expect(error?.code == .invalidConfiguration, "\(damaged)")
             }
+            try await server.perform("DEL", "redlock.guard:stock")
+            try await server.perform("HSET", "redlock.guard:stock", "token", "7")
+            let error = await #expect(throws: RedlockError.self) { try await shop.set("stock", to: "9", fencingToken: 8) }
+            #expect(error?.code == .invalidConfiguration && error?.message.contains("does not hold a fencing token") == true)
             #expect(try await server.cli("GET", "stock") == "10")
+        }
+    }
+
+    @Test func `reading a key of another type is an error that no retry cures`() async throws {
+        try await withRedisServer { server in
+            let shop = try await RedisFencingGuard(server.url)
+            try await server.perform("HSET", "stock", "amount", "10")
+            let error = await #expect(throws: RedlockError.self) { try await shop.get("stock", fencingToken: 8) }
+            #expect(error?.code == .invalidConfiguration && error?.message.contains("is not a string") == true)
+        }
+    }
+
+    @Test(arguments: [LockMode.exclusive, .shared])
+    func `a guard neither reads nor replaces a lock, and a key prefix cures that at once`(mode: LockMode) async throws {
+        try await withRedisServer { server in
+            let shop = try await RedisFencingGuard(server.url)
+            let order = "orders/42"
+            try await withRedlock([server.url]) { redlock in
+                try await redlock.withLock(order, mode) { _ in
+                    let lock = try await server.cli("GET", order)
+                    let read = await #expect(throws: RedlockError.self) { try await shop.get(order, fencingToken: 5) }
+                    let write = await #expect(throws: RedlockError.self) { try await shop.set(order, to: "paid", fencingToken: 5) }
+                    for error in [read, write] {
+                        #expect(error?.code == .invalidConfiguration && error?.message.hasSuffix("give the locks a keyPrefix") == true)
+                    }
+                    #expect(try await server.cli("GET", order) == lock)
+                }
+            }
+            // The former lock's fencing counter is still there, and this value looks like a lock's token.
+            let digest = String(repeating: "0f", count: 16)
+            let addPrefix = { (configuration: inout RedlockConfiguration) in configuration.keyPrefix = "locks:" }
+            try await withRedlock([server.url], addPrefix) { redlock in
+                try await redlock.withLock(order) { lease in
+                    try await shop.set(order, to: digest, fencingToken: lease.fencingToken)
+                    #expect(try await shop.get(order, fencingToken: lease.fencingToken) == digest)
+                }
+            }
+        }
+    }
+
+    @Test(arguments: ["~* +@all", "~session ~redlock.guard:* +@scripting +get +set +info"])
+    func `data that only looks like a lock stays usable, also with the fewest permissions`(permissions: String) async throws {
+        try await withRedisServer(.init(extra: ["user shop on >sesame \(permissions)"])) { server in
+            let shop = try await RedisFencingGuard("redis://shop:sesame@127.0.0.1:\(server.port)")
+            for value in [String(repeating: "0f", count: 16), "redlock.shared"] {
+                try await server.perform("SET", "session", value, "EX", "600")
+                #expect(try await shop.get("session", fencingToken: 5) == value)
+                try await shop.set("session", to: "over", fencingToken: 5)
+                #expect(try await server.cli("GET", "session") == "over")
+            }
         }
     }
 

@@ -39,21 +39,40 @@ public final class RedisFencingGuard: Sendable {
     /// Every fence begins with one of these prefixes.
     package static let fencePrefixes = [fencePrefix, clusterFencePrefix]
 
-    /// The Lua script that checks a fencing token, stores it as the largest, and optionally writes the value.
+    /// The Lua script that checks a fencing token, stores it as the largest, and reads or writes the value.
     ///
-    /// `KEYS[1]` is the protected key, and `KEYS[2]` the key that stores its largest token. `ARGV[1]` is the token,
-    /// and `ARGV[2]` the new value, if any. The reply is the protected key's value, or nil after a write;
-    /// `{largest token}` if the token is stale; or `{}` if the stored token is not a number. Tokens are compared as
-    /// text, because Lua rounds large numbers.
+    /// `KEYS[1]` is the protected key, and `KEYS[2]` its fence. `ARGV[1]` is the token, and `ARGV[2]` the new value, if
+    /// any. Tokens are compared as text, because Lua rounds large numbers.
+    ///
+    /// | Reply | Meaning |
+    /// |---|---|
+    /// | A string or nil | The value that was read. Nil after a write. |
+    /// | `{largest token}` | The token is stale. |
+    /// | `{}` | The fence is not a number. |
+    /// | 1 | The key is a lock. |
+    /// | 2 | The key to read is not a string. |
+    ///
+    /// Data can look like a lock, as an MD5 digest does. So a key counts as a lock only if it also expires, and has a
+    /// fencing counter or readers beside it. The guard's ACL user need not be able to see those, so `pcall` asks for them.
     private static let script = """
+        local function isLock(value)
+            if value == 'redlock.shared' then return redis.pcall('EXISTS', '\(LockKey.readersPrefix)' .. KEYS[1]) == 1 end
+            if type(value) ~= 'string' or not string.find(value, '^' .. string.rep('%x', \(LockToken.wireLength))) then return false end
+            if redis.pcall('PTTL', KEYS[1]) == -1 then return false end
+            return type(redis.pcall('GET', '\(LockKey.fencePrefix)' .. KEYS[1])) == 'string'
+        end
+
         local largest, token = redis.call('GET', KEYS[2]), ARGV[1]
         if largest then
             if not string.find(largest, '^[1-9]%d*$') then return {} end
             if #token < #largest or #token == #largest and token < largest then return {largest} end
         end
+        local value = redis.pcall('GET', KEYS[1])
+        if isLock(value) then return 1 end
         redis.call('SET', KEYS[2], token)
         if ARGV[2] then redis.call('SET', KEYS[1], ARGV[2]) return false end
-        return redis.call('GET', KEYS[1])
+        if type(value) == 'table' and string.find(value.err, 'WRONGTYPE', 1, true) then return 2 end
+        return value
         """
     /// A variant of `script` that does nothing and replies 0 if the fence does not exist.
     private static let scriptForExistingFence = "if not redis.call('GET', KEYS[2]) then return 0 end\n" + script
@@ -98,9 +117,10 @@ public final class RedisFencingGuard: Sendable {
     /// - Throws: ``StaleFencingToken`` if a later holder has used the key, or if `fencingToken` is 0. ``RedlockError``
     ///   with `unreachable` if the server reports an error or does not answer within a second; the write may have
     ///   happened then. ``RedlockError`` with `invalidConfiguration` if `key` begins with `redlock.guard:` or
-    ///   `redlock.guard{`, or if another program has overwritten the largest token. With storage that fails over,
-    ///   also `unreachable` if no primary is found or the key's hash slot is being moved; `invalidConfiguration` if a
-    ///   new primary may evict the largest token; and `CancellationError` if the task is cancelled before a retry.
+    ///   `redlock.guard{`, if it is the key of a lock, or if another program has overwritten the largest token. With
+    ///   storage that fails over, also `unreachable` if no primary is found or the key's hash slot is being moved;
+    ///   `invalidConfiguration` if a new primary may evict the largest token; and `CancellationError` if the task is
+    ///   cancelled before a retry.
     public func set(_ key: String, to value: String, fencingToken: UInt64) async throws {
         guard value.utf8.count <= RESPValue.longestBulk else {
             throw RedlockError(
@@ -121,7 +141,7 @@ public final class RedisFencingGuard: Sendable {
     ///   - fencingToken: The reader's ``Redlock/Lease/fencingToken``.
     /// - Returns: The value, or nil if the key does not exist.
     /// - Throws: The errors of ``set(_:to:fencingToken:)``, and ``RedlockError`` with `invalidConfiguration` if the
-    ///   value is not UTF-8.
+    ///   value is not a Redis string, or not UTF-8.
     public func get(_ key: String, fencingToken: UInt64) async throws -> String? {
         let reply = try await access(key, writing: nil, token: fencingToken)
         if reply == .null { return nil }
@@ -190,13 +210,18 @@ public final class RedisFencingGuard: Sendable {
         case .bulk, .null:
             return reply
         case .array(let values):
-            guard let largest = values.first?.text else {
-                throw RedlockError(
-                    .invalidConfiguration, about: key,
-                    "\(.lockName) cannot be used: the key \(Quoting.redisWord(fenceKey.utf8)) on \(endpoint) does not hold a fencing token; "
-                        + "set it to the largest one so far")
-            }
+            guard let largest = values.first?.text else { throw damagedFence(fenceKey, of: key) }
             throw StaleFencingToken(resource: key, token: token, largest: UInt64(largest))
+        case .integer(1):
+            throw RedlockError(
+                .invalidConfiguration, about: key, "\(.lockName) on \(endpoint) is a lock, and not data; give the locks a keyPrefix")
+        case .integer(2):
+            throw RedlockError(
+                .invalidConfiguration, about: key,
+                "\(.lockName) on \(endpoint) is not a string, the only type that the guard reads; choose another key")
+        // Redis 6.2 nests the code of an error inside a script.
+        case .error(let text) where text.firstRange(of: "WRONGTYPE") != nil:
+            throw damagedFence(fenceKey, of: key)
         case .error(let text) where text.hasPrefix("CROSSSLOT"):
             throw RedlockError(
                 .invalidConfiguration, about: key, "\(.lockName) cannot be guarded in a Cluster, because it has a }; choose another key")
@@ -211,6 +236,13 @@ public final class RedisFencingGuard: Sendable {
         case .status, .integer:
             throw RedlockError(.unreachable, "the guarded server \(endpoint) does not answer as Redis does", resource: key)
         }
+    }
+
+    private func damagedFence(_ fenceKey: String, of key: String) -> RedlockError {
+        RedlockError(
+            .invalidConfiguration, about: key,
+            "\(.lockName) cannot be used: the key \(Quoting.redisWord(fenceKey.utf8)) on \(endpoint) does not hold a fencing token; "
+                + "set it to the largest one so far")
     }
 }
 
