@@ -114,7 +114,7 @@ let package = Package(
         // In-process nodes for the tests of services that use locks.
         .target(
             name: "RedlockTesting",
-            dependencies: ["Redlock", "RedlockCore", "RedlockNode", "RedlockNodeModel", "VirtualTime", nioCore, nioPosix, deque],
+            dependencies: ["Redlock", "RedlockCore", "RedlockNode", "RedlockNodeModel", "VirtualTime", nioCore, nioPosix, nioSSL, deque],
             swiftSettings: settings),
 
         // Argument parsing and output formatting that all commands share.
@@ -182,13 +182,12 @@ let package = Package(
                 "RedlockNodeModel", "RedlockSimulation", "TestSupport", argumentParser,
             ],
             swiftSettings: settings),
-        // Tests of the library with in-process nodes. SQLite runs the SQL of the article on fencing.
-        .systemLibrary(name: "CSQLite", path: "Tests/CSQLite", providers: [.apt(["libsqlite3-dev"]), .brew(["sqlite"])]),
+        // Tests of the library with in-process nodes.
         .testTarget(
             name: "RedlockTests",
             dependencies: [
-                "CSQLite", "Redlock", "RedlockCalendar", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport", configuration,
-                lifecycle, logging, metrics, metricsTestKit, nioCore, nioPosix, tracing, inMemoryTracing,
+                "Redlock", "RedlockCalendar", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport", configuration, lifecycle,
+                logging, metrics, metricsTestKit, nioCore, nioPosix, tracing, inMemoryTracing,
             ],
             swiftSettings: settings),
         // Tests with real servers.

@@ -18,7 +18,7 @@ usage: ./cluster.sh [--dir DIR] VERB [...]
 
 A Redlock cluster on this machine: N independent Redis or Valkey servers on 127.0.0.1, a Sentinel group or a Redis Cluster.
 
-  setup             install what the checks lack: hiredis, Redis, Z3, SQLite, openssl, strace and linters. demo, test, docs
+  setup             install what the checks lack: hiredis, Redis, Z3, openssl, strace and linters. demo, test, docs
                     and package install only what they use. Without apt-get or brew, they say what to install
       --long                also PostgreSQL, MariaDB, Prometheus and BusyBox, for the long checks
   up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
@@ -87,9 +87,9 @@ provide() { "$BASH" "$ROOT/.ci/install" "$@"; }
 # Like `provide`, but installs nothing. A copy of this script outside the repository starts nodes without this check.
 need() { [ ! -f "$ROOT/.ci/install" ] || provide --check "$@"; }
 
-TEST_TOOLS=(hiredis sqlite redis-server redis-cli openssl ca-certificates strace ps python3)
+TEST_TOOLS=(hiredis redis-server redis-cli openssl ca-certificates strace ps python3)
 LINTERS=(flake8 mypy shellcheck)
-LONG_TOOLS=(postgresql mariadb promtool busybox)
+LONG_TOOLS=(postgresql mariadb psycopg2 pymysql promtool busybox)
 
 # --- settings --------------------------------------------------------------------------------------------------------
 

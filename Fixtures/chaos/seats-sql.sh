@@ -5,18 +5,23 @@ set -eu
 
 ask() { psql -XAqt -v ON_ERROR_STOP=1 -v resource="'seats'" -v token="${REDLOCK_FENCING_TOKEN-}" "$@" "$CHAOS_STORAGE"; }
 
-# Prints the article's block of SQL with this number.
+# Prints the article's block of SQL that contains this text.
 article() {
-    awk -v wanted="$1" '/^```/ { inside = /sql/ && ++seen == wanted; next } inside' \
-        "$(dirname "$0")/../../Sources/Redlock/Redlock.docc/Fencing.md"
+    awk -v wanted="$1" '/^```/ { if (inside && index(block, wanted)) printf "%s", block; inside = /sql/; block = ""; next }
+        { block = block $0 "\n" }' "$(dirname "$0")/../../Sources/Redlock/Redlock.docc/Fencing.md"
 }
 
-# Sells a seat if the given statement matches a row.
+# Raises the fence, and returns it as `token`.
+fence=$(article 'ON CONFLICT')
+# Takes the place of that statement in the jobs that are wrong.
+no_fence='SELECT :token AS token'
+
+# Sells a seat if the given statement returns the holder's token.
 sell() {
     ask <<SQL
 BEGIN;
-$1;
-\if :ROW_COUNT
+WITH fence AS ($1) SELECT token = :token AS is_current FROM fence \gset
+\if :is_current
     SELECT last + 1 AS seat FROM hall \gset
     WITH counted AS (UPDATE hall SET last = :seat) INSERT INTO sold VALUES (:seat);
     COMMIT;
@@ -27,12 +32,16 @@ $1;
 SQL
 }
 
-# Checks the fence and reads, sells a seat if the given statement returns a row, and logs the run.
+# Checks the fence and reads, sells a seat if the given statement returns the holder's token, and logs the run.
 sell_in_steps() {
-    seat=$(printf '%s\n' "$(article 3) \\; SELECT last + 1 FROM hall, fences WHERE resource = :resource AND token = :token" | ask)
-    [ -n "$seat" ] || return 0
+    # The read is a statement of its own, so that it sees what was committed while the fence waited.
+    seat=$(printf '%s\n' "$fence \\; SELECT 'next', last + 1 FROM hall, fences WHERE resource = :resource AND token = :token" | ask)
+    case $seat in
+        *'next|'*) seat=${seat#*'next|'} ;;
+        *) return 0 ;;
+    esac
     ask -v seat="$seat" <<SQL
-WITH allowed AS ($1), counted AS (UPDATE hall SET last = :seat FROM allowed)
+WITH fence AS ($1), allowed AS (SELECT FROM fence WHERE token = :token), counted AS (UPDATE hall SET last = :seat FROM allowed)
 INSERT INTO sold SELECT :seat FROM allowed RETURNING 'seat ' || seat;
 SQL
     ask -c "INSERT INTO runs VALUES (now())"
@@ -40,13 +49,13 @@ SQL
 
 case $1 in
     create)
-        echo "$(article 1); $(article 2); CREATE TABLE hall AS SELECT 0 AS last; CREATE TABLE sold (seat INT)" | ask
+        echo "$(article 'CREATE TABLE'); CREATE TABLE hall AS SELECT 0 AS last; CREATE TABLE sold (seat INT)" | ask
         ask -c "CREATE TABLE runs (ended TIMESTAMPTZ)"
         ;;
-    fenced) sell "$(article 3)" ;;
-    unfenced) sell "SELECT FROM hall" ;;
-    fenced-steps) sell_in_steps "$(article 3) RETURNING token" ;;
-    checked-steps) sell_in_steps "SELECT 1" ;;
+    fenced) sell "$fence" ;;
+    unfenced) sell "$no_fence" ;;
+    fenced-steps) sell_in_steps "$fence" ;;
+    checked-steps) sell_in_steps "$no_fence" ;;
     check)
         sold=$(ask -c "SELECT seat FROM sold ORDER BY seat")
         test -n "$sold" && ! echo "$sold" | uniq -d | sed 's/.*/seat & was sold twice/' | grep .

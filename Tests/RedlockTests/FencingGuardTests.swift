@@ -1,4 +1,5 @@
 import Redlock
+import RedlockTesting
 import TestSupport
 import Testing
 
@@ -55,8 +56,37 @@ import Testing
 
     @Test func `a write without a token is refused and says what to do`() {
         let error = #expect(throws: StaleFencingToken.self) { try FencingGuard().write("r", fencingToken: 0) {} }
-        #expect(error?.description.contains("lock with fencing on") == true)
+        #expect(error?.description.hasSuffix("without a fencing token; take the lock exclusively, and with fencing") == true)
     }
+
+    @Test func `a refusal states the two tokens, and guesses no cause`() {
+        let error = StaleFencingToken(resource: "r", token: 33, largest: 34)
+        #expect(error.description == #"the access to "r" with fencing token 33 is refused: 34 has been seen"#)
+    }
+
+    /// `Fixtures/sql` runs the page's SQL, whose result is `fence`.
+    @Test func `the manual's check passes only the holder whose token the database has returned`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let redlock = try Redlock(configuration: fleet.configuration)
+            let lease = try await redlock.acquire("orders/42")
+            func check(_ fence: Int64) throws {
+                // example: Fencing
+                guard fence == lease.fencingToken else {
+                    throw StaleFencingToken(resource: lease.resource, token: lease.fencingToken, largest: UInt64(exactly: fence))
+                }
+                // end
+            }
+            let token = bind(lease.fencingToken)
+            try check(token)
+            let error = #expect(throws: StaleFencingToken.self) { try check(token + 1) }
+            #expect(error?.largest == UInt64(token + 1))
+            await lease.release()
+            await redlock.shutdown()
+        }
+    }
+
+    /// Takes a parameter as PostgresNIO does: only of a type that PostgreSQL has, so no `UInt64`.
+    private func bind(_ value: some SignedInteger) -> Int64 { Int64(value) }
 
     @Test func `a write that fails still raises the fence`() throws {
         struct Trouble: Error {}

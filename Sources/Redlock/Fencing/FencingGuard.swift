@@ -1,13 +1,14 @@
 import RedlockCore
 import Synchronization
 
-/// The error of a fencing guard that rejects a write, because a later holder of the lock has already used the resource.
+/// The error of a fencing guard that rejects a read or write, because the resource has seen a larger fencing token.
 ///
-/// The writer's lease has ended, so stop the work. A write without a fencing token is also rejected with this error.
+/// Stop the work. Normally a later holder of the lock has used the resource. If new holders are rejected too, follow
+/// <doc:Runbook#A-fence-refuses-every-holder>. An access without a fencing token is also rejected with this error.
 public struct StaleFencingToken: Error, Sendable, Hashable, CustomStringConvertible {
-    /// The name of the resource whose write was rejected.
+    /// The name of the resource whose access was rejected.
     public let resource: String
-    /// The fencing token of the rejected write; 0 if it had none.
+    /// The fencing token of the rejected access; 0 if it had none.
     public let token: UInt64
     /// The largest fencing token that the resource has seen, if it is known.
     public let largest: UInt64?
@@ -19,12 +20,12 @@ public struct StaleFencingToken: Error, Sendable, Hashable, CustomStringConverti
         self.largest = largest
     }
 
-    /// One line that says which write was rejected, and why.
+    /// One line that says which access was rejected, and why.
     public var description: String {
-        let write = "the write to \"\(Quoting.oneLine(resource))\""
-        guard token > 0 else { return "\(write) came without a fencing token; lock with fencing on" }
+        let access = "the access to \"\(Quoting.oneLine(resource))\""
+        guard token > 0 else { return "\(access) came without a fencing token; take the lock exclusively, and with fencing" }
         let seen = largest.map { "\($0)" } ?? "a larger one"
-        return "\(write) with fencing token \(token) is refused: \(seen) has been seen; the lock was lost"
+        return "\(access) with fencing token \(token) is refused: \(seen) has been seen"
     }
 }
 

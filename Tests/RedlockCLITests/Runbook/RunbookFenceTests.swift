@@ -1,10 +1,13 @@
+import Foundation
 import RedisServers
 import Redlock
 import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// Follows the runbook after a forced release. That makes a second holder on purpose, so the storage is judged instead.
+    /// Follows the runbook's steps that change the fence of a `RedisFencingGuard`. `Fixtures/sql` follows those for SQL.
+    ///
+    /// A forced release makes a second holder on purpose, so the storage is judged instead.
     @Suite(.takesTurns, .long, .timeLimit(.minutes(3)))
     struct RunbookFenceTests {
         @Test(arguments: [SceneSite.Kind.oneServer, .cluster])
@@ -31,6 +34,45 @@ extension EndToEnd {
             }
         }
 
+        @Test(arguments: [SceneSite.Kind.oneServer, .cluster])
+        func `a fence from the future is lowered for new holders, but not for earlier ones`(storage kind: SceneSite.Kind) async throws {
+            let heading = "A fence refuses every holder"
+            let steps = try PrintedSteps(heading)
+            let commands = try MarkdownArticle("Runbook.md").blocks("sh", below: heading)
+            try #require(commands.count == 2)
+            let fenceKey = kind == .cluster ? "redlock.guard{report}" : "redlock.guard:report"
+
+            try await SceneSite.with(kind) { site, settings in
+                let url = settings.nodes[0]
+                func newToken() async throws -> UInt64 {
+                    let output = try await settings.terminal.shell(commands[0]).output
+                    return try #require(UInt64(output.trimmingCharacters(in: .newlines)))
+                }
+                let earlier = try await newToken()
+                let twoHoursAhead = earlier + 7_200_000_000
+                for wrongToken in [twoHoursAhead, .max] {
+                    #expect(try await isAccepted(wrongToken, for: "report", by: url))
+                    let refusal = try await #require(throws: StaleFencingToken.self) {
+                        try await RedisFencingGuard(url).get("report", fencingToken: newToken())
+                    }
+                    let fence = try #require(refusal.description.firstMatch(of: /(\d+) has been seen/)).1
+                    let token = try await newToken()
+                    #expect(try token < #require(UInt64(fence)))
+
+                    let lower = commands[1].replacing("OLD NEW", with: "\(fence) \(token)")
+                    #expect(try await run(lower, for: fenceKey, on: site.servers[0]) == "1\n")
+                    #expect(try await RedisFencingGuard(url).get("report", fencingToken: token) == "text")
+                    #expect(try await !isAccepted(earlier, for: "report", by: url))
+                    #expect(try await isAccepted(newToken(), for: "report", by: url))
+
+                    // A command that is repeated later must not lower a fence that is right.
+                    #expect(try await run(lower, for: fenceKey, on: site.servers[0]) == "0\n")
+                    #expect(try await !isAccepted(token, for: "report", by: url))
+                }
+            }
+            for words in [#""has been seen""#, "Take the lock once", "End every process", "Replace the fence"] { try steps.read(words) }
+        }
+
         /// Takes a lock from its holder, and returns the holder's fencing token and the one that the command prints.
         private func releaseByForce() async throws -> (old: UInt64, printed: UInt64) {
             try await withRedisServer { server in
@@ -49,11 +91,14 @@ extension EndToEnd {
         /// Returns what the command has printed.
         @discardableResult
         private func raise(_ fence: String, to token: UInt64, on server: RedisServer) async throws -> String {
-            let exampleHost = "-h 10.0.0.9"
-            let command = try MarkdownArticle("Runbook.md").block("sh", containing: exampleHost)
-                .replacing(exampleHost, with: "-h 127.0.0.1 -p \(server.port)")
+            let command = try MarkdownArticle("Runbook.md").block("sh", containing: "return fence")
+            return try await run(command.replacing(/\d{16}/, with: "\(token)"), for: fence, on: server)
+        }
+
+        /// Runs a command of the runbook on another server and fence than those of its example, and returns its output.
+        private func run(_ example: String, for fence: String, on server: RedisServer) async throws -> String {
+            let command = example.replacing("-h 10.0.0.9", with: "-h 127.0.0.1 -p \(server.port)")
                 .replacing("redlock.guard:report", with: fence)
-                .replacing(/\d{16}/, with: "\(token)")
             let result = try await Program().shell(command)
             #expect(result.status == 0)
             return result.output

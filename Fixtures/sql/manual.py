@@ -1,0 +1,23 @@
+"""Finds the SQL of the manual by what it says, so that the pages may reorder it."""
+
+import re
+from pathlib import Path
+
+MANUAL = Path(__file__).resolve().parents[2] / "Sources/Redlock/Redlock.docc"
+
+
+def block(page: str, words: str) -> str:
+    """The one block of SQL that contains these words."""
+    return _only(r"(?s)```sql\n(.*?)```", page, words)
+
+
+def inline(page: str, words: str) -> str:
+    """The one span of code that contains these words."""
+    return _only(r"`([^`\n]+)`", page, words)
+
+
+def _only(pattern: str, page: str, words: str) -> str:
+    found = [code for code in re.findall(pattern, (MANUAL / page).read_text(encoding="utf-8")) if words in code]
+    if len(found) != 1:
+        raise LookupError(f"{page} has {len(found)} pieces of code with {words!r}")
+    return str(found[0])
