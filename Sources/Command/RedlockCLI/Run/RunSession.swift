@@ -12,21 +12,21 @@ final class RunSession: @unchecked Sendable {
         InterruptListener.alert,
     ]
 
-    private let request: RunRequest
-    private let redlock: Redlock
+    let request: RunRequest
+    let redlock: Redlock
     private let pauseWaiter: PauseWaiter
-    private let executor = MainThreadExecutor.shared
+    let executor = MainThreadExecutor.shared
     private let terminal = ControllingTerminal()
-    private var machine: RunMachine
+    private(set) var machine: RunMachine
     private var acquisition: Task<Void, Never>?
     private var lease: Lease?
     private var recorder: RunRecorder?
     private var child: ChildCommand?
-    private var processes: CommandProcesses?
-    private var childGuard: CommandGuard?
-    private var guardGivesGrace = true
+    var processes: CommandProcesses?
+    var childGuard: CommandGuard?
+    var guardGivesGrace = true
     /// When the command was last asked to end or interrupted. Nil before that, and once ``pollGroup(next:)`` follows its steps.
-    private var watchesStepsSince: ContinuousClock.Instant?
+    var watchesStepsSince: ContinuousClock.Instant?
     /// How often the timer has been set, so that one that was replaced is ignored when it fires.
     private var timerGeneration = 0
     private var graceEndsAt = ContinuousClock.now
@@ -35,7 +35,7 @@ final class RunSession: @unchecked Sendable {
     private var isLost = false
     private var letsLockExpire = false
     private var hasAnnouncedLeftovers = false
-    private var outcome: RunMachine.Outcome?
+    private(set) var outcome: RunMachine.Outcome?
     private var isOver = false
 
     /// Creates the pipe for signals, the threads and the client, so that a shortage of system resources causes a
@@ -119,25 +119,6 @@ final class RunSession: @unchecked Sendable {
         let isConfirmed = await lease.waitForConfirmedRelease(within: waitToRelease)
         guard !isConfirmed, !request.command.quiet else { return }
         RunMessages.log("warning: too few nodes have confirmed the release of \(request.name); the lock is left to expire")
-    }
-
-    /// How long to keep trying to store a cooldown. Whoever has asked this process to end does not want to wait.
-    private var waitToStoreCooldown: Duration { request.leavesCooldown && !machine.isAskedToEnd ? request.waitToStoreCooldown : .zero }
-
-    /// Stores the cooldown that the release has not stored, and says so if that fails. The exit status stays the command's.
-    private func storeCooldown(of lease: Lease) async {
-        guard lease.hasUnconfirmedCooldown else { return }
-        let limit = waitToStoreCooldown
-        if !request.command.quiet, limit > .zero, redlock.outage != nil {
-            RunMessages.log(
-                "the command has ended, but too few nodes vote; trying for \(limit.text) to store the cooldown of \(request.name)")
-        }
-        do {
-            try await lease.storeCooldown(within: limit)
-        } catch {
-            let reason = error.code == .cancelled ? "a signal has ended the wait for the nodes" : error.message
-            RunMessages.log("the cooldown of \(request.name) may not be stored, so another machine may run the command again: \(reason)")
-        }
     }
 
     /// Passes on a Ctrl-C that has reached only the command. This process may end by it.
@@ -241,46 +222,6 @@ final class RunSession: @unchecked Sendable {
             let explanation = await session.request.explanation()
             if case .waiting = session.machine.state { RunMessages.log("still waiting: \(explanation)") }
         }
-    }
-
-    // MARK: The guard
-
-    /// Restarts the `CommandGuard` if it was killed. It is a child of this process, so SIGCHLD reports its death at once.
-    private func replaceGuard() {
-        guard childGuard?.isGone == true, let another = try? CommandGuard.start(grace: request.timing.grace) else {
-            return
-        }
-        childGuard = another
-        informGuard()
-    }
-
-    private func setGuardGrace(_ hasGrace: Bool) {
-        guardGivesGrace = hasGrace
-        informGuard()
-    }
-
-    /// Keeps the guard's list of steps fresh from now on, because whoever has asked the run to end may kill this process next.
-    private func watchSteps() {
-        let now = ContinuousClock.now
-        watchesStepsSince = now
-        pollSteps(since: now)
-    }
-
-    private func pollSteps(since start: ContinuousClock.Instant) {
-        guard outcome == nil, childGuard != nil, watchesStepsSince == start else { return }
-        informGuard()
-        executor.after(GuardOrders.lifetime(after: .now - start)) { self.pollSteps(since: start) }
-    }
-
-    /// Sends the guard its present orders. Reads the process table only if they include steps.
-    private func informGuard() {
-        guard childGuard != nil else { return }
-        var orders = GuardOrders(hasGrace: guardGivesGrace, terminatesSteps: processes?.hasTerminatedSteps != true)
-        if machine.guardedSteps != .none {
-            orders.steps = processes?.findSteps(exceptNohupJobs: machine.guardedSteps == .exceptNohupJobs) ?? []
-        }
-        orders.group = processes?.group
-        childGuard?.send(orders)
     }
 
     // MARK: Effects
