@@ -9,10 +9,12 @@ struct JobMemory {
     private let truth: GroundTruth
     private let recovery: Nanoseconds
     private let pauses: Pauses
-    /// When a node may have lost data.
+    /// When each node may have lost data.
+    private let lossesByNode: [Int: [Intervals.Interval]]
+    /// When any node may have lost data.
     private let losses: Intervals
-    /// When a node may have been slow or silent for all processes, or was recovering from that.
-    private let stalls: Intervals
+    /// When each node may have been slow or silent for all processes, or was recovering from that.
+    private let stallsByNode: [Int: Intervals]
     /// When a node was impaired or recovering: by process, and under `Operation.world` for all processes alike.
     private let impairments: [Int: Intervals]
 
@@ -21,17 +23,19 @@ struct JobMemory {
         self.truth = truth
         recovery = truth.settings.recovery
         pauses = truth.pauses
-        var losses: [Intervals.Interval] = []
-        var stalls: [Intervals.Interval] = []
+        var losses: [Int: [Intervals.Interval]] = [:]
+        var stalls: [Int: [Intervals.Interval]] = [:]
         var impairments: [Int: [Intervals.Interval]] = [:]
         for operation in search.operations {
-            guard case .impaired(_, let until, let impairment) = operation.what, until >= operation.at else { continue }
-            if impairment == .restarting || impairment == .failingOver { losses.append(operation.at...until) }
-            if impairment == .degraded, operation.process == Operation.world { stalls.append(operation.at...until + recovery) }
-            impairments[operation.process, default: []].append(operation.at...until + recovery)
+            guard case .impaired(let node, let until, let impairment) = operation.what, until >= operation.at else { continue }
+            if impairment == .restarting || impairment == .failingOver { losses[node, default: []].append(operation.at...until) }
+            let untilRecovered = operation.at...until + recovery
+            if impairment == .degraded, operation.process == Operation.world { stalls[node, default: []].append(untilRecovered) }
+            impairments[operation.process, default: []].append(untilRecovered)
         }
-        self.losses = Intervals(losses)
-        self.stalls = Intervals(stalls)
+        lossesByNode = losses
+        self.losses = Intervals(losses.values.flatMap { $0 })
+        stallsByNode = stalls.mapValues { Intervals($0) }
         self.impairments = impairments.mapValues { Intervals($0) }
     }
 
@@ -72,17 +76,27 @@ struct JobMemory {
         guard job.runs[job.runs.partitionPoint { $0.beganAt > run.beganAt }...].first?.id == later.id else { return false }
         // After a cancellation, another process may have got the lock and read the record before the body returned.
         if run.cancelledAt != nil, window.length < recovery { return false }
-        // A node that has lost the record may have been silent for its whole quarantine.
-        if stalls.overlaps(window), losses.overlaps(window) || isSilentSinceLoss(during: run) { return false }
+        // Nobody can restore the record on a node that has lost it, and is silent until it votes again.
+        let silences = silentQuarantines(afterLossIn: run.beganAt...later.beganAt)
+        if silences.contains(where: { $0.overlaps(window) }) { return false }
         return later.beganAt < member.leftAt && isUndisturbed(member.process, in: window)
     }
 
-    /// Whether a node has lost its data during a run, and may have been silent from before the processes had reconnected until its end.
-    private func isSilentSinceLoss(during run: Job.Run) -> Bool {
-        guard let loss = losses.parts(in: run.beganAt...run.endedAt).last else { return false }
-        let reconnectedAt = loss.upperBound + recovery
-        let span = reconnectedAt...max(reconnectedAt, run.endedAt)
-        return stalls.parts(in: span) == [span]
+    /// When a node that has lost its data within `window` may have been silent, if that lasted for its whole quarantine.
+    ///
+    /// Such a silence begins before the processes must have read the node again, and outlasts the shortest quarantine that drift allows.
+    private func silentQuarantines(afterLossIn window: Intervals.Interval) -> [Intervals.Interval] {
+        let maxTTL = truth.settings.maxTTL
+        // A process must reconnect, and sleeps for up to a third of `maxTTL` between two reads (`JobRunner.readInterval`).
+        let timeToRead = max(recovery, maxTTL / 3 + truth.settings.overtime)
+        return lossesByNode.flatMap { node, losses -> [Intervals.Interval] in
+            let stalls = stallsByNode[node]?.all ?? []
+            return losses.filter { $0.overlaps(window) }.flatMap { loss -> [Intervals.Interval] in
+                let readBy = loss.upperBound + timeToRead
+                let earliestVote = loss.lowerBound + maxTTL * 9 / 10
+                return stalls.filter { $0.lowerBound <= readBy && $0.upperBound >= earliestVote }
+            }
+        }
     }
 
     /// Whether a process was running, and had no fault of its own.
