@@ -65,14 +65,15 @@ struct CommandFamilyTests {
     @Test(arguments: [30, 31] as [pid_t])
     func `a nohup job is spared with its own group and descendants, but not a step that ignores SIGHUP only later`(server: pid_t) {
         var table = [process(10, group: 10), process(30, parent: 10, group: 30), process(31, parent: 10, group: 30)] + step
-        for index in table.indices { table[index].ignoresHangUp = table[index].pid == server }
+        let nohup = SignalDispositions(ignored: 1 << (SIGHUP - 1), caught: 0)
+        for index in table.indices where table[index].pid == server { table[index].dispositions = nohup }
         var family = CommandFamily()
         family.update(from: table, commandGroup: 10, adopted: [], at: .now)
         #expect(family.stepTargets == [-20, -30])
         family.spareNohupJobs()
         let others: Set<pid_t> = server == 30 ? [-20] : [-20, 30]
         #expect(family.stepTargets == others)
-        for index in table.indices { table[index].ignoresHangUp = true }
+        for index in table.indices { table[index].dispositions = nohup }
         family.update(from: table + [process(40, parent: server, group: 40)], commandGroup: 10, adopted: [], at: .now)
         #expect(family.stepTargets == others)
     }

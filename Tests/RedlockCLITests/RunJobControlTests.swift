@@ -159,6 +159,35 @@ extension EndToEnd {
             }
         }
 
+        /// `timeout`, and Debian's `sh` with `set -m`, ignore some of the signals that an interactive shell ignores.
+        @Test(
+            arguments: ["bash", "sh", "timeout --foreground 99 bash"],
+            ["trap '' HUP; set -m; sh step & wait", "set -m; nohup sh step >/dev/null 2>&1 & wait"])
+        func `a step that ignores SIGHUP ends when its script exits after Ctrl-C`(command: String, job: String) async throws {
+            let waitForTerminal = "until ps -o stat= -p $$ | grep -qF +; do sleep 0.05; done"
+            let files = ["job": "trap 'exit 1' INT; \(waitForTerminal); \(job)", "step": "echo $$ >steps; exec sleep 99"]
+            try await typing("sh -c 'echo $$ >run; exec ./redlock run x -- \(command) job'", files: files) { shell in
+                let step = try await shell.pid(in: "steps")
+                let run = try await shell.pid(in: "run")
+                try shell.type("\u{3}")
+                try await eventually("the end of the run") { try ProcessTable.alive(among: [run]).isEmpty }
+                #expect(try ProcessTable.alive(among: [step]).isEmpty)
+            }
+        }
+
+        @Test func `a script's step that ignores SIGHUP ends if redlock is killed after Ctrl-C`() async throws {
+            let job = "trap '' HUP; trap 'echo heard >log' INT; echo $PPID >run; read -r go; set -m; sh step & while :; do wait; done"
+            let files = ["job": job, "step": "echo $$ >steps; exec sleep 99"]
+            try await typing("./redlock run x --grace 100ms -- bash job\ngo", files: files) { shell in
+                let step = try await shell.pid(in: "steps")
+                try shell.type("\u{3}")
+                try await shell.wait(for: "heard", in: "log")
+                try await Task.sleep(for: .seconds(1))
+                kill(try await shell.pid(in: "run"), SIGKILL)
+                try await eventually("the end of the step") { try ProcessTable.alive(among: [step]).isEmpty }
+            }
+        }
+
         /// No signal ends these scripts, and in all but the first, the key reaches another group than the script's.
         @Test(arguments: [
             ("trap 'exit 1' QUIT; timeout 99 sh step & sh front", "\u{1C}"),

@@ -26,6 +26,10 @@ struct RunMachineTests {
     private static let endWithinGrace: [RunMachine.Effect] = [.armGrace(second)] + askToEnd + [.announceLoss]
     private static let clear: [RunMachine.Effect] = [.armGrace(.seconds(2)), .watchGroup]
 
+    private static let shell = RunMachine.Event.childExamined(isInteractiveShell: true)
+    private static let script = RunMachine.Event.childExamined(isInteractiveShell: false)
+    private static let clearExceptNohupJobs: [RunMachine.Effect] = [.armGrace(.seconds(2)), .spareNohupJobs, .watchGroup]
+
     private static let scenarios = [
         Scenario("the command's exit status is passed on", .childEnded(.status(3), lockIsValid: true), gives: [.finish(.status(3))]),
         Scenario(
@@ -45,11 +49,21 @@ struct RunMachineTests {
             .graceOver, .graceOver,
             gives: [.letLockExpire, .finish(.status(9))]),
         Scenario(
-            "the command has caught Ctrl-C, and exited", .interrupted, .childEnded(.status(1), lockIsValid: true),
-            gives: [.armGrace(.seconds(2)), .spareNohupJobs, .watchGroup]),
+            "a command that could not be examined keeps its nohup jobs after Ctrl-C", .interrupted,
+            .childEnded(.status(1), lockIsValid: true), gives: clearExceptNohupJobs),
+        Scenario(
+            "a shell keeps its nohup jobs, although it began like a script", script, shell, .interrupted,
+            .childEnded(.status(1), lockIsValid: true), gives: clearExceptNohupJobs),
+        Scenario("a script keeps no nohup job", script, .interrupted, .childEnded(.status(1), lockIsValid: true), gives: clear),
+        Scenario(
+            "a script that has replaced a shell keeps no nohup job", shell, .interruptHeard, script, .interrupted,
+            .childEnded(.status(1), lockIsValid: true), gives: clear),
+        Scenario(
+            "a script that reports the Ctrl-C of a step keeps no nohup job", .started(isInteractive: true), script,
+            .childEnded(.status(130), lockIsValid: true), gives: [.armGrace(.seconds(2))] + askToEnd + [.watchGroup]),
         Scenario("Ctrl-C has killed the command", .interrupted, .childEnded(.signal(SIGINT), lockIsValid: true), gives: clear),
         Scenario(
-            "a command that was also asked to end keeps no nohup job", .signalled(SIGTERM), .interrupted,
+            "a shell that was also asked to end keeps no nohup job", shell, .signalled(SIGTERM), .interrupted,
             .childEnded(.status(1), lockIsValid: true), gives: clear),
         Scenario("Ctrl-C reached the whole group", .childEnded(.signal(SIGINT), lockIsValid: true), gives: clear),
         Scenario(
@@ -153,6 +167,7 @@ struct RunMachineTests {
     private static let guardedSteps: [(events: [RunMachine.Event], steps: RunMachine.GuardedSteps)] = [
         ([], .none), ([.signalled(SIGUSR1)], .none), ([.childStopped(by: SIGTSTP, foreground: .ours)], .none),
         ([.interruptHeard], .exceptNohupJobs), ([.interruptHeard, .signalled(SIGHUP)], .all), ([.signalled(SIGTERM)], .all),
+        ([script], .none), ([script, .interruptHeard], .all), ([shell, .interruptHeard], .exceptNohupJobs),
         ([.lost(grace: second)], .all), ([.timeOver(grace: second)], .all), ([.childEnded(.signal(SIGSEGV), lockIsValid: true)], .all),
     ]
 

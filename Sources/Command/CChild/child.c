@@ -71,11 +71,12 @@ bool child_read_process(pid_t process, struct child_process_row *row) {
     close(file);
     if (length <= 0) return false;
     text[length] = 0;
-    // The name of the process is in parentheses, and may contain some itself. proc(5) numbers the wanted fields 3, 4, 5, 20, 22 and 33.
+    // The name of the process is in parentheses, and may contain some itself. proc(5) numbers the fields 3, 4, 5, 20, 22, 33 and 34.
     const char *name_end = strrchr(text, ')');
     const char *format = ") %c %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d %*s %lld"
-                         " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %llu";
-    return name_end && sscanf(name_end, format, &row->state, &row->parent, &row->group, &row->threads, &row->start, &row->ignored) == 6;
+                         " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %llu %llu";
+    if (!name_end) return false;
+    return sscanf(name_end, format, &row->state, &row->parent, &row->group, &row->threads, &row->start, &row->ignored, &row->caught) == 7;
 }
 
 /// Opens a pipe whose ends close on exec. Returns 0 or an errno value.

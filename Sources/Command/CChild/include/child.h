@@ -28,8 +28,8 @@ struct child_process_row {
     pid_t parent, group;
     int threads;
     long long start;
-    /// A bit mask, in which bit N - 1 stands for signal N.
-    unsigned long long ignored;
+    /// Bit masks, in which bit N - 1 stands for signal N.
+    unsigned long long ignored, caught;
 };
 
 /// Reads a row of Linux's process table. Returns false if the process is gone.

@@ -18,9 +18,11 @@ struct ProcessEntry: Sendable, Hashable {
     let isStopped: Bool
     /// Whether a tracer has halted the process. `strace` does that for a moment at each system call, and for as long as it is stopped.
     var isHaltedByTracer = false
-    var ignoresHangUp = false
+    /// Nil if the system no longer tells them.
+    var dispositions: SignalDispositions?
 
     var pid: pid_t { identity.pid }
+    var ignoresHangUp: Bool { dispositions?.ignores(SIGHUP) == true }
 }
 
 #if os(Linux)
@@ -35,7 +37,8 @@ extension ProcessEntry {
         return names.compactMap { pid_t($0) }.filter { getsid($0) == session }.compactMap(ProcessEntry.init(reading:))
     }
 
-    private init?(reading pid: pid_t) {
+    /// Reads one process, which may be a zombie.
+    init?(reading pid: pid_t) {
         var row = child_process_row()
         guard child_read_process(pid, &row) else { return nil }
         // The state is that of the main thread, which is a zombie after pthread_exit while the others go on.
@@ -44,7 +47,7 @@ extension ProcessEntry {
         let identity = Identity(pid: pid, start: row.start)
         self.init(identity: identity, parent: row.parent, group: row.group, isAlive: isAlive, isStopped: state == "T")
         isHaltedByTracer = state == "t"
-        ignoresHangUp = row.ignored & (1 << (SIGHUP - 1)) != 0
+        dispositions = SignalDispositions(ignored: UInt64(row.ignored), caught: UInt64(row.caught))
     }
 }
 #else
@@ -64,6 +67,16 @@ extension ProcessEntry {
         return rows.prefix(size / stride).map(ProcessEntry.init(row:)).filter { !$0.isAlive || getsid($0.pid) == session }
     }
 
+    /// Reads one process, which may be a zombie.
+    init?(reading pid: pid_t) {
+        var query = [CTL_KERN, KERN_PROC, KERN_PROC_PID, pid]
+        var row = kinfo_proc()
+        var size = MemoryLayout<kinfo_proc>.stride
+        // For an unknown process, the call succeeds with no row.
+        guard sysctl(&query, 4, &row, &size, nil, 0) == 0, size > 0 else { return nil }
+        self.init(row: row)
+    }
+
     private init(row: kinfo_proc) {
         let time = row.kp_proc.p_un.__p_starttime
         let identity = Identity(pid: row.kp_proc.p_pid, start: Int64(time.tv_sec) * 1_000_000 + Int64(time.tv_usec))
@@ -71,7 +84,9 @@ extension ProcessEntry {
         // A process that is exiting has left its session before it becomes a zombie.
         let isAlive = state != SZOMB && row.kp_proc.p_flag & P_WEXIT == 0
         self.init(identity: identity, parent: row.kp_eproc.e_ppid, group: row.kp_eproc.e_pgid, isAlive: isAlive, isStopped: state == SSTOP)
-        ignoresHangUp = row.kp_proc.p_sigignore & (1 << (SIGHUP - 1)) != 0
+        // macOS makes an exiting process ignore all signals.
+        guard isAlive else { return }
+        dispositions = SignalDispositions(ignored: UInt64(row.kp_proc.p_sigignore), caught: UInt64(row.kp_proc.p_sigcatch))
     }
 }
 #endif

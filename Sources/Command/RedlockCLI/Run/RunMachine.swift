@@ -49,6 +49,8 @@ struct RunMachine: Hashable {
     private(set) var hasEndedUnderLock = false
     /// Whether the command has exited with a status of its own: no signal has killed it, and we were not ending it for its lock.
     private(set) var hasCommandExited = false
+    /// Whether the command was an interactive shell when it was last examined, or could never be examined.
+    private(set) var mayBeInteractiveShell = true
 
     /// The signals that ask a process to end.
     static let endingSignals = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
@@ -62,11 +64,16 @@ struct RunMachine: Hashable {
     var guardedSteps: GuardedSteps {
         switch state {
         case .ending: .all
-        case .running where isAskedToEnd: .all
-        case .running where hasHeardInterrupt: .exceptNohupJobs
+        case .running where isAskedToEnd || hasHeardInterrupt: sparesNohupJobs ? .exceptNohupJobs : .all
         default: .none
         }
     }
+
+    /// Whether the command's nohup jobs live on if it exits after an interrupt.
+    ///
+    /// In a shell, Ctrl-C may have been meant for something else, long before its user leaves. In a script, it is meant for the whole work,
+    /// and a step may only have inherited its ignored SIGHUP.
+    private var sparesNohupJobs: Bool { mayBeInteractiveShell && !isAskedToEnd }
 
     /// Updates the state for one event, and returns the effects that the caller must perform. An event that is
     /// irrelevant in the current state is ignored.
@@ -122,6 +129,9 @@ struct RunMachine: Hashable {
             state = .ending(outcome.map { _ in .status(ExitStatus.lost) }, isKilled: false)
             return onLost == .ignore ? continueWithoutLock() : [.armGrace(grace), .announceLoss]
 
+        case (.running, .childExamined(let isInteractiveShell)):
+            mayBeInteractiveShell = isInteractiveShell
+            return []
         case (.running, .interruptHeard):
             hasHeardInterrupt = true
             return [.watchSteps]
@@ -185,8 +195,7 @@ struct RunMachine: Hashable {
         guard isAskedToEnd || isInterrupted || reportsCtrlC || end.signal != nil else { return announcement + finish(outcome) }
         // Without the lock, descendants that are stopped must not resume even briefly.
         state = .ending(outcome, isKilled: !lockIsValid)
-        // The interrupt may have been meant for something else, as in a shell whose user leaves much later.
-        let sparing: [Effect] = hasCommandExited && !isAskedToEnd ? [.spareNohupJobs] : []
+        let sparing: [Effect] = hasCommandExited && sparesNohupJobs ? [.spareNohupJobs] : []
         guard lockIsValid else {
             let killing: [Effect] = [.signalGroup(SIGKILL), .watchGroup]
             return [.armGrace(Self.killTimeout)] + sparing + killing + announcement
@@ -242,6 +251,8 @@ extension RunMachine {
         /// The command has been suspended for a whole ttl, so the lock is given up. If the command is then sent
         /// SIGTERM, it has `grace` to exit.
         case stoppedTooLong(grace: Duration)
+        /// The command's ``SignalDispositions`` have been read. They change when a shell starts up, or replaces itself by `exec`.
+        case childExamined(isInteractiveShell: Bool)
         /// The command's group has just got Ctrl-C, Ctrl-\ or a hang-up. The command may end, or go on.
         case interruptHeard
         /// The command has ended after Ctrl-C, Ctrl-\ or a hang-up, which it may have caught. ``childEnded(_:lockIsValid:)`` follows.

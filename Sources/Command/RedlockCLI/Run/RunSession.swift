@@ -131,7 +131,9 @@ final class RunSession: @unchecked Sendable {
     private func take(signal number: Int32) {
         switch number {
         case SIGCHLD: pollChild()
-        case InterruptListener.alert: handle(.interruptHeard)
+        case InterruptListener.alert:
+            examineChild()
+            handle(.interruptHeard)
         case SIGCONT: handle(.continued(lockIsValid: isLockValid))
         default:
             if number == SIGTTIN || number == SIGTTOU { terminal?.isRestOfJobStopped = true }
@@ -162,6 +164,7 @@ final class RunSession: @unchecked Sendable {
     /// Handles each time that the command has stopped, continued or ended since the last call. Also replaces a dead
     /// `CommandGuard`.
     private func pollChild() {
+        examineChild()
         while let child, let event = child.change(foreground: foreground(of: child), lockIsValid: isLockValid) {
             if case .childEnded(let end, let lockIsValid) = event, case .running = machine.state {
                 let isSuccess = end == .status(0) && lockIsValid
@@ -170,6 +173,15 @@ final class RunSession: @unchecked Sendable {
             handle(event)
         }
         if outcome == nil, child != nil { replaceGuard() }
+    }
+
+    /// Tells the machine whether the command is an interactive shell, which matters only on a terminal.
+    ///
+    /// Linux can tell that until the command is reaped, but macOS only while it lives. So each poll begins with this.
+    private func examineChild() {
+        guard terminal != nil, case .running = machine.state, let child else { return }
+        guard let dispositions = ProcessEntry(reading: child.group)?.dispositions else { return }
+        handle(.childExamined(isInteractiveShell: dispositions.areThoseOfInteractiveShell))
     }
 
     private func foreground(of child: ChildCommand) -> RunMachine.Foreground {
