@@ -243,6 +243,18 @@ import Testing
         }
     }
 
+    @Test func `a guard does not replace the cooldown of a lock`() async throws {
+        try await withRedisServer { server in
+            try await withRedlock([server.url]) { redlock in
+                try await redlock.withLock("report", options: .extending(atLeast: .seconds(60))) { _ in }
+            }
+            try #require(try await server.cli("GET", "report").hasPrefix("redlock.cooldown"))
+            let shop = try await RedisFencingGuard(server.url)
+            let error = await #expect(throws: RedlockError.self) { try await shop.set("report", to: "text", fencingToken: 5) }
+            #expect(error?.message.hasSuffix("give the locks a keyPrefix") == true)
+        }
+    }
+
     @Test(arguments: ["~* +@all", "~session ~redlock.guard:* +@scripting +get +set +info"])
     func `data that only looks like a lock stays usable, also with the fewest permissions`(permissions: String) async throws {
         try await withRedisServer(.init(extra: ["user shop on >sesame \(permissions)"])) { server in
@@ -253,6 +265,19 @@ import Testing
                 try await shop.set("session", to: "over", fencingToken: 5)
                 #expect(try await server.cli("GET", "session") == "over")
             }
+        }
+    }
+
+    @Test(arguments: ["~stock +@scripting +get +set", "~* +@scripting +get"])
+    func `a missing permission is an error whose remedy works`(permissions: String) async throws {
+        try await withRedisServer(.init(extra: ["user shop on >sesame +info \(permissions)"])) { server in
+            let shop = try await RedisFencingGuard("redis://shop:sesame@127.0.0.1:\(server.port)")
+            let error = try await #require(throws: RedlockError.self) { try await shop.set("stock", to: "10", fencingToken: 5) }
+            #expect(error.code == .invalidConfiguration)
+            let remedy = try #require(error.message.firstMatch(of: /grant the user (.+) for that key and (.+)/))
+            let commands = remedy.1.split(separator: " ").map(String.init)
+            try await server.perform(["ACL", "SETUSER", "shop", "resetkeys", "~stock", "~\(remedy.2)"] + commands)
+            try await shop.set("stock", to: "10", fencingToken: 5)
         }
     }
 

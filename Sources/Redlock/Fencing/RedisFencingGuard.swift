@@ -57,7 +57,9 @@ public final class RedisFencingGuard: Sendable {
     private static let script = """
         local function isLock(value)
             if value == 'redlock.shared' then return redis.pcall('EXISTS', '\(LockKey.readersPrefix)' .. KEYS[1]) == 1 end
-            if type(value) ~= 'string' or not string.find(value, '^' .. string.rep('%x', \(LockToken.wireLength))) then return false end
+            if type(value) ~= 'string' then return false end
+            local hasToken = string.find(value, '^' .. string.rep('%x', \(LockToken.wireLength)))
+            if not hasToken and not string.find(value, '^redlock%.cooldown ') then return false end
             if redis.pcall('PTTL', KEYS[1]) == -1 then return false end
             return type(redis.pcall('GET', '\(LockKey.fencePrefix)' .. KEYS[1])) == 'string'
         end
@@ -115,12 +117,12 @@ public final class RedisFencingGuard: Sendable {
     ///     with `invalidConfiguration`.
     ///   - fencingToken: The writer's ``Redlock/Lease/fencingToken``.
     /// - Throws: ``StaleFencingToken`` if a later holder has used the key, or if `fencingToken` is 0. ``RedlockError``
-    ///   with `unreachable` if the server reports an error or does not answer within a second; the write may have
+    ///   with `unreachable` if the server fails or does not answer within a second; the write may have
     ///   happened then. ``RedlockError`` with `invalidConfiguration` if `key` begins with `redlock.guard:` or
-    ///   `redlock.guard{`, if it is the key of a lock, or if another program has overwritten the largest token. With
-    ///   storage that fails over, also `unreachable` if no primary is found or the key's hash slot is being moved;
-    ///   `invalidConfiguration` if a new primary may evict the largest token; and `CancellationError` if the task is
-    ///   cancelled before a retry.
+    ///   `redlock.guard{`, if it is the key of a lock, if the server's ACL denies the access, or if another program has
+    ///   overwritten the largest token. With storage that fails over, also `unreachable` if no primary is found or the
+    ///   key's hash slot is being moved; `invalidConfiguration` if a new primary may evict the largest token; and
+    ///   `CancellationError` if the task is cancelled before a retry.
     public func set(_ key: String, to value: String, fencingToken: UInt64) async throws {
         guard value.utf8.count <= RESPValue.longestBulk else {
             throw RedlockError(
@@ -174,10 +176,9 @@ public final class RedisFencingGuard: Sendable {
         var reply = try await run(Self.scriptForExistingFence, key, fenceKey: fenceKey, token: token, value: value)
         if reply == .integer(0) {
             if let errorReply = try await copyFence(of: key, from: standaloneFenceKey, to: fenceKey) {
-                reply = errorReply
-            } else {
-                reply = try await run(Self.script, key, fenceKey: fenceKey, token: token, value: value)
+                return try storedValue(in: errorReply, of: key, fenceKey: standaloneFenceKey, token: token)
             }
+            reply = try await run(Self.script, key, fenceKey: fenceKey, token: token, value: value)
         }
         return try storedValue(in: reply, of: key, fenceKey: fenceKey, token: token)
     }
@@ -219,6 +220,11 @@ public final class RedisFencingGuard: Sendable {
             throw RedlockError(
                 .invalidConfiguration, about: key,
                 "\(.lockName) on \(endpoint) is not a string, the only type that the guard reads; choose another key")
+        case .error(let text) where NodeFault.indicatesDenial(text):
+            throw RedlockError(
+                .invalidConfiguration, about: key,
+                "the guarded server \(endpoint) denies the access to \(.lockName) (\(NodeFault.safe(text))); "
+                    + "grant the user +@scripting +get +set for that key and \(Quoting.redisWord(fenceKey.utf8))")
         // Redis 6.2 nests the code of an error inside a script.
         case .error(let text) where text.firstRange(of: "WRONGTYPE") != nil:
             throw damagedFence(fenceKey, of: key)

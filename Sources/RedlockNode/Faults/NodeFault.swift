@@ -138,7 +138,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Whether an error reply says that the user lacks an ACL permission. Inside a script, the wording depends on the version.
-    static func indicatesDenial(_ errorReply: String) -> Bool {
+    package static func indicatesDenial(_ errorReply: String) -> Bool {
         code(of: errorReply) == "NOPERM" || errorReply.hasPrefix("ERR ACL failure in script")
             || errorReply.contains("executing the script can't")
     }
