@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import pwd
 import re
 import signal
 import socket
@@ -85,10 +86,9 @@ def mysql(server: str, initializer: list[str]) -> Iterator[int]:
     """Runs a MySQL or MariaDB, and gives its port. `initializer` is the command that fills a new data directory."""
     port = _free_port()
     with _folder() as folder:
-        options = [f"--datadir={folder}/data", "--innodb-flush-log-at-trx-commit=0"]
-        if os.getuid() == 0:
-            options.append("--user=nobody")
-        result = subprocess.run(initializer + options, cwd=folder, capture_output=True, text=True, timeout=PATIENCE)
+        options = [f"--datadir={folder}/data", f"--tmpdir={folder}", "--innodb-flush-log-at-trx-commit=0"]
+        command = _unprivileged(initializer + options)
+        result = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=PATIENCE)
         if result.returncode != 0:
             raise RuntimeError(f"{initializer[0]} has failed: {result.stdout}{result.stderr}")
         setup = folder / "setup.sql"
@@ -96,8 +96,16 @@ def mysql(server: str, initializer: list[str]) -> Iterator[int]:
         setup.chmod(0o644)
         options += [f"--init-file={setup}", f"--socket={folder}/socket", "--skip-name-resolve"]
         options += ["--bind-address=127.0.0.1", f"--port={port}", "--loose-mysqlx=OFF"]
-        with _server([server, "--no-defaults"] + options, folder, "ready for connections", signal.SIGKILL):
+        command = _unprivileged([server, "--no-defaults"] + options)
+        with _server(command, folder, "ready for connections", signal.SIGKILL):
             yield port
+
+
+def _unprivileged(command: list[str]) -> list[str]:
+    """Has root run a command as `nobody`. With `--user` instead, mariadb-install-db would chown a system folder."""
+    if os.getuid() != 0:
+        return command
+    return ["setpriv", "--reuid=nobody", f"--regid={pwd.getpwnam('nobody').pw_gid}", "--clear-groups"] + command
 
 
 def _free_port() -> int:

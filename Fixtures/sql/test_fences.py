@@ -156,6 +156,10 @@ class Recipe(unittest.TestCase):
         self.assertEqual(has_followed, old_leads or not commits)
         self.assertEqual(self.amount(self.administrator), amount - commits - has_followed)
 
+    def test_a_token_that_comes_as_text_is_compared_as_a_number(self) -> None:
+        for token, fence in ((999, 999), (NEW, NEW), (999, NEW)):
+            self.assertEqual(self.administrator.run(self.raise_fence, resource=ORDER, token=str(token)), [(fence,)])
+
     def test_names_that_differ_in_case_have_their_own_fences(self) -> None:
         self.assertTrue(self.passes(self.administrator, NEW, "orders/A"))
         self.assertTrue(self.passes(self.administrator, OLD, "orders/a"))
@@ -258,6 +262,17 @@ class PostgreSQL(Recipe):
         self.administrator.run("ALTER ROLE shop RESET ALL")
         return session
 
+    def test_the_limit_ends_a_transaction_that_freezes_during_a_large_result(self) -> None:
+        frozen = self.connect_with_limit()
+        self.assertTrue(self.begin(frozen, OLD))
+        self.write(frozen, 0)
+        # The driver would read the result, so the query goes past it.
+        query = b"SELECT repeat('x', 1000) FROM generate_series(1, 100000)\0"
+        os.write(frozen.connection.fileno(), b"Q" + (4 + len(query)).to_bytes(4, "big") + query)
+        successor = self.threads.submit(self.passes, self.connect(), NEW, sells=True)
+        self.assertTrue(successor.result(PATIENCE))
+        self.assertEqual(self.amount(self.administrator), 9)
+
     def test_a_driver_may_leave_the_type_of_the_token_to_the_server(self) -> None:
         statement = self.raise_fence.replace(":resource", "$1").replace(":token", "$2")
         self.administrator.run(f"PREPARE fence AS {statement}")
@@ -310,7 +325,7 @@ class MariaDB(Recipe):
         old, new = self.connect("REPEATABLE READ"), self.connect("REPEATABLE READ", counts_found_rows=True)
 
         def begin(session: Session, token: int) -> list[tuple[Any, ...]]:
-            return session.run(f"BEGIN; {raise_fence}", id=1, token=token)
+            return session.run(f"BEGIN; {raise_fence}", id=1, token=str(token))
 
         self.assertEqual(begin(old, 0), [(1, 10)])
         old.run("ROLLBACK")
@@ -320,7 +335,7 @@ class MariaDB(Recipe):
         old.run("COMMIT")
         self.assertEqual(successor.result(PATIENCE), [(NEW, 9)])
         new.run("COMMIT")
-        self.assertEqual(begin(old, OLD), [(NEW, 9)])
+        self.assertEqual(begin(old, OLD) + begin(old, 999), [(NEW, 9)] * 2)
 
 
 @unittest.skipUnless(os.environ.get("MYSQLD"), "needs MYSQLD, because Debian has no MySQL")
