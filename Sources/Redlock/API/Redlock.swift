@@ -92,9 +92,12 @@ public final class Redlock: Sendable {
 
     /// The reason why no lock can be acquired at the moment, or nil if a quorum of the nodes can vote.
     ///
-    /// Use it for the readiness check of a service: reading it sends no request and never waits. The error is the one
-    /// that a call would throw. Its text names the nodes, what is wrong with them, for how long, and what to do. There
-    /// is also an error while a new client connects, and after ``shutdown(grace:)``.
+    /// Reading it sends no request and never waits. The error is the one that a call would throw. Its text names the
+    /// nodes, what is wrong with them, for how long, and what to do. There is also an error while a new client connects,
+    /// and after ``shutdown(grace:)``.
+    ///
+    /// You can use it for a readiness check. But an outage makes all your processes unready at once, so do that only if
+    /// they can do nothing without locks.
     ///
     /// A broken connection counts once reconnecting has failed. Nodes that go silent or refuse writes count as soon as
     /// a call runs into them, and within three seconds if there are no calls.
