@@ -25,6 +25,7 @@ let package = Package(
             dependencies: [
                 "Shop", .product(name: "RedlockTesting", package: "swift-redlock"),
                 .product(name: "Hummingbird", package: "hummingbird"), .product(name: "HummingbirdTesting", package: "hummingbird"),
+                .product(name: "Logging", package: "swift-log"), .product(name: "InMemoryLogging", package: "swift-log"),
             ]),
     ]
 )

@@ -1,20 +1,28 @@
 import Configuration
+import Foundation
 import Hummingbird
 import Logging
 import Redlock
 import ServiceLifecycle
 
 @main enum Main {
-    static func main() async throws {
-        let config = ConfigReader(provider: EnvironmentVariablesProvider())
-        let logger = Logger(label: "shop")
+    static let logger = Logger(label: "shop")
 
+    static func main() async {
+        // An error that leaves `main` would crash the process.
+        do { try await serve(ConfigReader(provider: EnvironmentVariablesProvider())) } catch {
+            logger.critical("\(error)")
+            exit(1)
+        }
+    }
+
+    private static func serve(_ config: ConfigReader) async throws {
         let configuration = try RedlockConfiguration(configReader: config.scoped(to: "redlock"))
-        let requestLocks = try Redlock(configuration: configuration.forRequests, logger: logger)
-        let jobLocks = try Redlock(configuration: configuration, logger: logger)
+        let requestLocks = try Redlock(configuration: configuration.forRequests, logger: Logger(label: "shop-requests"))
+        let jobLocks = try Redlock(configuration: configuration, logger: Logger(label: "shop-jobs"))
 
         let readiness = Readiness(requestLocks)
-        let ledger = try await RedisFencingGuard(config.requiredString(forKey: "ledger"))
+        let ledger = try await waitForLedger(at: config.requiredString(forKey: "ledger", isSecret: true))
         let shop = Shop(redlock: requestLocks, readiness: readiness, ledger: ledger) { order in
             logger.info("charged \(order)")
         }
@@ -29,5 +37,16 @@ import ServiceLifecycle
             logger: logger)
         group.maximumGracefulShutdownDuration = .seconds(20)
         try await ServiceGroup(configuration: group).run()
+    }
+
+    /// Returns once the ledger answers. From then on, the guard reconnects by itself.
+    private static func waitForLedger(at url: String) async throws -> RedisFencingGuard {
+        while true {
+            do { return try await RedisFencingGuard(url) } catch {
+                guard error.code == .unreachable else { throw error }
+                logger.warning("waiting for the ledger: \(error)")
+                try await Task.sleep(for: .seconds(1))
+            }
+        }
     }
 }

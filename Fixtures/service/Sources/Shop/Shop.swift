@@ -1,4 +1,5 @@
 import Hummingbird
+import Logging
 import Redlock
 
 /// A shop where each order is paid once.
@@ -7,27 +8,35 @@ struct Shop: Sendable {
     let readiness: Readiness
     let ledger: any Ledger
     /// Charges the customer. The bank deduplicates by order, so a repeated call is harmless.
-    let charge: @Sendable (_ order: String) async throws -> Void
+    let charge: @Sendable (_ order: UInt64) async throws -> Void
 
     var router: Router<BasicRequestContext> {
         let router = Router()
         router.get("ready") { _, _ in readiness.status }
-        router.post("orders/:order/payment") { _, context in try await pay(context.parameters.require("order")) }
+        router.post("orders/:order/payment") { _, context in
+            // Parsing gives each order one lock and one key, however the caller spells it. Anything but a number gets a 400.
+            try await pay(context.parameters.require("order", as: UInt64.self), logger: context.logger)
+        }
         return router
     }
 
-    private func pay(_ order: String) async throws -> Response {
+    private func pay(_ order: UInt64, logger: Logger) async -> Response {
+        let key = "payments/\(order)"
         do {
-            let status: HTTPResponse.Status = try await redlock.withLock("orders/\(order)") { lease in
-                guard try await ledger.get(order, fencingToken: lease.fencingToken) == nil else { return .ok }
+            return try await redlock.withLock("orders/\(order)") { lease in
+                if try await ledger.get(key, fencingToken: lease.fencingToken) == "paid" { return Response(status: .ok) }
                 try await charge(order)
-                try await ledger.set(order, to: "paid", fencingToken: lease.fencingToken)
-                return .created
+                do { try await ledger.set(key, to: "paid", fencingToken: lease.fencingToken) } catch {
+                    logger.error("order \(order) was charged, but may not be recorded")
+                    throw error
+                }
+                return Response(status: .created)
             }
-            return Response(status: status)
-        } catch let error as RedlockError {
-            let seconds = ((error.retryAfter ?? .seconds(1)) / .seconds(1)).rounded(.up)
-            return Response(status: .serviceUnavailable, headers: [.retryAfter: "\(Int(seconds))"])
+        } catch {
+            logger.warning("order \(order) is not confirmed: \(error)")
+            let delay = (error as? RedlockError)?.retryAfter ?? .seconds(1)
+            let seconds = Int((delay / .seconds(1)).rounded(.up))
+            return Response(status: .serviceUnavailable, headers: [.retryAfter: "\(seconds)"])
         }
     }
 }

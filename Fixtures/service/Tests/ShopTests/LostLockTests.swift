@@ -19,6 +19,6 @@ import Testing
             let answer = try await client.execute(uri: "/orders/42/payment", method: .post)
             #expect(answer.status == .serviceUnavailable)
         }
-        #expect(try await ledger.get("42", fencingToken: .max) == nil)
+        #expect(ledger.contents.isEmpty)
     }
 }

@@ -2,7 +2,6 @@ import Hummingbird
 import HummingbirdTesting
 import Redlock
 import RedlockTesting
-import Synchronization
 import Testing
 
 @testable import Shop
@@ -102,25 +101,4 @@ import Testing
             #expect(readiness.status == .serviceUnavailable)
         }
     }
-}
-
-/// A ledger in memory.
-final class MemoryLedger: Ledger {
-    private let guardian = FencingGuard()
-    private let entries = Mutex<[String: String]>([:])
-
-    func get(_ key: String, fencingToken: UInt64) async throws -> String? {
-        try guardian.write(key, fencingToken: fencingToken) { entries.withLock { $0[key] } }
-    }
-
-    func set(_ key: String, to value: String, fencingToken: UInt64) async throws {
-        try guardian.write(key, fencingToken: fencingToken) { entries.withLock { $0[key] = value } }
-    }
-}
-
-/// A thread-safe counter.
-final class Counter: Sendable {
-    private let box = Mutex(0)
-    var count: Int { box.withLock { $0 } }
-    func add() { box.withLock { $0 += 1 } }
 }
