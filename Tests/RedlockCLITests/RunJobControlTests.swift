@@ -162,7 +162,7 @@ extension EndToEnd {
         /// `timeout`, and Debian's `sh` with `set -m`, ignore some of the signals that an interactive shell ignores.
         @Test(
             arguments: ["bash", "sh", "timeout --foreground 99 bash"],
-            ["trap '' HUP; set -m; sh step & wait", "set -m; nohup sh step >/dev/null 2>&1 & wait"])
+            ["trap '' HUP; set -m; sh step & wait", "trap 'exit 1' QUIT; set -m; nohup sh step >/dev/null 2>&1 & wait"])
         func `a step that ignores SIGHUP ends when its script exits after Ctrl-C`(command: String, job: String) async throws {
             let waitForTerminal = "until ps -o stat= -p $$ | grep -qF +; do sleep 0.05; done"
             let files = ["job": "trap 'exit 1' INT; \(waitForTerminal); \(job)", "step": "echo $$ >steps; exec sleep 99"]

@@ -30,6 +30,7 @@ struct SignalDispositionsTests {
         Sample("a bash script", ignores: [SIGQUIT]),
         Sample("a bash script that ignores Ctrl-Z", ignores: [SIGTSTP, SIGQUIT]),
         Sample("a dash script with set -m", ignores: [SIGTSTP, SIGTTOU]),
+        Sample("a dash script with set -m and a trap for SIGQUIT", ignores: [SIGTSTP, SIGTTOU], catches: [SIGQUIT]),
         Sample("timeout", ignores: [SIGTTIN, SIGTTOU], catches: [SIGQUIT]),
         Sample("redlock run", ignores: [], catches: [SIGTSTP, SIGTTIN, SIGTTOU, SIGQUIT]),
     ]

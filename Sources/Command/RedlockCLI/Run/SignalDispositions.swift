@@ -12,8 +12,11 @@ struct SignalDispositions: Sendable, Hashable {
     /// and which neither Ctrl-Z nor Ctrl-\ may affect.
     ///
     /// Fewer signals would not do. A dash script with `set -m` ignores SIGTTOU and SIGTSTP, and `timeout` ignores SIGTTOU and catches
-    /// SIGQUIT. Caught signals count because ksh catches both keys.
-    var areThoseOfInteractiveShell: Bool { ignores(SIGTTOU) && handles(SIGTSTP) && handles(SIGQUIT) }
+    /// SIGQUIT. Caught signals count because ksh catches both keys. It also ignores SIGTTIN, unlike that script with a trap for SIGQUIT.
+    var areThoseOfInteractiveShell: Bool {
+        guard ignores(SIGTTOU), handles(SIGTSTP), handles(SIGQUIT) else { return false }
+        return ignores(SIGQUIT) || ignores(SIGTTIN)
+    }
 
     private func handles(_ signal: Int32) -> Bool { (ignored | caught) & Self.bit(of: signal) != 0 }
 

@@ -85,6 +85,7 @@ struct JobMemory {
     /// When a node that has lost its data within `window` may have been silent, if that lasted for its whole quarantine.
     ///
     /// Such a silence begins before the processes must have read the node again, and outlasts the shortest quarantine that drift allows.
+    /// The recovery from a stall counts as silence, so any stall near the loss is enough if `maxTTL` is not well above `recovery`.
     private func silentQuarantines(afterLossIn window: Intervals.Interval) -> [Intervals.Interval] {
         let maxTTL = truth.settings.maxTTL
         // A process must reconnect, and sleeps for up to a third of `maxTTL` between two reads (`JobRunner.readInterval`).
