@@ -35,7 +35,7 @@ ASSUMPTIONS = [
         'All clients follow the rules, on the same keys and with the same Q.',
         ['redlock.py', 'node.py'],
         [Stated('A3', 'the shared settings'), Stated('A3', 'quarantine on'),
-         Stated('A3', 'another library'), Stated('A3', 'the steps for safety')]),
+         Stated('A3', 'another library'), Stated('A3', 'the bold steps')]),
     Assumption(
         'No lease is longer than Q.',
         ['a client asks', 'an extension begins', 'send'],
