@@ -215,7 +215,8 @@ public final class RedisFencingGuard: Sendable {
             throw StaleFencingToken(resource: key, token: token, largest: UInt64(largest))
         case .integer(1):
             throw RedlockError(
-                .invalidConfiguration, about: key, "\(.lockName) on \(endpoint) is a lock, and not data; give the locks a keyPrefix")
+                .invalidConfiguration, about: key,
+                "\(.lockName) on \(endpoint) is a lock, and not data; give the locks a keyPrefix, in all clients at once")
         case .integer(2):
             throw RedlockError(
                 .invalidConfiguration, about: key,
