@@ -256,6 +256,17 @@ struct HandshakeTests {
         #expect(denied?.kind == .denied)
     }
 
+    @Test(
+        "only a client that can turn scripts off is advised to",
+        arguments: [(Handshake.Kind.full, "+@scripting, or turn scripts off in all clients"), (.alwaysWithScripts, "+@scripting")])
+    func deniedScripts(kind: Handshake.Kind, remedy: String) throws {
+        var handshake = Handshake(credentials: nil, database: 0, clientName: "test", kind: kind)
+        let replies = Self.good(replacing: 1, by: .bulk(Self.info.replacing("7.0.15", with: "8.8.0")))
+        for reply in replies[..<3] { _ = try handshake.receive(reply, at: Instant(nanoseconds: 0)) }
+        let fault = #expect(throws: NodeFault.self) { try handshake.receive(.error("NOPERM no"), at: Instant(nanoseconds: 0)) }
+        #expect(fault?.detail.hasSuffix("grant the user \(remedy)") == true)
+    }
+
     @Test("the password is in no fault, though the server repeats it")
     func passwordIsNotShown() throws {
         let reply = RESPValue.error("ERR unknown command 'AUTH', with args beginning with: 'pw-secret' ")

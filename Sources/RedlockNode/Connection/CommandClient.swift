@@ -16,7 +16,7 @@ package final class CommandClient: NodeLinkOwner, @unchecked Sendable {
         _ endpoint: NodeEndpoint, slot: Int = 0, options: NodeClientOptions = NodeClientOptions(), on eventLoop: any EventLoop
     ) throws(NodeFault) {
         let access = try NodeAccess(endpoint, options: options, on: eventLoop, in: .real, lateness: LatenessMonitor(on: eventLoop))
-        self.init(access, slot: slot, handshake: .full)
+        self.init(access, slot: slot, handshake: .alwaysWithScripts)
     }
 
     /// Makes a client that only logs in, so that it can examine a server that is unfit for locks. In a Cluster, it

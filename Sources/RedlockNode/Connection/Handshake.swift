@@ -9,6 +9,8 @@ struct Handshake {
     enum Kind: Hashable {
         /// Identifies the server, loads the scripts, and reads the `AdmissionMark`.
         case full
+        /// Like `full`, for a client that has no setting to turn scripts off, such as a fencing guard.
+        case alwaysWithScripts
         /// Like `full`, but tests `SET … IFEQ` on a key that begins with `prefix`, instead of loading scripts.
         case withoutScripts(prefix: String)
         /// Only sets the client's name, and stays in database 0, so that it succeeds on a server that is unfit for locks.
@@ -35,6 +37,7 @@ struct Handshake {
     /// How many hexadecimal digits the id in the name of a handover channel has.
     private static let channelIDDigits = 16
 
+    private let kind: Kind
     private let steps: [Step]
     private let clientName: String
     private let discovery: NodeEndpoint.Discovery?
@@ -49,6 +52,7 @@ struct Handshake {
         credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, kind: Kind = .full,
         discovery: NodeEndpoint.Discovery? = nil, spelling: URLSpelling = .plain
     ) {
+        self.kind = kind
         self.clientName = clientName
         self.discovery = discovery
         self.spelling = spelling
@@ -58,7 +62,7 @@ struct Handshake {
         if database != 0, kind != .bare { steps.append(.select(database: database)) }
         steps.append(.setName)
         switch kind {
-        case .full:
+        case .full, .alwaysWithScripts:
             steps += [.info, .clusterSlots]
             steps += LockScripts.all.map { .loadScript($0) }
             // A node that fails over has a term marker instead.
@@ -162,7 +166,8 @@ struct Handshake {
         let shown = NodeFault.safe(text)
         // Only NOPERM is cured by more ACL permissions, so only then are they advised.
         let lacksPermission = text.hasPrefix("NOPERM")
-        let alternative = identity?.canDoWithoutScripts == true ? ", or turn scripts off in all clients" : ""
+        let canTurnScriptsOff = kind == .full && identity?.canDoWithoutScripts == true
+        let alternative = canTurnScriptsOff ? ", or turn scripts off in all clients" : ""
         return switch step {
         case .authenticate: NodeFault(refusedLogin: text, of: spelling)
         // Valkey 9.1 can limit a user to some databases.
