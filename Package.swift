@@ -210,11 +210,13 @@ let package = Package(
                 "TestSupport", configuration, lifecycle, logging, nioCore, nioPosix, nioSSL,
             ],
             swiftSettings: settings),
+        // A leader or a job of `every` in a process of its own, which the tests of the operator's commands freeze and kill.
+        .executableTarget(name: "Role", dependencies: ["Redlock"], path: "Tests/Role", swiftSettings: settings),
         .testTarget(
             name: "RedlockCLITests",
             dependencies: [
                 "CommandOutput", "FaultyLinks", "RedisServers", "Redlock", "RedlockCLI", "RedlockCore", "RedlockNode", "RedlockTesting",
-                "TestSupport", logging, nioCore, nioPosix, yams,
+                "Role", "TestSupport", logging, nioCore, nioPosix, yams,
             ],
             swiftSettings: settings),
         // The example of a service under `redlock-chaos test`.

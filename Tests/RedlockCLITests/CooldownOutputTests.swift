@@ -42,16 +42,20 @@ struct CooldownOutputTests {
 
     @Test("a forced release warns of a holder unless every value is a cooldown")
     func confirmation() {
-        #expect(ReleaseCommand.warning(Self.snapshots([cooldown, cooldown, nil]), fence: 7).hasPrefix("This ends only the cooldown"))
-        #expect(ReleaseCommand.warning(Self.snapshots([cooldown, cooldown, token]), fence: 7).hasPrefix("Stop the holder"))
+        func warning(_ values: String?...) -> String {
+            let lock = LockReading("job", Self.snapshots(values))
+            return ReleaseCommand.warning(about: lock, ForcedFence(of: lock, template: CommandTemplate()))
+        }
+        #expect(warning(cooldown, cooldown, nil).hasPrefix("This ends only the cooldown"))
+        #expect(warning(cooldown, cooldown, token).hasPrefix("Stop the holder"))
     }
 
     @Test("watch reports the beginning and the end of a cooldown, and counts no loss")
     func watch() {
-        var model = WatchModel(nodes: [], prefix: "")
+        var model = WatchModel(nodes: ["a"])
         func events(at second: Int, _ values: String?..., left: Int = 10) -> [String] {
-            let locks = [Array("job".utf8): Self.snapshots(values, seconds: left)]
-            return model.take(WatchSample(elapsed: .seconds(second), locks: locks)).map { $0.event.name + ($0.cooldown == true ? "+" : "") }
+            let sample = WatchSample(at: .seconds(second), [LockReading("job", Self.snapshots(values, seconds: left))])
+            return model.take(sample).map { $0.event.name + ($0.cooldown == true ? "+" : "") }
         }
         #expect(events(at: 0, "\(token) web-1:42") == ["held"])
         #expect(events(at: 1, cooldown) == ["cooldown+"])

@@ -8,7 +8,7 @@ import Testing
 @Suite("What redlock jobs says about a job of cron", .takesTurns)
 struct CronRecordTests {
     private static let day = 24 * 60
-    private static let holder = LockVerdict.held(token: Array("token".utf8), nodes: 3, atLeast: .seconds(20))
+    private static let holder = LockReading("job", [.holding(lockValue(nil))])
 
     /// A cron line and its stored record. Times are minutes since 2027-01-15 02:00 UTC.
     private struct Line {
@@ -30,7 +30,7 @@ struct CronRecordTests {
             record = JobRecord.merged([record, attempt, outcome].compactMap(\.self), at: endMs).flatMap { JobRecord(text: $0.text) }
         }
 
-        func row(at minute: Int, lock: LockVerdict = .free) -> JobRow {
+        func row(at minute: Int, lock: LockReading = .free) -> JobRow {
             JobRow(JobSnapshot(name: "job", record: record, lock: lock, timeMs: Self.timeMs(minute)), template: CommandTemplate())
         }
     }

@@ -11,16 +11,16 @@ struct JobRowTests {
     /// 2027-01-15 08:00:00 UTC.
     private static let now: Int64 = 1_800_000_000_000
     private static let hour: Int64 = 3_600_000
-    private static let holder = LockVerdict.held(token: Array("token".utf8), nodes: 3, atLeast: .seconds(20))
+    private static let holder = LockReading("report", [.holding(lockValue("web-1:4242"))])
 
-    private static func cooldown(left: Duration) -> LockVerdict {
+    private static func cooldown(left: Duration) -> LockReading {
         let cooldown = Cooldown(grantedAtMs: now - 6 * hour, endsAtMs: now + 17 * hour, holder: "backup.sh@web-2:977")
-        return .held(token: cooldown.value, nodes: 3, atLeast: left)
+        return LockReading("report", [LockSnapshot(state: .held(token: cooldown.value, ttl: left))])
     }
 
     /// The row of a daily job whose latest period began `hoursAgo`, and which is due `dueAfter` hours after that.
     private func row(
-        _ state: String, hoursAgo: Int64 = 5, dueAfter: Int64 = 24, lock: LockVerdict = .free, name: String = "report", extra: String = ""
+        _ state: String, hoursAgo: Int64 = 5, dueAfter: Int64 = 24, lock: LockReading = .free, name: String = "report", extra: String = ""
     ) throws -> JobRow {
         let start = Self.now - hoursAgo * Self.hour
         let times = "from=\(start) until=\(start + 24 * Self.hour) due=\(start + dueAfter * Self.hour) began=\(start)"
@@ -44,8 +44,21 @@ struct JobRowTests {
         #expect(hung.remedy == "if the run hangs, end web-1:4242" && !hung.sentence.contains("redlock inspect"))
     }
 
+    @Test func `a run is running only while it is that run which holds the lock`() throws {
+        func outcome(_ holder: String?, tokenAgeHours: Int? = nil) throws -> JobRow.Outcome {
+            var node = LockSnapshot.holding(lockValue(holder))
+            node.fencingAge = tokenAgeHours.map { .seconds($0 * 3600) }
+            return try row("started", lock: LockReading("report", [node])).outcome
+        }
+        #expect(try outcome("web-1:4242") == .running && outcome("web-1:4242", tokenAgeHours: 5) == .running)
+        #expect(try outcome("by-hand") == .abandoned && outcome(nil) == .abandoned)
+        #expect(try outcome("web-1:4242", tokenAgeHours: 4) == .abandoned, "the same name has got the lock after the run began")
+        let overdue = try row("started", hoursAgo: 25, dueAfter: 0, lock: LockReading("report", [.holding(lockValue("by-hand"))]))
+        #expect(overdue.remedy?.contains("by-hand") == true && overdue.remedy?.contains("web-1") == false)
+    }
+
     @Test func `each problem names its cause`() throws {
-        let foreign = LockVerdict.held(token: Array("data".utf8), nodes: 3, atLeast: nil)
+        let foreign = LockReading("report", [.holding("data", left: nil)])
         let causes = try [
             "will be tried again": row("failed", dueAfter: 6),
             "no more attempts": row("failed"),
@@ -63,7 +76,7 @@ struct JobRowTests {
 
     @Test func `what a record with five fields does not say is unknown`() {
         let record = JobRecord(text: "redlock.job \(Self.now - Self.hour) 1 completed 0")
-        let row = JobRow(JobSnapshot(name: "old", record: record, timeMs: Self.now), template: CommandTemplate())
+        let row = JobRow(JobSnapshot(name: "old", record: record, lock: .free, timeMs: Self.now), template: CommandTemplate())
         #expect(row.cells == ["old", "unknown", "2027-01-15 07:00:00 UTC or later", "completed", "unknown", "-"])
         #expect(row.ranAt == nil && row.dueAt == nil && row.problem == nil)
     }
@@ -71,7 +84,7 @@ struct JobRowTests {
     @Test func `extreme times and control characters do no harm`() {
         let far = "1000000000000000"
         let record = JobRecord(text: "redlock.job \(far) 1 failed 0 due=-\(far) began=-\(far) by=a\u{1B}[2J")
-        let row = JobRow(JobSnapshot(name: "x\ny", record: record, timeMs: Self.now), template: CommandTemplate())
+        let row = JobRow(JobSnapshot(name: "x\ny", record: record, lock: .free, timeMs: Self.now), template: CommandTemplate())
         #expect(row.state == .wrongClock && row.json().contains("9999-12-31"))
         #expect(row.remedy?.contains("`redlock jobs NAME --repair`") == true)
         #expect(!(row.cells + [row.sentence]).joined().contains(/[\n\u{1B}]/))

@@ -26,8 +26,10 @@ struct ListTests {
     private static func written(
         _ pages: [[(String, [LockSnapshot.State])]], width: Int?, prefix: String = "", otherKeys: Int = 0
     ) -> String {
-        var writer = LockListWriter(width: width, nodes: names.count)
-        let locks = pages.map { page in page.compactMap { LockList.Lock(Array($0.0.utf8), prefix, $0.1.map { LockSnapshot(state: $0) }) } }
+        var writer = LockListWriter(width: width)
+        let locks = pages.map { page in
+            page.map { LockReading(key: Array($0.0.utf8), prefix: prefix, $0.1.map { LockSnapshot(state: $0) }) }.filter(\.hasValue)
+        }
         let text = locks.map { writer.text(of: $0) }.joined()
         let responses = names.map { _ in NodeResponse<Void>(answer: .success(())) }
         return text + writer.end(of: list(responses, locks: locks.joined().count, otherKeys: otherKeys))
@@ -71,9 +73,9 @@ struct ListTests {
     func rows() {
         let lines = Self.written([Self.page(0..<2), Self.page(2..<3)], width: .max).split(separator: "\n")
         #expect(lines.map { $0.prefix { $0 != " " } } == ["RESOURCE", "k0", "k1", "k2", "3"], "\(lines)")
-        var writer = LockListWriter(width: .max, nodes: 3)
+        var writer = LockListWriter(width: .max)
         for _ in 1...3 {
-            #expect(!writer.text(of: [LockList.Lock([0x6B], "", [LockSnapshot(state: Self.held("x", 5))])].compactMap(\.self)).isEmpty)
+            #expect(!writer.text(of: [LockReading("k", [LockSnapshot(state: Self.held("x", 5))])]).isEmpty)
         }
     }
 
@@ -89,8 +91,8 @@ struct ListTests {
             LockSnapshot(state: Self.held("xx", 60_000)), LockSnapshot(state: .unavailable(refusal)),
             LockSnapshot(state: .free, quarantine: .seconds(9)),
         ]
-        var writer = LockListWriter(width: 80, nodes: 3)
-        let text = writer.text(of: [try #require(LockList.Lock(Array("x".utf8), "", snapshots))]) + writer.end(of: list)
+        var writer = LockListWriter(width: 80)
+        let text = writer.text(of: [LockReading("x", snapshots)]) + writer.end(of: list)
         #expect(try Golden.text("list-refused.txt", is: [String(text.dropLast())]) == nil)
         #expect(list.verdict == .known)
         let incomplete = Self.list([seen, silent, silent], locks: 0)

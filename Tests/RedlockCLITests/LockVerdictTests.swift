@@ -96,12 +96,14 @@ struct LockVerdictTests {
     @Test("a node's replies are parsed into a snapshot")
     func replies() throws {
         func snapshot(_ value: RESPValue, ttl: Int64, type: String = "string", fence: RESPValue = .null) throws(NodeFault) -> LockSnapshot {
-            try LockSnapshot([value, .integer(ttl), fence, .status(type), .null, .null, .null], .clients, now: 0, spelling: .plain)
+            try LockSnapshot([value, .integer(ttl), .integer(0), fence, .status(type)], .everything, now: .seconds(9), spelling: .plain)
         }
         #expect(try snapshot(.null, ttl: -2, type: "none") == LockSnapshot(state: .free))
         #expect(
-            try snapshot(.bulk(Self.a), ttl: 7, fence: .bulk(Array("12".utf8)))
-                == LockSnapshot(state: .held(token: Self.a, ttl: .milliseconds(7)), fencing: 12))
+            try snapshot(.bulk(Self.a), ttl: 7, fence: .bulk(Array("2000000".utf8)))
+                == LockSnapshot(state: .held(token: Self.a, ttl: .milliseconds(7)), fencing: 2_000_000, fencingAge: .seconds(7)))
+        // A counter that is ahead of the clock has no age.
+        #expect(try snapshot(.null, ttl: -2, fence: .bulk(Array("\(UInt64.max)".utf8))) == LockSnapshot(state: .free, fencing: .max))
         // The key expired between GET and PTTL.
         #expect(try snapshot(.bulk(Self.a), ttl: -2, type: "none") == LockSnapshot(state: .free))
         #expect(try snapshot(.bulk([]), ttl: -1).state == .held(token: [], ttl: nil))

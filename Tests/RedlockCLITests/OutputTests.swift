@@ -54,7 +54,7 @@ struct OutputTests {
     }
 
     private func report(_ snapshots: [LockSnapshot]) -> InspectReport {
-        InspectReport([InspectReport.Lock("orders/42", key: LockKey("orders/42"), nodes: Self.nodes, snapshots)], quorum: 3)
+        InspectReport([InspectedLock(lock: LockReading("orders/42", snapshots), nodes: Self.nodes)], quorum: 3)
     }
 
     private static func held(_ token: String, _ ttl: Int64) -> LockSnapshot {
@@ -89,7 +89,7 @@ struct OutputTests {
         ])
         func waiting(_ snapshot: LockSnapshot, _ members: String...) -> LockSnapshot {
             var snapshot = snapshot
-            snapshot.waiting = members.map { Array($0.utf8) }
+            snapshot.waiters = members.map { LockSnapshot.Waiter(member: Array($0.utf8)) }
             return snapshot
         }
         let ids = (0..<3).map { String(repeating: "\($0)", count: 32) }
@@ -119,8 +119,10 @@ struct OutputTests {
         let named = token + Array(" nightly@web-3:4711".utf8)
         func removal(_ outcomes: [LockRemoval.Outcome], fence: UInt64?) -> ReleaseReport {
             let verdict = RemovalVerdict(outcomes, anyHolder: fence != nil)
+            let before = fence.map { LockSnapshot.holding("x", counter: $0 - 1) }
+            let forced = before.map { ForcedFence(of: LockReading("orders/42", [$0]), template: CommandTemplate()) }
             return ReleaseReport(
-                "orders/42", LockKey("orders/42"), Array(Self.nodes.prefix(outcomes.count)), verdict, outcomes, fence: fence)
+                "orders/42", LockKey("orders/42"), Array(Self.nodes.prefix(outcomes.count)), verdict, outcomes, fence: forced)
         }
         let released = [named, named, token].map {
             LockRemoval.Outcome(state: .held(token: $0, ttl: .milliseconds(8123)), isReleased: true)

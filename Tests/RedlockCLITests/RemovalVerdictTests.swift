@@ -51,6 +51,8 @@ struct RemovalVerdictTests {
     @Test("determines the exit status")
     func statuses() {
         #expect(
-            ["rrr", "---", "bbb", "h--", "???"].map { RemovalVerdict($0.map(Self.outcome), anyHolder: true).status } == [0, 0, 75, 75, 69])
+            ["rrr", "---", "bbb", "h--", "???"].map { RemovalVerdict($0.map(Self.outcome), anyHolder: true).name.status } == [
+                0, 0, 75, 75, 69,
+            ])
     }
 }

@@ -31,8 +31,10 @@ struct WatchModelTests {
                 return LockSnapshot(state: .free, fencing: fencing)
             }
         }
+        var look = WatchLook(at: .seconds(second), snapshots.map { LockReading(key: $0, prefix: "", $1) })
+        look.date = Date(timeIntervalSince1970: 1_763_711_111 + Double(second))
         return WatchSample(
-            date: Date(timeIntervalSince1970: 1_763_711_111 + Double(second)), elapsed: .seconds(second),
+            look: look,
             nodes: nodes.enumerated().map { index, letter in
                 var row = NodeRow(names[index])
                 switch letter {
@@ -51,11 +53,11 @@ struct WatchModelTests {
                     row.roundTripUs = [90, 250, 900, 12_000, 340_000][(index + second) % 5]
                 }
                 return row
-            }, locks: snapshots, isComplete: true, isTruncated: false)
+            }, coverage: .all)
     }
 
     private func kinds(_ samples: WatchSample...) -> [String] {
-        var model = WatchModel(nodes: Self.names, prefix: "")
+        var model = WatchModel(nodes: Self.names)
         return samples.flatMap { model.take($0) }.map { "\($0.resource ?? $0.node ?? "") \($0.event.name)" }
     }
 
@@ -64,7 +66,7 @@ struct WatchModelTests {
         #expect(kinds(Self.sample(0, ["x": "aaaaa"]), Self.sample(1, ["x": "aaaaa"])) == ["x held"])
         #expect(
             kinds(Self.sample(0, [:]), Self.sample(1, ["x": "aaa--"]), Self.sample(2, ["x": "bbbbb"]), Self.sample(3, ["x": "-----"]))
-                == ["x granted", "x granted", "x released"])
+                == ["x granted", "x released", "x granted", "x released"])
         #expect(
             kinds(Self.sample(0, ["x": "aaaaa"]), Self.sample(1, nodes: "???++", ["x": "???aa"]), Self.sample(2, ["x": "aaaaa"])).count {
                 $0.hasPrefix("x")
@@ -81,8 +83,8 @@ struct WatchModelTests {
         }
         #expect(
             kinds(sample(0, ["x": "-----"]), sample(1, ["x": "aaaaa", "y": "aaaaa"]), sample(2, ["x": "aaaaa", "y": "bbbbb"]))
-                == ["x granted", "y held", "y granted"])
-        var model = WatchModel(nodes: Self.names, prefix: "")
+                == ["x granted", "y held", "y released", "y granted"])
+        var model = WatchModel(nodes: Self.names)
         var view = WatchViewState()
         model.take(sample(0, ["x": "aaaaa"]))
         for key in "/01".map(TerminalKey.character) { _ = view.press(key) }
@@ -103,21 +105,22 @@ struct WatchModelTests {
     @Test("expiry and a lost quorum are losses, but a handover in progress is not")
     func losses() {
         func model(_ samples: WatchSample...) -> WatchModel {
-            var model = WatchModel(nodes: Self.names, prefix: "")
+            var model = WatchModel(nodes: Self.names)
             for sample in samples { model.take(sample) }
             return model
         }
         let expired = model(
-            Self.sample(0, ttl: 1900, ["x": "aaaaa"]), Self.sample(1, ttl: 900, ["x": "aaaaa"]), Self.sample(2, ["x": "-----"]))
+            Self.sample(0, ttl: 1100, ["x": "aaaaa"]), Self.sample(1, ttl: 80, ["x": "aaaaa"]), Self.sample(2, ["x": "-----"]))
         #expect(expired.events.map(\.event.name) == ["held", "expired"] && expired.summary.lossesPerS == 0.5)
         // The lock was extended between the first two samples, so it may have been extended again and then released.
         let extended = model(Self.sample(0, ["x": "aaaaa"]), Self.sample(60, ["x": "aaaaa"]), Self.sample(120, ["x": "-----"]))
         #expect(extended.events.map(\.event.name) == ["held", "ended"] && extended.summary.lossesPerS == 0)
+        // The ttl of these keys never falls, so their holder extends them.
         let lost = model(
             Self.sample(0, ["x": "aaaaa"]), Self.sample(1, ["x": "aa---"]), Self.sample(2, ["x": "aa---"]), Self.sample(3, ["x": "aa---"]))
-        #expect(lost.events.map(\.event.name) == ["held", "lost"] && lost.summary.lossesPerS > 0)
+        #expect(lost.events.map(\.event.name) == ["held", "lost", "contended"] && lost.summary.lossesPerS > 0)
         let handedOver = model(Self.sample(0, ["x": "aaaaa"]), Self.sample(1, ["x": "aabb-"]), Self.sample(2, ["x": "bbbbb"]))
-        #expect(handedOver.events.map(\.event.name) == ["held", "granted"] && handedOver.summary.lossesPerS == 0)
+        #expect(handedOver.events.map(\.event.name) == ["held", "released", "granted"] && handedOver.summary.lossesPerS == 0)
         let stuck = model(
             Self.sample(0, [:]), Self.sample(1, ["x": "aabb-"]), Self.sample(2, ["x": "aabb-"]), Self.sample(3, ["x": "aabb-"]))
         #expect(stuck.events.map(\.event.name) == ["contended"])
@@ -132,16 +135,16 @@ struct WatchModelTests {
     }
 
     private static var story: WatchModel {
-        var model = WatchModel(nodes: names, prefix: "app:")
-        let names = (1...30).map { "app:stock/\($0)" }
+        var model = WatchModel(nodes: names)
+        let names = (1...30).map { "stock/\($0)" }
         let stock = Dictionary(uniqueKeysWithValues: names.map { ($0, "aaaaa") })
         func take(_ second: Int, nodes: String, _ locks: [String: String]) {
             model.take(sample(second, nodes: nodes, fencing: 1_763_711_111_000_000 + UInt64(second), stock.merging(locks) { $1 }))
         }
-        take(0, nodes: "+++++", ["app:orders/42": "aaaaa"])
-        take(1, nodes: "++++?", ["app:orders/42": "aaaa?", "app:report \u{1B}[31m": "aabb?"])
-        take(2, nodes: "++q+?", ["app:orders/42": "nnnn?", "app:report \u{1B}[31m": "aabb?"])
-        take(4, nodes: "++qr?", ["app:orders/42": "nn-??", "app:report \u{1B}[31m": "aabb?"])
+        take(0, nodes: "+++++", ["orders/42": "aaaaa"])
+        take(1, nodes: "++++?", ["orders/42": "aaaa?", "report \u{1B}[31m": "aabb?"])
+        take(2, nodes: "++q+?", ["orders/42": "nnnn?", "report \u{1B}[31m": "aabb?"])
+        take(4, nodes: "++qr?", ["orders/42": "nn-??", "report \u{1B}[31m": "aabb?"])
         return model
     }
 
@@ -158,7 +161,7 @@ struct WatchModelTests {
         for key in [TerminalKey.character("s"), .character("r"), .character("/"), .character("4"), .enter, .down] { _ = view.press(key) }
         #expect(try Golden.text("watch-filter.txt", is: lines().map(\.text)) == nil)
         let empty = WatchScreen(
-            model: WatchModel(nodes: Self.names, prefix: ""), view: WatchViewState(), pattern: "a*", width: 80, height: 24, zone: zone)
+            model: WatchModel(nodes: Self.names), view: WatchViewState(), pattern: "a*", width: 80, height: 24, zone: zone)
         #expect(try Golden.text("watch-empty.txt", is: empty.lines.map(\.text)) == nil)
     }
 

@@ -11,6 +11,8 @@ struct Handshake {
         case full
         /// Like `full`, for a client that has no setting to turn scripts off, such as a fencing guard.
         case alwaysWithScripts
+        /// Like `full`, for a command that may only look at locks, and then runs none of the scripts.
+        case observing
         /// Like `full`, but tests `SET … IFEQ` on a key that begins with `prefix`, instead of loading scripts.
         case withoutScripts(prefix: String)
         /// Only sets the client's name, and stays in database 0, so that it succeeds on a server that is unfit for locks.
@@ -62,7 +64,7 @@ struct Handshake {
         if database != 0, kind != .bare { steps.append(.select(database: database)) }
         steps.append(.setName)
         switch kind {
-        case .full, .alwaysWithScripts:
+        case .full, .alwaysWithScripts, .observing:
             steps += [.info, .clusterSlots]
             steps += LockScripts.all.map { .loadScript($0) }
             // A node that fails over has a term marker instead.
@@ -166,7 +168,7 @@ struct Handshake {
         let shown = NodeFault.safe(text)
         // Only NOPERM is cured by more ACL permissions, so only then are they advised.
         let lacksPermission = text.hasPrefix("NOPERM")
-        let canTurnScriptsOff = kind == .full && identity?.canDoWithoutScripts == true
+        let canTurnScriptsOff = kind != .alwaysWithScripts && identity?.canDoWithoutScripts == true
         let alternative = canTurnScriptsOff ? ", or turn scripts off in all clients" : ""
         return switch step {
         case .authenticate: NodeFault(refusedLogin: text, of: spelling)
@@ -178,6 +180,8 @@ struct Handshake {
         case .select(let database): NodeFault(.denied, "has no database \(database) (\(shown))")
         case .info where lacksPermission, .serverInfo where lacksPermission:
             NodeFault(.denied, "does not answer INFO (\(shown)); grant the user +info")
+        case .loadScript where lacksPermission && kind == .observing:
+            NodeFault(.denied, "does not let this user load scripts (\(shown)); grant the user +script|load\(alternative)")
         case .loadScript where lacksPermission:
             NodeFault(.denied, "does not let this user run scripts (\(shown)); grant the user +@scripting\(alternative)")
         case .loadScript where text.hasPrefix("ERR unknown command"):

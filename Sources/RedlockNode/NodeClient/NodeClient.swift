@@ -72,7 +72,8 @@ package final class NodeClient: @unchecked Sendable {
         let access = try NodeAccess(endpoint, options: options, on: eventLoop, in: environment, lateness: lateness)
         self.id = id
         self.environment = environment
-        link = NodeLink(access, handshake: options.usesScripts ? .full : .withoutScripts(prefix: options.keyPrefix))
+        let withScripts: Handshake.Kind = options.isObserver ? .observing : .full
+        link = NodeLink(access, handshake: options.usesScripts ? withScripts : .withoutScripts(prefix: options.keyPrefix))
         quarantine = NodeQuarantine(
             quarantine: endpoint.isThrowaway ? nil : options.quarantine, longestLock: options.longestLock, drift: options.drift,
             isOnlyNode: options.isOnlyNode)

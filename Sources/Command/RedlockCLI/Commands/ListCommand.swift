@@ -1,18 +1,18 @@
 import ArgumentParser
 import CommandOutput
-import Foundation
-import RedlockCore
-import RedlockNode
 
 struct ListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List the locks, with holder and ttl.",
+        abstract: "List the locks, with their holders and who waits.",
         usage: "redlock list [PATTERN] [OPTIONS]",
         discussion: """
             Every string key under the prefix counts as a lock. Its STATE is the verdict that redlock help inspect \
-            explains. Holders are shown by name if they have one. A lock in its cooldown shows when it ran, and how \
-            long it stays blocked.
+            explains. Holders, readers and waiting clients are shown by name if they have one: on a terminal the first \
+            eight, and otherwise all. A lock in its cooldown shows when it ran, and how long it stays blocked.
+
+            The permits of a semaphore are the locks NAME#0, NAME#1 and so on. A row with the STATE semaphore shows \
+            who waits for any of them. The pattern 'NAME#*' finds both.
 
             Each name is whole, and quoted for bash or zsh, so you can paste it into inspect or release. Put a name \
             that begins with a dash last, after --. A name that is not UTF-8 is shown in hexadecimal.
@@ -25,6 +25,7 @@ struct ListCommand: AsyncParsableCommand {
 
             EXAMPLES
               redlock list 'orders/*'
+              redlock list | grep -F web-3:4711
               redlock list --json | jq -r '.locks[] | select(.verdict == "split").key'
 
             JSON
@@ -35,7 +36,11 @@ struct ListCommand: AsyncParsableCommand {
                            pause_cause, reason
               locks        for each, by name: resource, key, verdict, held_by (how many
                            nodes), holder, holder_name, ttl_ms unless it never expires,
-                           and in its cooldown also cooldown (true) and ran_at
+                           and in its cooldown also cooldown (true) and ran_at; also
+                           kind, sharing, sharing_names, waiting, waiting_names and
+                           waiters (name, wants), as in redlock inspect
+              semaphores   for each that has waiting clients: resource, waiting,
+                           waiting_names, limits
               The state is votes, quarantined, unfit, unreachable, or unseen if the user
               may not look at locks.
 
@@ -59,7 +64,7 @@ struct ListCommand: AsyncParsableCommand {
         // Output to a pipe or file may be parsed, so each lock stays on one line there.
         let tableWidth = Terminal.output.isLive ? StandardOutput.width : .max
         let width = json ? nil : tableWidth
-        var writer = LockListWriter(width: width, nodes: deployment.nodes.count)
+        var writer = LockListWriter(width: width)
         var scan = LockScan(NodeConnections(deployment), pattern: pattern)
         await scan.findNames()
         while let locks = await scan.next() { try StandardOutput.write(text: writer.text(of: locks)) }
@@ -67,117 +72,5 @@ struct ListCommand: AsyncParsableCommand {
         try StandardOutput.write(text: writer.end(of: list))
         if json { list.nodes.remarks.forEach(StandardError.log) }
         guard list.verdict == .known else { throw ExitCode(ExitStatus.unavailable) }
-    }
-}
-
-/// The summary of `redlock list`. It omits the locks themselves, which ``LockListWriter`` streams as they are read.
-struct LockList: Encodable {
-    let verdict: Certainty
-    let quorum: Int
-    let counts: Counts
-    let nodes: [NodeRow]
-
-    struct Counts: Encodable {
-        var locks = 0, cooldowns = 0, otherKeys = 0
-    }
-
-    struct Lock: Encodable {
-        let resource, key: String
-        let verdict: LockVerdict.Name
-        /// The number of nodes that store the holder's value or, if no value has a quorum, any value.
-        let heldBy: Int
-        let holder: String
-        let holderName: String?
-        /// The remaining ttl, or nil if the lock never expires.
-        let ttlMs: Int64?
-        /// True for a lock in its cooldown, whose verdict is `held`. Otherwise nil.
-        let cooldown: Bool?
-        let ranAt: Date?
-        /// The verdict from which the table's cells are made. It is not part of the JSON.
-        private let result: LockVerdict
-
-        enum CodingKeys: CodingKey { case resource, key, verdict, heldBy, holder, holderName, ttlMs, cooldown, ranAt }
-
-        /// Creates a row from what each node stores under the lock's key. Returns nil if no node stores a value.
-        init?(_ name: [UInt8], _ prefix: String, _ snapshots: [LockSnapshot]) {
-            let held = snapshots.filter { $0.token != nil }
-            guard !held.isEmpty else { return nil }
-            result = LockVerdict(snapshots)
-            let token: [UInt8]
-            if case .held(let holder, let nodes, let atLeast) = result {
-                token = holder
-                heldBy = nodes
-                ttlMs = atLeast?.milliseconds
-            } else {
-                // Without a quorum, report the longest remaining ttl: after that, no key blocks the lock.
-                let longest = held.contains { $0.ttl == nil } ? nil : held.compactMap(\.ttl).max()
-                token = held.last?.token ?? []
-                heldBy = held.count
-                ttlMs = longest?.milliseconds
-            }
-            resource = Escaping.text(name.dropFirst(prefix.utf8.count))
-            key = Escaping.text(name)
-            verdict = result.name
-            holder = Escaping.token(token)
-            holderName = LockValue.holderName(in: token)
-            ranAt = result.cooldown?.ranAt
-            cooldown = ranAt == nil ? nil : true
-        }
-
-        /// The lock's row in the table, for a deployment of this many nodes.
-        func cells(nodes: Int) -> [String] {
-            let ttl = ttlMs.map { Duration.milliseconds($0) }
-            let who = result.cooldown?.summary(left: ttl) ?? holderName.map(Escaping.name) ?? holder
-            return [Escaping.argument(resource), "\(result.label) \(heldBy)/\(nodes)", ttl?.text ?? "never", who]
-        }
-    }
-
-    init(_ names: [String], _ responses: [NodeResponse<Void>], _ counts: Counts) {
-        self.counts = counts
-        quorum = Quorum(nodes: names.count).needed
-        verdict = responses.count { $0.fault == nil } >= quorum ? .known : .unknown
-        nodes = zip(names, responses).map { NodeRow($0, reading: $1) }
-    }
-
-    /// The lines below the table: the nodes that have problems, and the number of locks.
-    func remarks(width: Int) -> [String] {
-        let foreign = counts.otherKeys == 0 ? "" : "; \(counts.otherKeys) keys of other types are not shown"
-        let cooldowns = counts.cooldowns == 0 ? "" : ", \(counts.cooldowns) in cooldown"
-        let unseen = verdict == .known ? "" : "; there may be more, because too few nodes were read"
-        let summary = "\(counts.locks) \(counts.locks == 1 ? "lock" : "locks")\(cooldowns)\(foreign)\(unseen)"
-        return (nodes.remarks + [summary]).flatMap { wrapped($0, width: width) }
-    }
-}
-
-/// Formats the output of `redlock list` page by page, as a table or as one JSON object.
-struct LockListWriter {
-    /// The width of the table, or nil for JSON.
-    let width: Int?
-    /// The number of nodes in the deployment.
-    let nodes: Int
-    private(set) var table = Table(ofNames: ["RESOURCE", "STATE", "TTL", "HOLDER"])
-    private(set) var hasWrittenLocks = false
-
-    private static let head = "{\n  \"locks\" : ["
-    private static let tail = "\n  ]\n}"
-
-    /// Formats the next page of locks for `redlock list`, as table rows or as a piece of the JSON output.
-    mutating func text(of locks: [LockList.Lock]) -> String {
-        guard !locks.isEmpty else { return "" }
-        guard let width else {
-            defer { hasWrittenLocks = true }
-            // Encode the page inside an object and strip that again, to get the indentation of the final output.
-            let text = ["locks": locks].json(isPretty: true, snakeCase: true).dropFirst(Self.head.count).dropLast(
-                Self.tail.count)
-            return (hasWrittenLocks ? "," : Self.head) + text
-        }
-        for lock in locks { table.add(lock.cells(nodes: nodes)) }
-        return table.nextLines(width: width).map { $0 + "\n" }.joined()
-    }
-
-    /// The text that ends the output, including the summary, which is known only after the last page of locks.
-    func end(of list: LockList) -> String {
-        if let width { return list.remarks(width: width).map { $0 + "\n" }.joined() }
-        return (hasWrittenLocks ? "" : Self.head) + "\n  ],\(list.json(isPretty: true, snakeCase: true).dropFirst())\n"
     }
 }

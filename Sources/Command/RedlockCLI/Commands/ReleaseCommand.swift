@@ -9,10 +9,13 @@ struct ReleaseCommand: AsyncParsableCommand {
         abstract: "Release a lock by its token, or take it away by force.",
         usage: "redlock release RESOURCE (--token TOKEN | --force [--yes]) [OPTIONS]",
         discussion: """
-            --force takes the lock from any holder. Stop that holder first if you can: it notices the loss only when \
-            it next extends the lock. The command shows the holder and asks you to type the lock's name; without a \
-            terminal, write --yes. It deletes the lock only if that holder still has it. It also prints a new fencing \
-            token. Pass that number to the protected storage, which will then reject the old holder's writes.
+            --force takes the lock from any holder, or from all its readers. Stop them first if you can: a holder notices \
+            the loss only when it next extends the lock. The command shows them and asks you to type the lock's name; \
+            without a terminal, write --yes. It deletes the lock only if that holder still has it, or if no other reader \
+            has begun since. It also says how to get a fencing token above the old holder's, if that holder has one. \
+            Pass that number to the protected storage, so that it rejects the old holder's writes.
+
+            The command releases one lock. For a semaphore, name the permit that redlock inspect shows, such as reports#2.
 
             --force also ends the cooldown that --at-least or --once-per leaves, so that a job can run again.
 
@@ -27,16 +30,20 @@ struct ReleaseCommand: AsyncParsableCommand {
 
             JSON
               verdict      released, free, not_released or unknown
-              resource, key, detail, fencing_token, cooldown (true if one was ended)
+              resource, key, detail, cooldown (true if one was ended)
+              sharing_names  the readers that have lost the lock, or still have it
+              fencing_token  the value to which the fencing counters were raised
+              fencing_detail whether it is above the old holder's token, and what to do
               nodes        for each: node, outcome (released, free, held, wrong_type,
                            unreachable, unfit), holder, holder_name, ttl_ms, type, reason
               Keys without a value are left out.
 
             EXIT STATUS
-              0   released, or free already      69  nodes that do not answer may hold it
+              0   released, or free already      69  nodes that have failed may hold it
               64  wrong usage                    74  the output could not be written
               75  not released: another client holds it, you did not confirm, or no
-                  lock has this name although one is displayed like it
+                  lock has this name, but a semaphore has, or a lock is displayed like
+                  it or matches it as a pattern
             """)
 
     @Argument(help: ArgumentHelp("The lock to release.", valueName: "resource"))
@@ -66,13 +73,38 @@ struct ReleaseCommand: AsyncParsableCommand {
         await deployment.warnOfOtherVoters()
         try ResourceName.validate(resource, prefix: deployment.prefix)
         let key = deployment.key(of: resource)
-        let (verdict, outcomes, fence) =
-            force ? await forceRelease(key, deployment) : try await release(key, deployment)
-        // Programs pass names verbatim.
-        if verdict.name == .free, !json { try await refuseListedName(deployment) }
-        try StandardOutput.write(
-            ReleaseReport(resource, key, deployment.nodes, verdict, outcomes, fence: fence), json: json)
-        if verdict.status != 0 { throw ExitCode(verdict.status) }
+        let given = force ? nil : try readToken()
+        var report = if let given { await release(key, token: given, deployment) } else { await forceRelease(key, deployment) }
+        if report.verdict == .free {
+            // Programs pass names verbatim.
+            if !json { try await refuseListedName(deployment) }
+            if let reason = await otherMeaning(deployment, token: given) { report.refuse(because: reason) }
+        }
+        try StandardOutput.write(report, json: json)
+        if report.verdict.status != 0 { throw ExitCode(report.verdict.status) }
+    }
+
+    /// Why "free already" would mislead: the name is that of a semaphore in use, or a pattern that other locks match.
+    ///
+    /// - Parameter token: the holder's token, if the release is not forced. Then only that holder's permit matters.
+    private func otherMeaning(_ deployment: Deployment, token: [UInt8]?) async -> String? {
+        let connections = NodeConnections(deployment)
+        let template = deployment.commandTemplate
+        if let semaphore = await connections.semaphore(resource) {
+            guard let token else {
+                return "this is a semaphore; release one of the permits that \(template.command("inspect", resource)) shows"
+            }
+            let own = semaphore.permits.first { $0.holders.contains { LockValue($0.value).token.elementsEqual(token) } }
+            return own.map { "this is a semaphore; release the token's permit, \(Escaping.argument($0.resource))" }
+        }
+        guard token == nil, ResourceName.looksLikePattern(resource) else { return nil }
+        var scan = LockScan(connections, pattern: resource)
+        await scan.findNames()
+        while let locks = await scan.next() {
+            if locks.isEmpty { continue }
+            return "no lock has exactly this name; release one of those that \(template.command("list", resource)) shows"
+        }
+        return nil
     }
 
     /// Keeps an operator who has copied a quoted, escaped or shortened name from reading "free already".
@@ -93,112 +125,50 @@ struct ReleaseCommand: AsyncParsableCommand {
         throw CommandFailure(ExitStatus.notObtained, "not released: this name is free, but \(others) shown under it; \(remedy)")
     }
 
-    /// The result of a release: the overall verdict, each node's outcome, and the value to which the fencing counters
-    /// were to be raised.
-    private typealias ReleaseResult = (verdict: RemovalVerdict, outcomes: [LockRemoval.Outcome], fence: UInt64?)
-
-    /// Releases the lock with its holder's token.
-    private func release(_ key: LockKey, _ deployment: Deployment) async throws -> ReleaseResult {
+    private func readToken() throws -> [UInt8] {
         guard let token = try TokenArgument.read(option: token) else {
             throw ValidationError(
                 "there is no token; write --token -, set \(TokenArgument.variable), or take the lock from any holder with --force"
             )
         }
-        let outcomes = await LockRemoval.release(key, token: token, deployment)
-        return (RemovalVerdict(outcomes, anyHolder: false), outcomes, nil)
+        return token
     }
 
-    /// The largest value to which a forced release can raise a fencing counter: 2^53, because Lua numbers are
-    /// doubles.
-    private static let fencingTokenLimit: UInt64 = 1 << 53
+    private func release(_ key: LockKey, token: [UInt8], _ deployment: Deployment) async -> ReleaseReport {
+        let outcomes = await LockRemoval.release(key, token: token, deployment)
+        return ReleaseReport(resource, key, deployment.nodes, RemovalVerdict(outcomes, anyHolder: false), outcomes)
+    }
 
     /// Takes the lock from its holder, after asking for confirmation unless `--yes` was given.
-    private func forceRelease(_ key: LockKey, _ deployment: Deployment) async -> ReleaseResult {
-        let before = await LockSnapshot.read([key], on: deployment)[0]
-        let hasValue = before.contains { $0.token != nil }
-        // A token above every counter lets the protected storage reject the old holder.
-        var fence: UInt64?
-        if hasValue, let largest = before.compactMap(\.fencing).max(), largest < Self.fencingTokenLimit {
-            fence = largest + 1
-        }
-        if !yes, hasValue, !confirm(key, deployment, before, fence) {
+    private func forceRelease(_ key: LockKey, _ deployment: Deployment) async -> ReleaseReport {
+        let lock = await NodeConnections(deployment).locks([resource], .everything)[0]
+        let fence = ForcedFence(of: lock, template: deployment.commandTemplate)
+        if !yes, lock.hasValue, !confirm(lock, deployment, fence) {
             StandardError.log("the name does not match; nothing was released")
-            return (.unconfirmed, before.map { .init(state: $0.state) }, nil)
+            return ReleaseReport(resource, key, deployment.nodes, .unconfirmed, lock.snapshots.map { .init(snapshot: $0) })
         }
-        let outcomes = await LockRemoval.forceRelease(key, seen: before, raising: fence, deployment)
-        let quarantined = zip(before, outcomes).count { $0.state == .free && $0.quarantine != nil && $1.state == .free }
-        let isPause = before.contains(where: \.isPaused)
-        return (RemovalVerdict(outcomes, anyHolder: true, quarantined: quarantined, isPause: isPause), outcomes, fence)
+        let outcomes = await LockRemoval.forceRelease(key, shown: lock, wasAsked: !yes, raising: fence.token, deployment)
+        let quarantined = zip(lock.snapshots, outcomes).count { $0.state == .free && $0.quarantine != nil && $1.state == .free }
+        let isPause = lock.snapshots.contains(where: \.isPaused)
+        let verdict = RemovalVerdict(outcomes, anyHolder: true, quarantined: quarantined, isPause: isPause)
+        return ReleaseReport(resource, key, deployment.nodes, verdict, outcomes, fence: fence)
     }
 
-    private func confirm(_ key: LockKey, _ deployment: Deployment, _ before: [LockSnapshot], _ fence: UInt64?) -> Bool {
+    private func confirm(_ lock: LockReading, _ deployment: Deployment, _ fence: ForcedFence) -> Bool {
         let width = Terminal.error.size.columns
-        let lock = InspectReport.Lock(resource, key: key, nodes: deployment.nodes, before)
-        let warning = Self.warning(before, fence: fence)
-        return Confirmation.ask(lock.lines(width: width) + wrapped(warning, width: width), for: resource)
+        let shown = InspectedLock(lock: lock, nodes: deployment.nodes).lines(width: width)
+        return Confirmation.ask(shown + wrapped(Self.warning(about: lock, fence), width: width), for: resource)
     }
 
-    /// What the operator should know before confirming a forced release of these values.
-    static func warning(_ before: [LockSnapshot], fence: UInt64?) -> String {
-        if before.allSatisfy({ $0.token == nil || $0.state.cooldown != nil }) {
+    /// What the operator should know before confirming a forced release.
+    static func warning(about lock: LockReading, _ fence: ForcedFence) -> String {
+        if lock.snapshots.allSatisfy({ $0.token == nil || $0.state.cooldown != nil }) {
             return "This ends only the cooldown. The job has run already, and can then run again at once."
         }
-        let rejected =
-            fence.map { "Pass \($0) to the protected storage, and it will reject the old holder's writes." }
-            ?? "This lock has no fencing token, so nothing rejects the old holder's writes."
-        return
-            "Stop the holder first if you can: it goes on until it next extends the lock, or until the ttl is over. \(rejected)"
-    }
-}
-
-/// The output of `redlock release`.
-struct ReleaseReport: Report {
-    let resource, key, detail: String
-    let verdict: RemovalVerdict.Name
-    let fencingToken: UInt64?
-    /// True if the release ended a cooldown, and took the lock from nobody. Otherwise nil.
-    let cooldown: Bool?
-    let nodes: [NodeRow]
-
-    init(
-        _ resource: String, _ key: LockKey, _ names: [String], _ verdict: RemovalVerdict,
-        _ outcomes: [LockRemoval.Outcome], fence: UInt64?
-    ) {
-        self.resource = resource
-        self.key = key.name
-        self.verdict = verdict.name
-        detail = verdict.sentence
-        cooldown = outcomes.endedCooldown ? true : nil
-        nodes = zip(names, outcomes).map { name, outcome in
-            var row = LockSnapshot(state: outcome.state).row(of: name)
-            row.outcome = outcome.isReleased ? .released : row.state
-            row.state = nil
-            // The ttl of another holder is left to `inspect`, unless the operator saw it and declined to confirm.
-            if !outcome.isReleased, verdict != .unconfirmed { row.ttlMs = nil }
-            return row
+        if lock.snapshots.contains(where: \.isShared) {
+            return "This takes the lock from all these readers. Stop them first if you can: each goes on until it next extends the lock."
         }
-        // A node with another holder does not raise its fencing counter.
-        fencingToken = nodes.contains { $0.outcome == .released || $0.outcome == .free } ? fence : nil
-    }
-
-    func lines(width: Int) -> [String] {
-        let table = Table("NODE", "RESULT", "HOLDER", "TTL", nodes: nodes) { node in
-            let result =
-                switch node.outcome {
-                case .held: "not changed"
-                case .free: "was free"
-                default: "released"
-                }
-            return [result, node.holder ?? "-", node.ttlMs.map { Duration.milliseconds($0).text } ?? "-"]
-        }
-        // After a cooldown there is no holder to name or to fence off.
-        if cooldown == true { return section(resource, [detail], table, width: width) }
-        let formerHolders = Set(nodes.filter { $0.outcome == .released }.compactMap(\.holderName).map(Escaping.name))
-            .sorted()
-        let taken = formerHolders.isEmpty ? nil : "taken from \(formerHolders.joined(separator: ", "))"
-        let fence = fencingToken.map {
-            "fencing counters raised to \($0); pass \($0) to the protected storage now, and it will reject the old holder's writes"
-        }
-        return section(resource, [detail, taken, fence].compactMap(\.self), table, width: width)
+        return "Stop the holder first if you can: it goes on until it next extends the lock, or until the ttl is over. "
+            + "After the release, \(fence.advice)."
     }
 }

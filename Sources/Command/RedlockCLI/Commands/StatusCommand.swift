@@ -97,6 +97,10 @@ struct StatusReport: Report {
     let counts: Counts
     private(set) var nodes: [NodeRow]
     private(set) var oddClients: [ClientSettingsComparison.Outliers]?
+    /// How many nodes do not vote only because this user lacks a permission.
+    private let denying: Int
+
+    enum CodingKeys: CodingKey { case verdict, quorum, counts, nodes, oddClients }
 
     struct Counts: Encodable {
         let nodes, answering, voting: Int
@@ -131,6 +135,7 @@ struct StatusReport: Report {
         counts = Counts(
             nodes: nodes.count, answering: answering.count - secondNames,
             voting: nodes.count { $0.state == .votes })
+        denying = responses.count { ($0.fault ?? (try? $0.answer.get())?.fault)?.deniesOnlyThisUser == true }
         verdict = counts.voting >= quorum ? .available : .unavailable
     }
 
@@ -195,7 +200,13 @@ struct StatusReport: Report {
         return table.lines(width: width) + primaries + sentences.flatMap { wrapped($0, width: width) }
     }
 
-    var summary: String { "\(votes): \(isAvailable ? "locks can be taken" : "no lock can be taken")" }
+    var summary: String {
+        guard !isAvailable, counts.voting + denying >= quorum else {
+            return "\(votes): \(isAvailable ? "locks can be taken" : "no lock can be taken")"
+        }
+        let answering = NodeShare(counts.answering, of: counts.nodes).subject(of: "answer", "answers")
+        return "\(answering), but this user may not take locks; whether other users can was not tried"
+    }
 
     private var votes: String {
         guard counts.nodes > 1 else {

@@ -20,26 +20,41 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
             Quote the PATTERN: * is any text, ? one byte, [ab] one of these bytes. Every string key counts as a lock. \
             So if the nodes store other keys, give a PATTERN or --prefix.
 
-            In each --interval, the command searches at most 20,000 keys of a node, and reads at most --limit locks. \
-            It says so if there are more. It may miss locks that last less than --interval, so the true rates may be \
-            higher. A loss is a lock that expired without being released, or that remains on less than a quorum.
+            In each --interval, the command searches at most 100,000 keys of a node, for at most half of that time, \
+            and reads at most --limit locks. It says so if there are more, or if too few nodes can be read. It may miss \
+            locks that last less than --interval, so the true rates may be higher. STATE is the verdict of redlock \
+            inspect, WAIT the number of clients that wait, and HELD the time since this command first saw the holder.
+
+            A loss needs evidence, for which the command reads a lock again just before its ttl is over. The losses are:
+
+              expired      the key stayed to the end of its ttl: its holder has died,
+                           is frozen or cut off, or has not extended it
+              lost         it was released by force, or its holder still extends it
+                           on fewer nodes than a quorum
+
+            A key that is gone well before its ttl is over was released, or deleted. Any other end is called ended, \
+            and is no loss. So is that of a reader that was never seen to extend its share, because one that ends \
+            within its --at-least leaves the same keys. Whether a lock was lost while too few nodes answered, only the \
+            clients' metrics and logs know.
 
             EXAMPLES
               redlock watch 'orders/*'
-              redlock watch --json --count 60 | jq -c 'select(.event == "expired")'
+              redlock watch --json | jq -c 'select(.event | IN("expired", "lost"))'
 
             JSON
               One object a line. An event has event, at, resource, holder, holder_name,
               fencing_token, node, detail; in a cooldown also cooldown (true), ran_at.
+              The end of a lock names its former holder, and comes before the next grant.
+              Each reader has events of its own, whose holder is "shared".
               of a lock    held, granted, cooldown (released within --at-least),
-                           released, expired, ended (released or expired), lost,
-                           contended
+                           released, expired, lost, ended, contended (its votes are
+                           split)
               of a node    votes, quarantined, unfit, unreachable, unseen (its user may
                            not look at locks)
               Each --interval ends with the event summary, which has at, nodes, voting,
-              quorum, held, cooldowns (among the held), contended, unknown,
-              grants_per_s, losses_per_s, complete (false if there may be unread locks).
-              Keys without a value are left out.
+              quorum, held, cooldowns (among the held), waiting (clients), contended
+              (split locks), unknown, grants_per_s, losses_per_s, complete (false if there
+              may be unread locks). Keys without a value are left out.
 
             EXIT STATUS
               0   quit, or --count reached           74  the output could not be written

@@ -139,7 +139,8 @@ struct ACLProbe: Sendable {
             attempt(.tools, ["EVAL", "return 1", "0"])
         }
         // `inspect`, `list` and `watch` read the same keys with and without scripts.
-        for command in [LockSnapshot.Detail.clients, .counts].flatMap({ LockSnapshot.commands(about: Array(name.utf8), $0) }) {
+        let reads = [LockSnapshot.Detail.everything, .holder].flatMap { LockSnapshot.commands(about: Array(name.utf8), $0) }
+        for command in reads + LockSnapshot.clientCommands(about: Array(name.utf8)) {
             attempt(.tools, command.map { String(decoding: $0, as: UTF8.self) })
         }
         attempt(.tools, ["EXISTS", name], ["GET", queue], ["GET", requests], ["GET", readers])

@@ -92,6 +92,11 @@ extension Diagnosis {
         let votes = countVotes(of: statuses.filter { $0.quarantine == nil })
         let eventualVotes = countVotes(of: statuses.filter { $0.endlessQuarantineReason == nil })
         let count = "\(NodeShare(votes, of: facts.count)) can vote" + (facts.count == 1 ? "" : ", the quorum is \(needed)")
+        let denying = facts.count { $0.voteFault?.deniesOnlyThisUser == true }
+        if votes < needed, eventualVotes + denying >= needed, denying > 0 {
+            let detail = "this user may not take locks; whether other users can was not tried"
+            return [Finding(.quorum, .error, detail, "run doctor as the clients' user; if this is that user, see rights")]
+        }
         if votes < needed {
             let repair = facts.count == 1 ? "fix the other errors shown here" : "fix the nodes shown here until \(needed) can vote"
             let remedy = eventualVotes >= needed ? "wait, or do what is said under uptime" : repair

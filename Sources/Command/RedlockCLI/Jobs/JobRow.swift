@@ -50,20 +50,20 @@ struct JobRow: Encodable, Sendable {
         state = .missing
         if let record = snapshot.record, let status = snapshot.status, !snapshot.hasUnrecordedRun {
             describe(record, status, in: snapshot)
-        } else if let cooldown = snapshot.lock.cooldown ?? snapshot.strayCooldown?.cooldown {
+        } else if let cooldown = snapshot.lock.verdict.cooldown ?? snapshot.strayCooldown?.cooldown {
             describe(cooldown)
         } else {
-            problem = "has neither a record nor a cooldown" + (snapshot.lock.hasHolder ? ", but its lock is held" : "")
+            problem = "has neither a record nor a cooldown" + (snapshot.lock.verdict.hasHolder ? ", but its lock is held" : "")
             remedy = snapshot.outage ?? "check the name and --prefix; a job shows from its first run with `every` or --once-per"
         }
         if snapshot.record?.hasLastRevision == true {
             problem = "has a record that is damaged, so it cannot be changed or exported"
             remedy = JobFile.damagedRecordRemedy
         }
-        if let stray = snapshot.strayCooldown, problem == nil { describe(stray, lock: snapshot.lock) }
-        if case .held(let value, _, let left?) = snapshot.lock, Cooldown(value: value) != nil {
+        if let stray = snapshot.strayCooldown, problem == nil { describe(stray, lock: snapshot.lock.verdict) }
+        if case .held(let value, _, let left?) = snapshot.lock.verdict, Cooldown(value: value) != nil {
             blockedUntil = Date(nodeTimeMs: snapshot.timeMs + left.milliseconds)
-            if snapshot.lock.hasOverlongCooldown {
+            if snapshot.lock.verdict.hasOverlongCooldown {
                 problem = "is blocked for \(left.text) by a cooldown that was stored while the nodes' clocks were ahead"
                 remedy = "correct the clocks, and run \(command("release", "--force"))"
             }
@@ -96,9 +96,9 @@ struct JobRow: Encodable, Sendable {
 
     private mutating func describe(_ record: JobRecord, _ status: JobStatus, in snapshot: JobSnapshot) {
         state = State(status)
-        if status == .waiting, record.cron != nil, snapshot.lock.cooldown != nil { state = .cooldown }
+        if status == .waiting, record.cron != nil, snapshot.lock.verdict.cooldown != nil { state = .cooldown }
         exitStatus = record.cron?.exitStatus
-        outcome = Self.outcome(of: record, lock: snapshot.lock)
+        outcome = Self.outcome(of: record, in: snapshot)
         attempt = record.attempt > 0 ? record.attempt : nil
         missedPeriods = record.missedPeriods > 0 ? record.missedPeriods : nil
         holderName = record.holder
@@ -121,13 +121,13 @@ struct JobRow: Encodable, Sendable {
         }
     }
 
-    private static func outcome(of record: JobRecord, lock: LockVerdict) -> Outcome {
+    private static func outcome(of record: JobRecord, in snapshot: JobSnapshot) -> Outcome {
         switch record.lastOutcome {
         case nil: .noRun
         case .completed: .completed
         case .failed: .failed
-        case .started where lock.name == .unknown: .unknown
-        case .started: lock.hasHolder ? .running : .abandoned
+        case .started where snapshot.lock.verdict.name == .unknown: .unknown
+        case .started: snapshot.isHeldByRecordedRun ? .running : .abandoned
         }
     }
 
@@ -141,7 +141,7 @@ struct JobRow: Encodable, Sendable {
         if status == .overdue { return overdueTrouble(in: snapshot) }
         let log = "read the log of \(holderName.map(Escaping.name) ?? "its processes")"
         if record.cron != nil, outcome == .failed {
-            let firstStep = snapshot.lock.cooldown == nil ? "" : "\(command("release", "--force")) and then "
+            let firstStep = snapshot.lock.verdict.cooldown == nil ? "" : "\(command("release", "--force")) and then "
             // The record does not tell the status of `redlock run` from the same one of its command.
             if exitStatus == Int(ExitStatus.lost) {
                 return (
@@ -160,7 +160,7 @@ struct JobRow: Encodable, Sendable {
     }
 
     private func overdueTrouble(in snapshot: JobSnapshot) -> (problem: String?, remedy: String?) {
-        let lock = snapshot.lock
+        let lock = snapshot.lock.verdict
         if outcome == .running {
             return (
                 "is overdue: its run has outlasted its period", "if the run hangs, end \(holderName.map(Escaping.name) ?? "its process")"
@@ -172,8 +172,9 @@ struct JobRow: Encodable, Sendable {
                 "remove the cron line or `atLeast` with this name, and run \(command("release", "--force"))"
             )
         }
-        if lock.hasHolder, case .held(let value, _, _) = lock {
-            return ("is overdue: another client holds its lock", "if that client hangs, end it: \(Escaping.holderInFull(value))")
+        if lock.hasHolder {
+            let holders = snapshot.lock.holders.map { Escaping.holderInFull($0.value) }.joined(separator: ", ")
+            return ("is overdue: another client holds its lock", "if that client hangs, end it: \(holders)")
         }
         if lock.isForeign { return ("is overdue: another program's key has the name of its lock", "rename the job") }
         if let outage = snapshot.outage { return ("is overdue: too few nodes grant locks", outage) }

@@ -80,19 +80,12 @@ struct JobSurvey {
 
     /// The indices of the jobs for whose cooldown any node has the marker of a forced release.
     func findReleased(among jobs: [(name: String, cooldown: Cooldown?)]) async -> Set<Int> {
-        let markers = jobs.enumerated().compactMap { index, job -> (index: Int, key: String)? in
-            guard let value = job.cooldown?.value else { return nil }
-            return (index, nodes.deployment.key(of: job.name).forcedReleaseName(of: String(decoding: value, as: UTF8.self)))
+        let markers = jobs.map { job in
+            job.cooldown.map { ForcedRelease(key: Array(nodes.deployment.key(of: job.name).name.utf8), value: $0.value) }
         }
-        guard !markers.isEmpty else { return [] }
-        let faults = faults
-        let responses = await nodes.query { node, _ throws(NodeFault) -> [Int] in
-            if let fault = faults[node.id.index] { throw fault }
-            let replies = try await node.replies(inBatchesTo: markers.map { ["GET", $0.key].asBytes })
-            // If the ACL hides a marker, the cooldown stays, which is the side on which no job runs twice.
-            return zip(markers, replies).compactMap { marker, reply in if case .bulk = reply { marker.index } else { nil } }
-        }
-        return Set(responses.flatMap { (try? $0.vote.get()) ?? [] })
+        // If the ACL hides a marker, the cooldown stays, which is the side on which no job runs twice.
+        let found = await nodes.find(markers.compactMap(\.self), skipping: faults)
+        return Set(markers.indices.filter { markers[$0].flatMap { found[$0] } != nil })
     }
 
     /// Why the nodes grant no lock although a quorum answers reads; nil if nothing shows that.
@@ -115,28 +108,31 @@ struct JobSurvey {
     }
 
     private mutating func readConsistently(_ names: [String]) async -> [JobSnapshot] {
-        var jobs = await readOnce(names)
+        var jobs = await readOnce(names, .holder)
         // The keys are not read at the same instant, so a run can seem to lack its lock as it begins, and its cooldown as it ends.
+        // And only the details of a held lock tell whose it is.
         let doubtful = jobs.indices.filter { index in
             let job = jobs[index]
-            return job.strayCooldown != nil || job.record?.lastOutcome == .started && !job.lock.hasHolder
+            return job.strayCooldown != nil || job.record?.lastOutcome == .started || job.lock.verdict.hasHolder
         }
         guard !doubtful.isEmpty else { return jobs }
-        let again = await readOnce(doubtful.map { names[$0] })
+        let again = await readOnce(doubtful.map { names[$0] }, .counter)
         for (index, job) in zip(doubtful, again) { jobs[index] = job }
         return jobs
     }
 
-    private mutating func readOnce(_ names: [String]) async -> [JobSnapshot] {
-        guard let (keys, timeMs) = await readKeys(of: names) else { return [] }
+    private mutating func readOnce(_ names: [String], _ detail: LockSnapshot.Detail) async -> [JobSnapshot] {
+        guard let (keys, timeMs, clockSpread) = await readKeys(of: names, detail) else { return [] }
         let faults = faults
+        let deployment = nodes.deployment
         return zip(names, keys).map { name, keysByNode in
-            let locks = zip(keysByNode, faults).compactMap { keys, fault in
-                // A key on a paused node is no vote, but still tells of a run.
-                (keys?.lock.state ?? fault.map(LockSnapshot.State.unavailable)).map { LockSnapshot(state: $0) }
+            let snapshots = zip(keysByNode, faults).compactMap { keys, fault in
+                keys?.lock ?? fault.map { LockSnapshot(state: .unavailable($0)) }
             }
+            // A key on a paused node is no vote, but still tells of a run.
+            let lock = LockReading(key: Array(deployment.key(of: name).name.utf8), resource: name, snapshots).ignoringPauses
             let record = JobRecord.merged(keysByNode.compactMap { $0?.record }, at: timeMs)
-            var job = JobSnapshot(name: name, record: record, lock: LockVerdict(locks), timeMs: timeMs)
+            var job = JobSnapshot(name: name, record: record, lock: lock, timeMs: timeMs, clockSpread: clockSpread)
             // The remedy for a stray cooldown may be a forced release, which must not hit a run that is under way.
             if keysByNode.contains(where: { $0?.hasHolder == true }) { return job }
             job.strayCooldown = StrayCooldown(of: job, among: keysByNode.map { $0?.cooldown })
@@ -144,25 +140,26 @@ struct JobSurvey {
         }
     }
 
-    /// Reads the keys of the jobs, by job and then by node, and the median of the nodes' clocks. Nil if no node answers.
-    mutating func readKeys(of names: [String]) async -> (keys: [[JobKeys?]], timeMs: Int64)? {
-        let faults = faults
+    /// Reads the keys of the jobs, by job and then by node, and the median and the spread of the nodes' clocks. Nil if no node answers.
+    mutating func readKeys(of names: [String], _ detail: LockSnapshot.Detail = .holder) async
+        -> (keys: [[JobKeys?]], timeMs: Int64, clockSpread: Duration)?
+    {
         let prefix = nodes.deployment.prefix
-        let responses = await nodes.query { node, status throws(NodeFault) in
-            if !faults.isEmpty, let fault = faults[node.id.index] { throw fault }
-            return try await Self.read(names, under: prefix, from: node, quarantine: status.quarantine)
+        let responses = await nodes.query(skipping: faults) { node, status throws(NodeFault) in
+            try await Self.read(names, detail, under: prefix, from: node, quarantine: status.quarantine)
         }
         outcomes = responses.map(\.outcome)
         let readings = responses.map { try? $0.vote.get() }
         let times = readings.compactMap { $0?.timeMs }.sorted()
-        guard !times.isEmpty else { return nil }
-        return (keys: names.indices.map { index in readings.map { $0?.keys[index] } }, timeMs: times[(times.count - 1) / 2])
+        guard let earliest = times.first, let latest = times.last else { return nil }
+        let keys = names.indices.map { index in readings.map { $0?.keys[index] } }
+        return (keys: keys, timeMs: times[(times.count - 1) / 2], clockSpread: .milliseconds(latest - earliest))
     }
 
-    private static func read(_ names: [String], under prefix: String, from node: ConnectedNode, quarantine: Duration?)
-        async throws(NodeFault) -> (keys: [JobKeys], timeMs: Int64)
-    {
-        let locks = try await LockSnapshot.read(names.map { prefix + $0 }.asBytes, .holder, from: node)
+    private static func read(
+        _ names: [String], _ detail: LockSnapshot.Detail, under prefix: String, from node: ConnectedNode, quarantine: Duration?
+    ) async throws(NodeFault) -> (keys: [JobKeys], timeMs: Int64) {
+        let locks = try await LockSnapshot.read(names.map { prefix + $0 }.asBytes, detail, from: node)
         let commands = names.map { ["GETRANGE", prefix + JobRecord.namePrefix + $0, "0", lastRecordByte].asBytes }
         var keys: [JobKeys] = []
         for (var lock, reply) in zip(locks, try await node.replies(inBatchesTo: commands)) {

@@ -116,7 +116,7 @@ struct JobTransfer {
 
     /// Merges each job with what the nodes have. Returns none if no node answers.
     private mutating func merge(_ jobs: [StoredJob]) async -> [JobMerge] {
-        guard let (keys, timeMs) = await survey.readKeys(of: jobs.map(\.name)) else { return [] }
+        guard let (keys, timeMs, _) = await survey.readKeys(of: jobs.map(\.name)) else { return [] }
         var merges = zip(jobs, keys).map { JobMerge($0, nodes: $1, at: timeMs) }
         let released = await survey.findReleased(among: merges.map { ($0.job.name, $0.job.cooldown) })
         for index in released { merges[index].omitCooldown(because: "`redlock release` has ended it") }

@@ -8,8 +8,6 @@ import RedlockNode
 /// Keys that exist during the whole scan are seen once or twice. Keys that appear or disappear may be missed.
 struct KeyScan: Sendable {
     let pattern: String
-    /// The number of complete passes over the keyspace.
-    private(set) var rounds = 0
     private var cursor: String? = "0"
 
     /// The COUNT argument of each SCAN command, small enough that one step hardly delays the server's other clients.
@@ -17,13 +15,12 @@ struct KeyScan: Sendable {
 
     init(pattern: String) { self.pattern = pattern }
 
-    /// Returns the next page of keys, which may be empty, or nil at the end of a pass. The call after that starts a new
-    /// pass.
+    var hasBegun: Bool { cursor != "0" }
+    var isFinished: Bool { cursor == nil }
+
+    /// Returns the next page of keys, which may be empty, or nil after the last one.
     mutating func next(from node: ConnectedNode) async throws(NodeFault) -> [[UInt8]]? {
-        guard let cursor else {
-            self.cursor = "0"
-            return nil
-        }
+        guard let cursor else { return nil }
         let reply = try await node.send(["SCAN", cursor, "MATCH", pattern, "COUNT", "\(Self.perStep)"])
         guard case .array(let parts) = reply, parts.count == 2, let next = parts[0].text,
             case .array(let items) = parts[1]
@@ -31,7 +28,6 @@ struct KeyScan: Sendable {
             throw NodeFault(.protocolViolation, "does not answer SCAN as Redis does")
         }
         self.cursor = next == "0" ? nil : next
-        if next == "0" { rounds += 1 }
         let keys = items.compactMap { if case .bulk(let key) = $0, !Self.isSkipped(key) { key } else { nil } }
         return node.link.endpoint.voter.map { keys.map($0.translating) } ?? keys
     }

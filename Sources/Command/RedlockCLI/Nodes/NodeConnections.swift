@@ -122,10 +122,11 @@ extension Connections where Client == NodeClient {
 
     /// Runs `body` on all nodes concurrently, and checks whether each node may vote. The responses are in node order.
     ///
-    /// - Parameter includingUnfit: whether `body` also runs on servers that cannot vote. It must then write nothing to
-    ///   them.
+    /// - Parameters:
+    ///   - includingUnfit: whether `body` also runs on servers that cannot vote. It must then write nothing to them.
+    ///   - faults: for each node, a fault of an earlier query, which is then its answer. May be empty.
     func query<Value: Sendable>(
-        includingUnfit: Bool = false,
+        includingUnfit: Bool = false, skipping faults: [NodeFault?] = [],
         _ body: @escaping @Sendable (ConnectedNode, NodeVotingStatus) async throws(NodeFault) -> Value
     ) async -> [NodeResponse<Value>] {
         let answers = await queryUnchecked { node, client throws(NodeFault) in
@@ -134,6 +135,7 @@ extension Connections where Client == NodeClient {
                 return (votingStatus, Result<Value, _>.failure(refusal))
             }
             do throws(NodeFault) {
+                if !faults.isEmpty, let fault = faults[node.id.index] { throw fault }
                 return (votingStatus, .success(try await body(node, votingStatus)))
             } catch {
                 return (votingStatus, .failure(error))

@@ -100,6 +100,9 @@ extension [String] {
 }
 
 extension NodeFault {
+    /// Whether the node lacks only an ACL permission of this user, so that it may well vote for other users.
+    var deniesOnlyThisUser: Bool { kind == .denied && causes.isEmpty }
+
     /// Whether this error means that the node answers but cannot vote. After any other error, what the node stores
     /// is unknown.
     var isRefusal: Bool {

@@ -22,6 +22,13 @@ struct NodeVotingStatus: Sendable, Hashable {
         return "was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)"
     }
 
+    /// For how long the node has neither restarted nor failed over, at this time of its clock.
+    func continuity(at serverTime: Nanoseconds?) -> Duration? {
+        let uptime = Duration.seconds(identity.uptimeSeconds)
+        guard let termStart = failover?.marker.since else { return uptime }
+        return serverTime.map { min(uptime, ($0 - termStart).duration) }
+    }
+
     /// The status that was found when the connection was opened. No request is sent.
     static func read(from node: NodeClient) async throws(NodeFault) -> NodeVotingStatus {
         let now = BootClock.now()

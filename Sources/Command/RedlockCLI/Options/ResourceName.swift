@@ -49,6 +49,9 @@ enum ResourceName {
         try require(!key.isReserved, LockKey.reservedNameMessage)
     }
 
+    /// Whether `redlock list` would take the name for a pattern.
+    static func looksLikePattern(_ name: String) -> Bool { name.unicodeScalars.contains { "*?[".unicodeScalars.contains($0) } }
+
     static func validate(pattern: String) throws {
         try refuseURL(pattern)
         try require(

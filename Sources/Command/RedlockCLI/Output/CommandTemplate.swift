@@ -24,11 +24,17 @@ struct CommandTemplate: Sendable {
     }
 
     /// A command about one lock or job, in backticks.
-    func command(_ verb: String, _ name: String, _ option: String) -> String {
-        let options = ([option] + sharedOptions).joined(separator: " ")
+    func command(_ verb: String, _ name: String, _ ownOptions: String...) -> String {
+        let options = ownOptions + sharedOptions
         let word = Self.word(name, placeholder: "NAME")
-        let arguments = Self.looksLikeOption(name) ? "\(options) -- \(word)" : "\(word) \(options)"
-        return "`redlock \(verb) \(arguments)`"
+        let arguments = Self.looksLikeOption(name) ? options + ["--", word] : [word] + options
+        return "`redlock \(verb) \(arguments.joined(separator: " "))`"
+    }
+
+    /// A command that takes a lock and prints its fencing token, in backticks.
+    func tokenCommand(_ name: String) -> String {
+        let arguments = [Self.word(name, placeholder: "NAME")] + sharedOptions
+        return "`redlock run \(arguments.joined(separator: " ")) -- printenv REDLOCK_FENCING_TOKEN`"
     }
 
     /// An option with its value, quoted for a shell.

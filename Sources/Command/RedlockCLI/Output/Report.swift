@@ -20,7 +20,7 @@ extension StandardOutput {
 }
 
 /// Formats the report on one lock: its name, and indented below it the sentences and the table of nodes.
-func section(_ resource: String, _ sentences: [String], _ table: Table, width: Int) -> [String] {
+func section(_ resource: String, _ sentences: [String], _ table: Table?, width: Int) -> [String] {
     [Escaping.name(resource)] + sentences.flatMap { wrapped($0, width: width, after: "  ") }
-        + table.lines(width: width - 2).map { "  " + $0 }
+        + (table?.lines(width: width - 2) ?? []).map { "  " + $0 }
 }

@@ -27,7 +27,7 @@ struct RunRequest: Sendable {
     var name: String { command.resources.map(Escaping.name).joined(separator: ", ") }
 
     /// How long to wait for the lock, or nil with `--try`.
-    private var wait: Duration? { command.once ? nil : command.wait ?? deployment.configuration.waiting }
+    var wait: Duration? { command.once ? nil : command.wait ?? deployment.configuration.waiting }
     /// How long to wait while too few nodes vote; nil if that time is a part of `wait`.
     private var waitForNodes: Duration? {
         let limit = command.waitForNodes ?? deployment.configuration.waitingForNodes
@@ -40,7 +40,7 @@ struct RunRequest: Sendable {
     var waitToStoreCooldown: Duration { command.waitForNodes ?? Self.usualWaitToStoreCooldown }
     private var fencing: Bool { command.takesToken(deployment) }
     /// Whether this process was started by an outer `redlock run` that holds one of the same locks.
-    private var isNested: Bool {
+    var isNested: Bool {
         let outer =
             ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"]?.split(separator: "\n").map(String.init) ?? []
         return !Set(outer).isDisjoint(with: command.resources)
@@ -124,92 +124,7 @@ struct RunRequest: Sendable {
             return try await redlock.acquire(names[0], mode, ttl: ttl, waiting: wait, options: options)
         }
         if let wait { return try await redlock.acquire(names, mode, ttl: ttl, waiting: wait, options: options) }
-        return try await redlock.tryAcquire(names, mode, ttl: ttl, options: options)
-    }
-
-    /// The failure to report when the lock is taken.
-    ///
-    /// - Parameter error: the client's `contended` error, if the call throws one.
-    private func refusal(_ error: RedlockError?) async -> CommandFailure {
-        // Another program's key would block the job for ever, so `--quiet` must not hide it.
-        if command.quiet, let error, error.cause == .foreignKey {
-            return CommandFailure(command.statusIfHeld, error.message)
-        }
-        let cooldowns = leavesCooldown || command.resources.count > 1 ? await starvingCooldowns() : []
-        if command.quiet || !cooldowns.isEmpty { return CommandFailure(status: command.statusIfHeld, messages: cooldowns) }
-        let end = wait.map {
-            command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) is over"
-        }
-        return CommandFailure(command.statusIfHeld, await explanation(isRefused: true, otherwise: error?.message) + (end ?? ""))
-    }
-
-    /// Describes the cooldowns that this line has not left in the ordinary way. They would stop the job for hours, or for ever.
-    private func starvingCooldowns() async -> [String] {
-        let locks = InspectCommand.locks(of: command.resources, permits: command.permits)
-        let verdicts = await verdicts(on: locks, isRefused: true)
-        if command.permits == nil, let partial = partialCooldown(of: locks, verdicts) { return [partial] }
-        return overlongCooldowns(of: locks, verdicts)
-    }
-
-    /// Describes a cooldown on only some of the locks, as another job leaves it on a common one.
-    ///
-    /// Only a free lock is evidence. One that is held may belong to the same line on another machine, in the middle of its release.
-    private func partialCooldown(of locks: [String], _ verdicts: [LockVerdict]) -> String? {
-        guard let free = verdicts.firstIndex(of: .free) else { return nil }
-        for (lock, verdict) in zip(locks, verdicts) {
-            guard let cooldown = verdict.cooldown, case .held(_, _, let left) = verdict, !verdict.hasOverlongCooldown else { continue }
-            let name = Escaping.name(lock)
-            let release = deployment.commandTemplate.command("release", lock, "--force")
-            return "skipped although \(Escaping.name(locks[free])) is free, because \(name) \(cooldown.summary(left: left)); "
-                + "if jobs share \(name), let each take it in an inner `redlock run`, and end this cooldown with \(release)"
-        }
-        return nil
-    }
-
-    /// Describes the cooldowns that a wrong clock or another schedule has made too long.
-    private func overlongCooldowns(of locks: [String], _ verdicts: [LockVerdict]) -> [String] {
-        zip(locks, verdicts).compactMap { lock, verdict -> String? in
-            guard let cooldown = verdict.cooldown, case .held(_, _, let left?) = verdict else { return nil }
-            let summary = "\(Escaping.name(lock)) \(cooldown.summary(left: left))"
-            if verdict.hasOverlongCooldown { return summary }
-            guard let period, period.isNextStartBlocked(byCooldownOf: left) else { return nil }
-            let release = deployment.commandTemplate.command("release", lock, "--force")
-            return "\(summary), beyond its next start; if its schedule has changed, end the cooldown with \(release)"
-        }
-    }
-
-    /// - Parameter isRefused: whether the nodes have just refused the lock. They vote then, although new connections, which can
-    ///   go only by a server's uptime, may find them paused for a moment longer.
-    private func verdicts(on locks: [String], isRefused: Bool) async -> [LockVerdict] {
-        // An explanation is not worth a long wait.
-        var deployment = deployment
-        deployment.timeout = deployment.timeout ?? .seconds(1)
-        return await LockSnapshot.read(locks.map { deployment.key(of: $0) }, on: deployment).map { snapshots in
-            LockVerdict(isRefused ? snapshots.map { LockSnapshot(state: $0.state) } : snapshots)
-        }
-    }
-
-    /// Queries the nodes and describes who holds the lock, and whether waiting can help.
-    ///
-    /// - Parameter fallback: the text for when the nodes answer too slowly, or the lock is free by now.
-    func explanation(isRefused: Bool = false, otherwise fallback: String? = nil) async -> String {
-        let nesting = isNested ? "; this command was itself started under that lock, so leave this redlock run out" : ""
-        if let permits = command.permits { return "all \(permits) permits of \(name) are taken\(nesting)" }
-        for (resource, verdict) in zip(command.resources, await verdicts(on: command.resources, isRefused: isRefused)) {
-            let state: String
-            switch verdict {
-            case .held(let value, _, let left?):
-                if let cooldown = verdict.cooldown { return "\(Escaping.name(resource)) \(cooldown.summary(left: left))" }
-                state = "held by \(LockValue(value).name.map(Escaping.name) ?? "another client")"
-            case .unknown where fallback != nil: continue
-            // In these states no client will release the lock, or the holder is unknown, so show the full verdict.
-            case .held, .split(_, isForeign: true), .unknown, .quarantined:
-                state = verdict.sentence(nodes: deployment.endpoints.count)
-            default: continue
-            }
-            return "the lock on \(Escaping.name(resource)) is \(state)\(nesting)"
-        }
-        return (fallback ?? "the lock on \(name) is held by another client") + nesting
+        return try await redlock.acquireWithoutWaiting(names, mode, ttl: ttl, options: options)
     }
 
     /// The line that shows a warning about a node; nil if the user's options silence it.

@@ -4,7 +4,11 @@ import Foundation
 /// A change between two samples of `redlock watch`, printed as one line of text or JSON. The property names are JSON
 /// keys.
 struct WatchEvent: Encodable, Sendable, Hashable {
-    enum LockChange: String, Sendable { case held, granted, cooldown, released, expired, ended, lost, contended }
+    enum LockChange: String, Sendable {
+        case held, granted, cooldown, released, expired, ended, lost, contended
+
+        var isLoss: Bool { self == .expired || self == .lost }
+    }
 
     /// What has happened to a lock, or the new state of a node. JSON has only its name.
     enum Kind: Encodable, Sendable, Hashable {
@@ -24,6 +28,7 @@ struct WatchEvent: Encodable, Sendable, Hashable {
     let event: Kind
     let at: Date
     var resource: String?
+    /// The client that the event is about: for an ending, the one that has held the lock.
     var holder: String?
     var holderName: String?
     var fencingToken: UInt64?
@@ -48,14 +53,16 @@ struct WatchSummary: Encodable {
     let event = "summary"
     let at: Date
     let nodes, voting, quorum: Int
-    /// The number of locks by verdict. A contended lock has values but no quorum. For an unknown lock, too few voting
-    /// nodes answered to decide.
+    /// The number of locks by verdict. `contended` counts those whose verdict is split. For an unknown lock, too few
+    /// voting nodes answered to decide.
     let held, contended, unknown: Int
+    /// The number of clients that wait.
+    var waiting = 0
     /// How many of the `held` locks are in their cooldown.
     let cooldowns: Int
     let grantsPerS, lossesPerS: Double
-    /// Whether the counts in this summary include every existing lock: the key scan has completed, and `--limit`
-    /// has left out no lock.
+    /// Whether the counts in this summary include every existing lock: enough nodes were searched from end to
+    /// end in this interval, and `--limit` has left out no lock.
     let complete: Bool
 
     var hasQuorum: Bool { voting >= quorum }

@@ -2,53 +2,51 @@ import Foundation
 import RedlockCore
 import RedlockNode
 
-/// The state of the nodes and locks in one sample of `redlock watch`.
-struct WatchSample: Sendable {
-    /// The wall-clock time of the sample, for display.
-    var date = Date(timeIntervalSince1970: 0)
-    /// The time from the start of `redlock watch` to this reading of the nodes.
-    var elapsed = Duration.zero
-    /// The state of each node. One that votes is `unseen` if its ACL denies the commands that find and read locks,
-    /// which clients do not need.
-    var nodes: [NodeRow] = []
-    /// For each key, what each node stores.
-    var locks: [[UInt8]: [LockSnapshot]] = [:]
-    /// Whether the key scan has completed at least one pass on every node that answers.
-    var isComplete = false
-    /// Whether there are more locks than `--limit` allows to track.
-    var isTruncated = false
-    /// Whether the key scan had found all held locks before this sample. If not, a lock that appears for the first time
-    /// may have been held all along.
-    var knewAllLocks = true
-}
-
-/// Reads the current state of the nodes and locks, a *sample*, for each refresh of `redlock watch`. Each sample
-/// continues the scan for lock names, and then reads the locks found so far from all nodes.
+/// Reads the nodes for `redlock watch`. Each sample continues the search for the names of locks, and then reads the locks
+/// found so far.
 struct WatchSampler {
-    /// The progress of the scan for lock keys on one node. Each refresh of `redlock watch` continues the scan.
+    /// The search for lock keys on one node. A *pass* goes through all its keys, and may take several samples.
     private struct Search: Sendable {
         var scan: KeyScan
-        /// Whether the current SCAN pass over the node's keys has skipped locks because `--limit` was reached.
+        var hasFinishedPass = false
+        /// Whether the current pass has skipped locks because `--limit` was reached.
         var currentPassSkipped = false
-        /// Whether the previous SCAN pass over the node's keys skipped locks because `--limit` was reached.
+        /// Whether the previous pass did.
         var previousPassSkipped = false
 
         var isTruncated: Bool { currentPassSkipped || previousPassSkipped }
-        var knowsAll: Bool { scan.rounds > 0 && !isTruncated }
+        var knowsAll: Bool { hasFinishedPass && !isTruncated }
+    }
+
+    /// One node's part of a sample, apart from its locks.
+    private struct Visit: Sendable {
+        let roundTrip: Nanoseconds
+        let votingStatus: NodeVotingStatus
+        var scan: KeyScan
+        var keys: [[UInt8]] = []
+        /// Whether a whole pass has fitted into this visit.
+        var isWholePass = false
+        /// The node's refusal, if its ACL denies the search.
+        var denial: NodeFault?
     }
 
     private let nodes: NodeConnections
     private let interval: Nanoseconds
     private let limit: Int
-    /// How long a lock is still read after it was last seen held. The key scan alone could miss one that is constantly
+    /// How long a lock is still read after it was last seen in use. The search alone could miss one that is constantly
     /// acquired and released.
-    private let retention: Nanoseconds
-    /// The keys that each sample reads, each with the time at which it is dropped unless it is seen again.
-    private var tracked: [[UInt8]: Instant] = [:]
+    private let retention: Duration
+    /// The keys that each sample reads, apart from those in `idle`.
+    private var inUse: Set<[UInt8]> = []
+    /// The locks that were free when they were last read, each with the time since when. They give way to those that the search finds.
+    private var idle: [[UInt8]: Duration] = [:]
     private var searches: [Search]
+    /// For each node, why the latest sample could not use it.
+    private var faults: [NodeFault?] = []
     private let begunAt = BootClock.now()
 
-    private static let scansPerSample = 20
+    /// At a thousand keys each, these are enough for the fencing counters that 150 new names a second leave.
+    private static let scansPerSample = 100
 
     /// Creates a sampler for the locks whose names match `pattern`.
     ///
@@ -57,122 +55,136 @@ struct WatchSampler {
         self.nodes = nodes
         self.interval = Nanoseconds(interval)
         self.limit = limit
-        retention = max(.seconds(10), Nanoseconds(interval) * 2)
+        retention = max(.seconds(10), interval * 2)
         searches = nodes.deployment.nodes.map { _ in
             Search(scan: KeyScan(pattern: nodes.deployment.prefix.asPattern + pattern))
         }
     }
 
-    mutating func sample() async -> WatchSample {
-        // Every held lock is known if the completely scanned nodes intersect every quorum.
-        let knewAllLocks = searches.count(where: \.knowsAll) > searches.count - nodes.deployment.quorum
-        let scanDenials = await findKeys()
-        let keys = Array(tracked.keys)
-        let responses = await nodes.query { [nodes] node, known throws(NodeFault) in
-            try await Self.read(keys, from: node, after: known, nodes.deployment)
-        }
-        let now = BootClock.now()
-        var locks: [[UInt8]: [LockSnapshot]] = [:]
-        for (position, key) in keys.enumerated() {
-            let snapshots = responses.map { response in
-                response.snapshot {
-                    $0.snapshots?[position] ?? LockSnapshot(state: .unavailable(NodeFault(.denied, "hides its locks")))
-                }
-            }
-            // As for `list`, every string is a lock.
-            if snapshots.contains(where: { $0.token != nil }) {
-                tracked[key] = now + retention
-            } else if snapshots.contains(where: { if case .wrongType = $0.state { true } else { false } }) {
-                tracked[key] = nil
-                continue
-            }
-            locks[key] = snapshots
-        }
-        let rows = responses.indices.map { index in
-            let seen = try? responses[index].vote.get()
-            var row = NodeRow(
-                nodes.deployment.nodes[index], seen?.votingStatus ?? responses[index].votingStatus,
-                responses[index].fault)
-            guard let seen else { return row }
-            row.roundTripUs = seen.roundTrip.count / 1000
-            if row.state == .votes, let denial = scanDenials[index] ?? seen.denial {
+    /// The time since the start of `redlock watch`.
+    var elapsed: Duration { (BootClock.now() - begunAt).duration }
+
+    /// Whether every quorum contains one of this many nodes.
+    private func meetsEveryQuorum(_ count: Int) -> Bool { count > searches.count - nodes.deployment.quorum }
+
+    mutating func sample(after model: WatchModel) async -> WatchSample {
+        let isFirst = faults.isEmpty
+        let knewAllLocks = meetsEveryQuorum(searches.count(where: \.knowsAll))
+        let responses = await visitNodes()
+        let visits = responses.map { try? $0.vote.get() }
+        faults = responses.map(\.fault)
+        track(visits)
+        var (look, outcomes) = await read(Array(inUse) + idle.keys, after: model)
+        look.isFirst = isFirst
+        sort(&look)
+
+        let rows = visits.indices.map { index in
+            let denial =
+                visits[index] == nil ? nil : visits[index]?.denial ?? outcomes[index].fault.flatMap { $0.kind == .denied ? $0 : nil }
+            let status = visits[index]?.votingStatus ?? responses[index].votingStatus
+            var row = NodeRow(nodes.deployment.nodes[index], status, faults[index] ?? (denial == nil ? outcomes[index].fault : nil))
+            row.roundTripUs = visits[index].map { $0.roundTrip.count / 1000 }
+            if row.state == .votes, let denial {
                 row.state = .unseen
                 row.reason = denial.detail
             }
             return row
         }
+        let seeing = rows.indices.filter { rows[$0].state == .votes }
+        let searched = seeing.count { visits[$0]?.isWholePass == true }
+        let coverage: WatchSample.Coverage = meetsEveryQuorum(searched) ? .all : meetsEveryQuorum(seeing.count) ? .part : .blind
         return WatchSample(
-            date: Date(), elapsed: (now - begunAt).duration, nodes: rows, locks: locks,
-            isComplete: zip(searches, responses).allSatisfy { $0.scan.rounds > 0 || $1.fault != nil },
+            look: look, nodes: rows, denying: faults.count { $0?.deniesOnlyThisUser == true }, coverage: coverage,
             isTruncated: searches.contains(where: \.isTruncated), knewAllLocks: knewAllLocks)
     }
 
-    /// One node's part of a sample: its round-trip time, its voting status and its locks.
-    private struct NodeSample: Sendable {
-        let roundTrip: Nanoseconds
-        let votingStatus: NodeVotingStatus
-        /// What the node stores for each watched lock, or nil if its ACL denies reading the locks.
-        var snapshots: [LockSnapshot]?
-        var denial: NodeFault?
+    /// Reads the locks that are due for a last look (``Tenure``).
+    func lastLook(after model: WatchModel) async -> WatchLook { await read(model.keysDueForLastLook(at: elapsed), after: model).look }
+
+    private func read(_ keys: [[UInt8]], after model: WatchModel) async -> (look: WatchLook, outcomes: [NodeResponse<Void>]) {
+        let askedAt = elapsed
+        let (locks, outcomes) = await nodes.locks(at: keys, .counter, skipping: faults)
+        var look = WatchLook(date: Date(), moment: askedAt...max(askedAt, elapsed), locks: locks)
+        look.runIDs = outcomes.map { $0.votingStatus?.identity.runID }
+        look.markers = await nodes.find(model.markers(before: locks), skipping: outcomes.map(\.fault))
+        return (look, outcomes)
     }
 
-    private static func read(_ keys: [[UInt8]], from node: ConnectedNode, after known: NodeVotingStatus, _ deployment: Deployment)
-        async throws(NodeFault) -> NodeSample
-    {
-        let asked = BootClock.now()
-        let votingStatus = try await NodeVotingStatus.read(again: node, after: known, deployment)
-        var seen = NodeSample(roundTrip: BootClock.now() - asked, votingStatus: votingStatus)
-        if let refusal = Preflight.refusal(of: votingStatus.identity) { throw refusal }
-        if let reason = votingStatus.endlessQuarantineReason { throw NodeFault(.unfit, reason) }
-        do throws(NodeFault) {
-            seen.snapshots = try await LockSnapshot.read(keys, .counts, from: node)
-        } catch  where error.kind == .denied {
-            // The node still votes, and is shown as `unseen`.
-            seen.denial = error
-        }
-        return seen
-    }
+    // MARK: Searching
 
-    /// Continues the key scan on each node for a limited time, and tracks the keys that it finds.
-    ///
-    /// - Returns: for each node, its refusal if its ACL denies the scan.
-    private mutating func findKeys() async -> [NodeFault?] {
+    /// Checks each node, and continues its search for a limited time.
+    private func visitNodes() async -> [NodeResponse<Visit>] {
         let scans = searches.map(\.scan)
-        let span = min(interval / 4, .milliseconds(250))
-        let responses = await nodes.query { node, _ throws(NodeFault) in
-            var scan = scans[node.id.index]
-            var keys: [[UInt8]] = []
-            var calls = 0
+        let span = min(interval / 2, .milliseconds(500))
+        let deployment = nodes.deployment
+        return await nodes.query { node, known throws(NodeFault) in
+            let asked = BootClock.now()
+            let status = try await NodeVotingStatus.read(again: node, after: known, deployment)
+            var visit = Visit(roundTrip: BootClock.now() - asked, votingStatus: status, scan: scans[node.id.index])
+            if let refusal = Preflight.refusal(of: status.identity) { throw refusal }
+            if let reason = status.endlessQuarantineReason { throw NodeFault(.unfit, reason) }
+            let isNewPass = !visit.scan.hasBegun
             let deadline = BootClock.now() + span
-            while calls < Self.scansPerSample, calls == 0 || BootClock.now() < deadline,
-                let found = try await scan.next(from: node)
-            {
-                keys += found
-                calls += 1
+            do throws(NodeFault) {
+                for _ in 0..<Self.scansPerSample {
+                    visit.keys += try await visit.scan.next(from: node) ?? []
+                    if visit.scan.isFinished || BootClock.now() >= deadline { break }
+                }
+            } catch  where error.kind == .denied {
+                visit.denial = error
             }
-            return (scan, keys)
+            visit.isWholePass = isNewPass && visit.scan.isFinished
+            return visit
         }
-        let now = BootClock.now()
-        tracked = tracked.filter { $0.value > now }
-        for (index, response) in responses.enumerated() {
-            guard case .success((let scan, let keys)) = response.vote else {
-                // Restart the scan, because the node's keys may change while it is unavailable.
-                searches[index].scan = KeyScan(pattern: scans[index].pattern)
+    }
+
+    /// Adds the keys that the search has found to those that are read, as far as `--limit` allows.
+    private mutating func track(_ visits: [Visit?]) {
+        let oldest = elapsed - retention
+        idle = idle.filter { $0.value > oldest }
+        for (index, visit) in visits.enumerated() {
+            let newPass = KeyScan(pattern: searches[index].scan.pattern)
+            guard let visit, visit.denial == nil else {
+                // The node's keys may change while it is unavailable.
+                searches[index] = Search(scan: newPass)
                 continue
             }
-            for key in keys {
-                if tracked[key] == nil && tracked.count >= limit {
-                    searches[index].currentPassSkipped = true
+            for key in visit.keys where !inUse.contains(key) {
+                if inUse.count < limit {
+                    inUse.insert(key)
+                    idle[key] = nil
                 } else {
-                    tracked[key] = now + retention
+                    searches[index].currentPassSkipped = true
                 }
             }
-            if scan.rounds > scans[index].rounds {
-                searches[index].previousPassSkipped = searches[index].currentPassSkipped
-                searches[index].currentPassSkipped = false
-            }
-            searches[index].scan = scan
+            searches[index].scan = visit.scan.isFinished ? newPass : visit.scan
+            guard visit.scan.isFinished else { continue }
+            searches[index].hasFinishedPass = true
+            searches[index].previousPassSkipped = searches[index].currentPassSkipped
+            searches[index].currentPassSkipped = false
         }
-        return responses.map { $0.fault?.kind == .denied ? $0.fault : nil }
+        let excess = inUse.count + idle.count - limit
+        guard excess > 0 else { return }
+        for (key, _) in idle.sorted(by: { $0.value < $1.value }).prefix(excess) { idle[key] = nil }
+    }
+
+    /// Sorts the keys that were read into those in use and the idle ones, and drops those that are no locks.
+    private mutating func sort(_ look: inout WatchLook) {
+        // As for `list`, every string is a lock.
+        look.locks.removeAll { lock in
+            !lock.hasValue && lock.snapshots.contains { if case .wrongType = $0.state { true } else { false } }
+        }
+        let wasIdle = idle
+        inUse = []
+        idle = [:]
+        for lock in look.locks {
+            // While the nodes cannot tell, a lock may still have the holder that it had.
+            let mayStillBeHeld = lock.verdict != .free && wasIdle[lock.key] == nil
+            if lock.hasValue || mayStillBeHeld || !lock.waiters.isEmpty {
+                inUse.insert(lock.key)
+            } else {
+                idle[lock.key] = wasIdle[lock.key] ?? look.moment.upperBound
+            }
+        }
     }
 }

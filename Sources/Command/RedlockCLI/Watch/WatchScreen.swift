@@ -34,8 +34,8 @@ struct WatchScreen {
 
     /// The rendered screen: exactly `height` lines, none wider than `width`.
     var lines: [Line] {
-        let summary = wrapped(model.headline, width: width).prefix(2).map {
-            Line($0, model.summary.hasQuorum ? nil : .red)
+        let summary = wrapped(model.headline, width: width).prefix(3).map {
+            Line($0, model.summary.hasQuorum && model.sample.coverage != .blind ? nil : .red)
         }
         // On a small screen, locks take priority over nodes, and nodes over events.
         var left = height - 2 - summary.count
@@ -61,7 +61,7 @@ struct WatchScreen {
     private var title: Line {
         let left =
             "redlock watch" + (pattern == "*" ? "" : " \(Escaping.name(pattern))") + (view.isPaused ? " (paused)" : "")
-        let time = clockTime(model.sample.date, zone)
+        let time = clockTime(model.sample.look.date, zone)
         return Line(
             left.columns + time.columns < width ? left + time.padded(left: width - left.columns) : left, .reversed)
     }
@@ -87,22 +87,8 @@ struct WatchScreen {
         var table = Table("LOCK", "STATE", "HOLDER", "TTL", "NODES", "HELD", "WAIT", "FENCING")
         var styles = [Terminal.Style.bold as Terminal.Style?]
         for lock in shown {
-            // A lock in an uncertain state shows its last known holder.
-            var holder = lock.holder.map(Escaping.holder) ?? "-"
-            var nodes = "-"
-            var ttl = "-"
-            if case .held(_, let count, let atLeast) = lock.verdict {
-                nodes = "\(count)/\(model.nodes.count)"
-                ttl = atLeast?.text ?? "never"
-                if lock.sharing > 0 { holder = "shared by \(lock.sharing)" }
-            }
-            styles.append(Self.style(of: lock.verdict))
-            // The rest of the row needs about 65 terminal columns.
-            let name = Escaping.name(lock.resource).shortened(to: max(width - 65, 12))
-            table.add(
-                name, lock.verdict.label, holder.shortened(to: min(max(width - 70, 10), 40)), ttl, nodes,
-                lock.heldSince.map { (model.sample.elapsed - $0).text } ?? "-", "\(lock.waiting)",
-                lock.fencing.map { "\($0)" } ?? "-")
+            styles.append(Self.style(of: lock.reading.verdict))
+            table.add(cells(of: lock))
         }
         var lines = zip(table.lines(), styles).map { Line($0, $1) }
         if locks.isEmpty {
@@ -113,14 +99,44 @@ struct WatchScreen {
         return Array(lines.prefix(max(0, rows + 1)))
     }
 
+    private func cells(of lock: WatchedLock) -> [String] {
+        let reading = lock.reading
+        // The rest of the row needs about 65 terminal columns.
+        let name = Escaping.name(reading.title).shortened(to: max(width - 65, 12))
+        let waiting = "\(reading.waiters.count)"
+        if reading.isTurnstile { return [name, reading.label, "-", "-", "-", "-", waiting, "-"] }
+        // A lock in an uncertain state shows its last known holders.
+        var holder = lock.tenures.map { Escaping.holder($0.value) }.joined(separator: ", ")
+        var nodes = "-"
+        var ttl = "-"
+        if case .held(let value, let count, let atLeast) = reading.verdict {
+            nodes = "\(count)/\(model.nodes.count)"
+            ttl = atLeast?.text ?? "never"
+            if reading.kind == .cooldown { holder = Escaping.holder(value) }
+            if !reading.readers.isEmpty { holder = "shared by \(reading.readers.count): \(holder)" }
+        } else if reading.verdict.name == .split || holder.isEmpty {
+            holder = "-"
+        }
+        let isChanging = reading.verdict.name == .split && !lock.isSplit
+        // The lock was granted before the look that first found it.
+        let held = lock.heldSince.map { "≥\(max(model.elapsed - $0, .zero).text)" }
+        return [
+            name, isChanging ? "changing" : reading.label, holder.shortened(to: min(max(width - 70, 10), 40)), ttl, nodes, held ?? "-",
+            waiting, reading.fencingToken.map { "\($0)" } ?? "-",
+        ]
+    }
+
     /// The message for an empty table of locks. It makes no claim about locks that were not read.
     private var emptyMessage: String {
         let name = view.filter.isEmpty ? "" : " with \(Escaping.name(view.filter)) in their names"
         if model.sample.isTruncated {
             return "unknown: there may be locks\(name), but not among the \(model.locks.count) that are read"
         }
-        // The headline already says whether the scan is incomplete.
-        return "no locks\(name)" + (model.sample.isComplete || name.isEmpty ? "" : " so far")
+        return switch model.sample.coverage {
+        case .all: "no locks\(name)"
+        case .part: "no locks\(name) found so far"
+        case .blind: "unknown: there may be locks\(name), but too few nodes can tell"
+        }
     }
 
     private var footer: String {
@@ -135,15 +151,22 @@ extension WatchModel {
     /// A one-line summary: voting nodes, lock counts, and rates.
     var headline: String {
         let now = summary
+        guard nodes.contains(where: { $0.state != nil }) else { return "asking the nodes" }
+        if !now.hasQuorum, now.voting + sample.denying >= now.quorum { return "cannot see the locks: this user lacks a permission" }
         var parts = now.hasQuorum ? [] : ["NO LOCK CAN BE TAKEN"]
         let voters = NodeShare(now.voting, of: now.nodes).subject(of: "vote", "votes")
         parts.append(now.nodes == 1 ? voters : "\(voters), quorum \(now.quorum)")
-        let cooldowns = now.cooldowns > 0 ? ", \(now.cooldowns) in cooldown" : ""
-        let unknown = now.unknown > 0 ? ", \(now.unknown) unknown" : ""
-        parts.append("\(now.held - now.cooldowns) held\(cooldowns), \(now.contended) contended\(unknown)")
-        parts.append(String(format: "%.1f grants/s, %.1f losses/s", now.grantsPerS, now.lossesPerS))
-        if !sample.isComplete { parts.append("still looking for locks") }
+        guard sample.coverage != .blind else {
+            return (parts + ["cannot see which locks are held or lost"]).joined(separator: " · ")
+        }
+        let counts = [
+            "\(now.complete ? "" : "at least ")\(now.held - now.cooldowns) held", now.cooldowns > 0 ? "\(now.cooldowns) in cooldown" : nil,
+            "\(now.waiting) waiting", now.contended > 0 ? "\(now.contended) split" : nil, now.unknown > 0 ? "\(now.unknown) unknown" : nil,
+        ]
+        parts.append(counts.compactMap(\.self).joined(separator: ", "))
+        if sample.coverage == .part { parts.append("not all keys were searched") }
         if sample.isTruncated { parts.append("more locks than --limit, the others are unknown") }
+        parts.append(String(format: "seen: %.1f grants/s, %.1f losses/s", now.grantsPerS, now.lossesPerS))
         return parts.joined(separator: " · ")
     }
 }

@@ -5,7 +5,7 @@ import RedlockNode
 /// The two output modes of `redlock watch`: a stream of lines, and the full-screen view.
 extension WatchCommand {
     private enum Input: Sendable {
-        case sample(WatchSample)
+        case state(WatchModel)
         case keys([TerminalKey])
         case signal(Int32)
     }
@@ -13,28 +13,36 @@ extension WatchCommand {
     private static let terminatingSignals = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
     /// The text output prints a summary line once in this many samples.
     private static let samplesPerSummary = 10
+    /// The least time between two last looks, so that locks with a very short ttl are read together.
+    private static let lastLookSpacing = Duration.milliseconds(10)
 
-    /// Takes a sample at each interval and passes it to `show`, until `--count` is reached.
-    private func sampleRepeatedly(_ deployment: Deployment, _ show: (WatchSample, _ number: Int) throws -> Void)
-        async throws
-    {
+    /// Takes a sample at each interval until `--count` is reached, and the last looks (``Tenure``) that are due in between.
+    ///
+    /// - Parameter show: gets the new state and its events, and the number of the sample unless it was only a last look.
+    private func watch(_ deployment: Deployment, _ show: (WatchModel, [WatchEvent], _ number: Int?) throws -> Void) async throws {
         var sampler = WatchSampler(NodeConnections(deployment), pattern: pattern, interval: period, limit: limit)
-        let begun = ContinuousClock.now
+        var model = WatchModel(nodes: deployment.nodes)
         for number in 1...(count ?? .max) {
-            try show(await sampler.sample(), number)
-            if number != count { try await Task.sleep(until: begun + period * number, clock: .continuous) }
+            let events = model.take(await sampler.sample(after: model))
+            try show(model, events, number)
+            guard number != count else { return }
+            let nextSampleAt = period * number
+            while let dueAt = model.lastLookAt, max(dueAt, sampler.elapsed) < nextSampleAt {
+                try await Task.sleep(for: max(dueAt - sampler.elapsed, Self.lastLookSpacing))
+                let events = model.take(await sampler.lastLook(after: model))
+                if !events.isEmpty { try show(model, events, nil) }
+            }
+            try await Task.sleep(for: max(nextSampleAt - sampler.elapsed, .zero))
         }
     }
 
     func printLines(about deployment: Deployment) async throws {
-        var model = WatchModel(nodes: deployment.nodes, prefix: deployment.prefix)
-        try await sampleRepeatedly(deployment) { sample, number in
-            let events = model.take(sample)
+        try await watch(deployment) { model, events, number in
             var lines = events.map { json ? $0.json(snakeCase: true) : $0.line() }
-            if json {
+            if number != nil, json {
                 lines.append(model.summary.json(snakeCase: true))
-            } else if number == 1 || number == count || number % Self.samplesPerSummary == 0 {
-                lines.append("\(clockTime(sample.date))  \(model.headline)")
+            } else if let number, number == 1 || number == count || number % Self.samplesPerSummary == 0 {
+                lines.append("\(clockTime(model.sample.look.date))  \(model.headline)")
             }
             try StandardOutput.write(lines)
         }
@@ -49,17 +57,17 @@ extension WatchCommand {
         defer { terminal.leave() }
         terminal.readKeys { send.yield(.keys($0)) }
         let sampling = Task {
-            try? await sampleRepeatedly(deployment) { sample, _ in send.yield(.sample(sample)) }
+            try? await watch(deployment) { model, _, _ in send.yield(.state(model)) }
             send.finish()
         }
         defer { sampling.cancel() }
 
-        var model = WatchModel(nodes: deployment.nodes, prefix: deployment.prefix)
+        var model = WatchModel(nodes: deployment.nodes)
         var view = WatchViewState()
         try draw(model, &view)
         for await input in inputs {
             switch input {
-            case .sample(let sample): if !view.isPaused { model.take(sample) }
+            case .state(let latest): if !view.isPaused { model = latest }
             case .keys(let keys): for key in keys where !view.press(key) { return nil }
             case .signal(SIGTSTP):
                 terminal.leave()

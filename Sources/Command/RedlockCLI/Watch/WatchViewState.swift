@@ -56,29 +56,29 @@ struct WatchViewState: Sendable, Hashable {
     mutating func limitScroll(to most: Int) { scroll = min(scroll, max(0, most)) }
 
     /// The model's locks, filtered and sorted for display.
-    func locks(of model: WatchModel) -> [WatchModel.Lock] {
-        let shown = model.locks.values.filter { filter.isEmpty || Escaping.name($0.resource).contains(filter) }
+    func locks(of model: WatchModel) -> [WatchedLock] {
+        let shown = model.locks.values.filter { filter.isEmpty || Escaping.name($0.reading.title).contains(filter) }
         let sorted = shown.sorted { a, b in
             let first = rank(a)
             let second = rank(b)
             // Locks of equal rank are ordered by name.
-            return first != second ? first < second : a.resource < b.resource
+            return first != second ? first < second : a.reading.resource < b.reading.resource
         }
         return isReversed ? sorted.reversed() : sorted
     }
 
     /// The sort key of a lock in the current order. Lower ranks come first.
-    private func rank(_ lock: WatchModel.Lock) -> Int64 {
+    private func rank(_ lock: WatchedLock) -> Int64 {
         switch sort {
         case .name: return 0
         case .state:
-            return switch lock.verdict {
-            case .split: 0
+            return switch lock.reading.verdict {
+            case .split: lock.isSplit ? 0 : 4
             case .unknown, .quarantined: 1
-            case .held: lock.isCooldown ? 3 : 2
+            case .held: lock.reading.kind == .cooldown ? 3 : 2
             case .free: 4
             }
-        case .ttl: if case .held(_, _, let left?) = lock.verdict { return left.milliseconds } else { return .max }
+        case .ttl: if case .held(_, _, let left?) = lock.reading.verdict { return left.milliseconds } else { return .max }
         case .held: return lock.heldSince?.milliseconds ?? .max
         case .grants: return -Int64(lock.grants)
         }

@@ -124,11 +124,18 @@ extension Redlock {
     public func tryAcquire(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, options: LeaseOptions = .extending
     ) async throws(RedlockError) -> Lease? {
-        var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: nil, options: options, from: acquirer)
         do {
-            return try await acquisition.run(waitsForHolders: false)
+            return try await acquireWithoutWaiting(resources, mode, ttl: ttl, options: options)
         } catch  where error.code == .contended {
             return nil
         }
+    }
+
+    /// Acquires several locks as `tryAcquire` does, but throws the `contended` error of the lock that was in the way.
+    package func acquireWithoutWaiting(
+        _ resources: [String], _ mode: LockMode, ttl: Duration?, options: LeaseOptions
+    ) async throws(RedlockError) -> Lease {
+        var acquisition = try LockSetAcquisition(resources, mode, ttl: ttl, waiting: nil, options: options, from: acquirer)
+        return try await acquisition.run(waitsForHolders: false)
     }
 }

@@ -14,6 +14,7 @@ struct LockScan {
     /// For each node, its voting status and its first fault. A node that has failed is not queried again.
     private var outcomes: [NodeResponse<Void>] = []
     private var counts = LockList.Counts()
+    private var turnstiles: [LockReading] = []
 
     /// Prepares a scan of all nodes for the locks whose names match a pattern.
     ///
@@ -24,7 +25,7 @@ struct LockScan {
     }
 
     /// The state of the nodes, and the counts of the keys that were read so far.
-    var summary: LockList { LockList(nodes.deployment.nodes, outcomes, counts) }
+    var summary: LockList { LockList(nodes.deployment.nodes, outcomes, counts, turnstiles: turnstiles) }
 
     /// Collects the matching keys of all nodes concurrently. It uses SCAN, which does not block a server.
     mutating func findNames() async {
@@ -45,37 +46,17 @@ struct LockScan {
     }
 
     /// Returns the next page of locks in name order, which may be empty, or nil after the last page.
-    mutating func next() async -> [LockList.Lock]? {
+    mutating func next() async -> [LockReading]? {
         guard !names.isEmpty else { return nil }
         let page = Array(names.prefix(LockSnapshot.batchSize))
         names = names.dropFirst(page.count)
-        var snapshots = await read(page)
-        // The nodes are not read at the same instant, so a lock that changes hands can seem to have no quorum. Read
-        // such locks again.
-        let doubtful = page.indices.filter { index in
-            guard snapshots[index].contains(where: { $0.token != nil }) else { return false }
-            return if case .held = LockVerdict(snapshots[index]) { false } else { true }
-        }
-        if !doubtful.isEmpty {
-            for (index, again) in zip(doubtful, await read(doubtful.map { page[$0] })) { snapshots[index] = again }
-        }
-        let locks = zip(page, snapshots).compactMap { LockList.Lock($0, nodes.deployment.prefix, $1) }
-        counts.locks += locks.count
-        counts.cooldowns += locks.count { $0.cooldown == true }
-        counts.otherKeys += snapshots.joined().count(where: \.isForeign)
+        let read = await nodes.locks(at: page, .clients, skipping: outcomes.map(\.fault))
+        for index in outcomes.indices where outcomes[index].fault == nil { outcomes[index] = read.outcomes[index] }
+        let locks = read.locks.filter(\.hasValue)
+        turnstiles += locks.filter(\.isTurnstile)
+        counts.locks += locks.count { !$0.isTurnstile }
+        counts.cooldowns += locks.count { $0.verdict.cooldown != nil }
+        for lock in read.locks { counts.otherKeys += lock.snapshots.count(where: \.isForeign) }
         return locks
-    }
-
-    /// Reads the keys from all nodes. The result is indexed by key, then by node.
-    private mutating func read(_ keys: [[UInt8]]) async -> [[LockSnapshot]] {
-        let faults = outcomes.map(\.fault)
-        let responses = await nodes.query { node, _ throws(NodeFault) in
-            if let fault = faults[node.id.index] { throw fault }
-            return try await LockSnapshot.read(keys, .holder, from: node)
-        }
-        for (index, response) in responses.enumerated() where faults[index] == nil {
-            outcomes[index] = response.outcome
-        }
-        return keys.indices.map { index in responses.map { $0.snapshot { $0[index] } } }
     }
 }

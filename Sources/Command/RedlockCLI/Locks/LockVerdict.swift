@@ -18,8 +18,8 @@ enum LockVerdict: Sendable, Hashable {
     /// nodes stored it too. Several clients tried at the same time or left keys behind, or a key of another Redis
     /// type (`isForeign`) blocks the lock.
     case split(String, isForeign: Bool = false)
-    /// Whether the lock is held is unknown, because a holder could have a quorum with the nodes that did not
-    /// answer.
+    /// Whether the lock is held is unknown, because a holder could have a quorum with the nodes that could not
+    /// be read.
     case unknown(answering: Int)
 
     /// A remaining quarantine longer than this is treated as endless: it means that the node was a replica, and
@@ -150,9 +150,10 @@ enum LockVerdict: Sendable, Hashable {
             "paused: \(NodeShare(nodes, of: count)) restarted recently and may have forgotten a lock that is still held; "
                 + (left > Self.longestQuarantine ? "`redlock status` says what to do" : "wait \(left.countdown)")
         case .split(let how, _): "split: \(how)"
-        case .unknown where count == 1: "unknown: the node did not answer, and may hold the lock"
+        case .unknown where count == 1: "unknown: the node could not be read, and may hold the lock"
+        case .unknown(answering: 0): "unknown: no node could be read"
         case .unknown(let answering):
-            "unknown: only \(answering) of \(count) nodes answered, and the others may hold the lock"
+            "unknown: only \(answering) of \(count) nodes could be read, and the others may hold the lock"
         }
     }
 }

@@ -1,0 +1,111 @@
+import CommandOutput
+import RedlockCore
+import RedlockNode
+
+/// Deletes a lock on all nodes concurrently, for `redlock release`.
+enum LockRemoval {
+    /// The result of the deletion on one node.
+    struct Outcome: Sendable, Hashable {
+        /// What the node stored for the lock before it was deleted or, if nothing was deleted, what the node stores
+        /// now. A node that did not answer may still have deleted the lock.
+        let snapshot: LockSnapshot
+        var isReleased = false
+
+        var state: LockSnapshot.State { snapshot.state }
+    }
+
+    /// Deletes the lock on the nodes where it has this token, as its holder would. For a shared lock, only this
+    /// client's share ends.
+    ///
+    /// The stored value is the token followed by the holder's name, so the full value is read first.
+    static func release(_ key: LockKey, token: [UInt8], _ deployment: Deployment) async -> [Outcome] {
+        await remove(key, deployment) { _, seen in
+            let values = seen.isShared ? seen.shares?.map(\.value) ?? [] : seen.token.map { [$0] } ?? []
+            let value = values.first { LockValue($0).token.elementsEqual(token) } ?? token
+            let script = seen.isShared ? LockScripts.releaseShared : LockScripts.release
+            return ["EVALSHA", script.digest, "1", key.name].asBytes + [value]
+        }
+    }
+
+    /// Force-releases a lock: deletes on each node the value that the operator was shown, unless it has changed
+    /// since.
+    ///
+    /// The script also stores a marker that keeps the holder from restoring the lock, and raises the fencing counters
+    /// to at least `fence`, if that is given.
+    ///
+    /// - Parameter wasAsked: whether the operator has confirmed. Without a question, the readers are taken from the last
+    ///   read of each node, or a lock whose readers change often could hardly be released.
+    static func forceRelease(
+        _ key: LockKey, shown lock: LockReading, wasAsked: Bool, raising fence: UInt64?, _ deployment: Deployment
+    ) async -> [Outcome] {
+        let before = lock.snapshots
+        let shownReaders = lock.readers.map(\.value)
+        // The marker names the most common value on every node, including nodes that have lost the key. A holder needs it
+        // most. That of a cooldown only keeps `redlock jobs --import` from bringing it back.
+        let holders = before.filter { $0.state.cooldown == nil }.compactMap(\.token)
+        let values = holders.isEmpty ? before.compactMap(\.token) : holders
+        let nodesByValue = Dictionary(grouping: values, by: \.self)
+        let holder = nodesByValue.max { $0.value.count < $1.value.count }?.key ?? []
+        let keys = fence == nil ? ["1", key.name] : ["2", key.name, key.fenceName]
+        let counter = fence.map { ["\($0)", "\(deployment.fences.timeToLive.wholeMilliseconds)"] } ?? ["", ""]
+        // The marker must outlast the cooldown, or the lease, which ends within maxTTL once it cannot be extended.
+        let cooldownLeftMs = holders.isEmpty ? before.compactMap(\.ttl).max()?.milliseconds : nil
+        let markerTTL = Array("\((deployment.maxTTL * 2).wholeMilliseconds + (cooldownLeftMs ?? 0))".utf8)
+        return await remove(key, deployment) { index, seen in
+            let arguments = keys.asBytes + [before[index].token ?? [], holder, markerTTL] + counter.asBytes
+            guard before[index].isShared else { return ["EVAL", LockScripts.forceReleaseSource].asBytes + arguments }
+            let shares = (wasAsked ? before[index] : seen).shares ?? []
+            let script = refusalOfNewReaders + "\n" + LockScripts.forceReleaseSource
+            return ["EVAL", script].asBytes + arguments + shownReaders + shares.map(\.value)
+        }
+    }
+
+    /// A Lua fragment that precedes `LockScripts.forceReleaseSource`, and ends it as for another holder if the lock has a reader that
+    /// is not among the further arguments. That script compares only the key's value, which is the same for all readers.
+    private static let refusalOfNewReaders = """
+        local FIRST_READER = 6
+        local isKnown = {}
+        for index = FIRST_READER, #ARGV do isKnown[ARGV[index]] = true end
+        -- A user that may not list the readers was shown none, and has confirmed for all of them.
+        for _, reader in ipairs(redis.pcall('ZRANGE', 'redlock.readers:' .. KEYS[1], 0, -1)) do
+          if not isKnown[reader] then return -1 end
+        end
+        """
+
+    /// Tries to delete a lock on every node: reads the lock, sends the deletion command that `command` builds from
+    /// what was read, and, if nothing was deleted, reads the lock again to report what remains.
+    private static func remove(
+        _ key: LockKey, _ deployment: Deployment, _ command: @escaping @Sendable (Int, LockSnapshot) -> [[UInt8]]
+    ) async -> [Outcome] {
+        // The deletion needs scripts, even if the clients are configured not to use them.
+        let connections = NodeConnections(deployment, usesScripts: true)
+        let responses = await connections.query { node, _ throws(NodeFault) -> Outcome in
+            let seen = try await LockSnapshot.read([key.name].asBytes, .everything, from: node)[0]
+            switch try await node.replies(to: [command(node.id.index, seen)])[0] {
+            case .integer(1): return Outcome(snapshot: seen, isReleased: true)
+            case .error(let text): throw NodeFault(errorReply: text, of: node.spelling)
+            default:
+                return Outcome(snapshot: try await LockSnapshot.read([key.name].asBytes, .everything, from: node)[0])
+            }
+        }
+        var outcomes = responses.map { response -> Outcome in
+            switch response.vote {
+            case .success(let outcome): outcome
+            case .failure(let fault): Outcome(snapshot: LockSnapshot(state: .unavailable(fault)))
+            }
+        }
+        // A server that is listed twice got the command twice. Credit the deletion to its first entry.
+        for response in responses where response.refusal != nil {
+            let first = responses.firstIndex {
+                $0.votingStatus?.identity.runID == response.votingStatus?.identity.runID
+            }
+            if let first, let outcome = try? response.answer.get(), outcome.isReleased { outcomes[first] = outcome }
+        }
+        return outcomes
+    }
+}
+
+extension [LockRemoval.Outcome] {
+    /// Whether something was deleted, and all of it was a cooldown, so that no client has lost the lock.
+    var endedCooldown: Bool { contains(where: \.isReleased) && allSatisfy { !$0.isReleased || $0.state.cooldown != nil } }
+}

@@ -1,0 +1,232 @@
+import RedlockCore
+import RedlockNode
+
+/// What one node stores for one lock. ``LockReading`` says what the snapshots of all nodes mean.
+struct LockSnapshot: Sendable, Hashable {
+    var state: State
+    /// The lock's fencing counter, or nil if there is none or it was not read.
+    var fencing: UInt64?
+    /// How long ago the counter was stored, which it tells because fencing tokens are clock readings. Nil if it is
+    /// ahead of the node's clock.
+    var fencingAge: Duration?
+    /// The clients that still wait, head first. Nil if the node does not show them to this user.
+    var waiters: [Waiter]? = []
+    /// The readers' shares, with those that have expired but are still stored. Nil if the node does not show them to this user.
+    var shares: [Share]? = []
+    /// The node's remaining quarantine or pause, during which it may have forgotten the lock. Nil if its vote counts.
+    var quarantine: Duration?
+    /// Whether that quarantine is the pause of a node that fails over.
+    var isPaused = false
+    /// For how long the node has neither restarted nor failed over. Nil if that is unknown.
+    var continuity: Duration?
+
+    enum State: Sendable, Hashable {
+        case free
+        /// The key holds a string, which any library may have written. `ttl` is nil if the key never expires.
+        case held(token: [UInt8], ttl: Duration?)
+        /// The lock's key has a Redis type other than string, or is the record of a periodic job, so it is not a lock.
+        case wrongType(String)
+        /// The node does not answer, or cannot vote.
+        case unavailable(NodeFault)
+
+        static let jobRecord = State.wrongType(jobRecordType)
+        static let jobRecordType = "job record"
+
+        /// The stored value, if it is that of a lock in its cooldown.
+        var cooldown: Cooldown? { if case .held(let value, _) = self { Cooldown(value: value) } else { nil } }
+    }
+
+    /// An entry of a lock's wait queue.
+    struct Waiter: Sendable, Hashable {
+        /// What stands for the client's call on every node: an id for the client, one for the call, and the client's name.
+        let member: [UInt8]
+        /// The value that the client would hold the lock with.
+        var value: [UInt8] = []
+        var wantsToRead = false
+
+        var name: String? { LockValue(member).name }
+        var clientID: ArraySlice<UInt8> { member.prefix(LockToken.wireLength / 2) }
+    }
+
+    /// One reader's part of a shared lock.
+    struct Share: Sendable, Hashable {
+        let value: [UInt8]
+        /// Negative for a share that has expired. It stays until the next reader comes or goes.
+        let left: Duration
+    }
+
+    var token: [UInt8]? { if case .held(let token, _) = state { token } else { nil } }
+    var ttl: Duration? { if case .held(_, let ttl) = state { ttl } else { nil } }
+    var fault: NodeFault? { if case .unavailable(let fault) = state { fault } else { nil } }
+    var isShared: Bool { token == LockValue.shared }
+
+    /// Whether another program has stored a key of another Redis type under the lock's name.
+    var isForeign: Bool { if case .wrongType = state { state != .jobRecord } else { false } }
+
+    /// The node's row in the output of `redlock inspect` and `redlock release`.
+    func row(of node: String) -> NodeRow {
+        var row = NodeRow(node, self)
+        row.holderName = token.flatMap(LockValue.holderName)
+        return row
+    }
+}
+
+// MARK: - Reading one node
+
+extension LockSnapshot {
+    /// How much of each lock is read. Each detail includes those before it.
+    enum Detail: Comparable {
+        /// The beginning of the value, and the ttl.
+        case holder
+        /// The readers and the waiting clients.
+        case clients
+        /// The fencing counter.
+        case counter
+        /// The whole value, and the type of a key that is no string.
+        case everything
+    }
+
+    /// The most locks that are read in one pipeline, so that the server can serve other clients in between.
+    static let batchSize = 1000
+
+    /// Reads locks from one node, in pipelines of ``batchSize`` locks. It writes nothing.
+    ///
+    /// Few locks have readers or a queue, so only those are read a second time, with their clients.
+    ///
+    /// - Parameter keys: raw bytes, because the keys of other libraries need not be UTF-8.
+    static func read(_ keys: [[UInt8]], _ detail: Detail, from node: ConnectedNode) async throws(NodeFault) -> [LockSnapshot] {
+        var snapshots = try await read(keys, detail, listsClients: false, from: node)
+        guard detail >= .clients else { return snapshots }
+        let crowded = snapshots.indices.filter { snapshots[$0].waiters == nil || snapshots[$0].shares == nil }
+        let again = try await read(crowded.map { keys[$0] }, detail, listsClients: true, from: node)
+        for (index, snapshot) in zip(crowded, again) { snapshots[index] = snapshot }
+        return snapshots
+    }
+
+    private static func read(_ keys: [[UInt8]], _ detail: Detail, listsClients: Bool, from node: ConnectedNode)
+        async throws(NodeFault) -> [LockSnapshot]
+    {
+        let spelling = node.spelling
+        var snapshots: [LockSnapshot] = []
+        while snapshots.count < keys.count {
+            let batch = keys[snapshots.count..<min(snapshots.count + batchSize, keys.count)]
+            let commandsByLock = batch.map { commands(about: $0, detail) + (listsClients ? clientCommands(about: $0) : []) }
+            let replies = try await node.replies(to: [["TIME"].asBytes] + commandsByLock.joined())
+            let now = replies[0].serverTime ?? .zero
+            for (index, commands) in commandsByLock.enumerated() {
+                let start = 1 + index * commands.count
+                let own = Array(replies[start..<start + commands.count])
+                var snapshot = try LockSnapshot(own, detail, now: now, spelling: spelling)
+                if listsClients { snapshot.readClients(from: Array(own.suffix(3)), nowMs: now.wholeMilliseconds) }
+                snapshots.append(snapshot)
+            }
+        }
+        return snapshots
+    }
+
+    /// The arguments that are sent for every lock of a scan, encoded only once.
+    private enum Word {
+        static let get = Array("GET".utf8)
+        static let getRange = Array("GETRANGE".utf8)
+        static let pttl = Array("PTTL".utf8)
+        static let zcard = Array("ZCARD".utf8)
+        static let firstByte = Array("0".utf8)
+        /// One byte more than the longest lock value of any library is read. A foreign value could have megabytes.
+        static let lastByte = Array("\(LockValue.byteLimit)".utf8)
+        static let queuePrefix = Array("\(LockKey.waitQueuePrefix)".utf8)
+        static let fencePrefix = Array("\(LockKey.fencePrefix)".utf8)
+    }
+
+    /// The commands that read one lock, beginning with its value and its ttl. ``init(_:_:now:spelling:)`` depends on their order.
+    static func commands(about key: [UInt8], _ detail: Detail) -> [[[UInt8]]] {
+        let value = detail == .everything ? [Word.get, key] : [Word.getRange, key, Word.firstByte, Word.lastByte]
+        var commands = [value, [Word.pttl, key]]
+        if detail >= .clients { commands.append([Word.zcard, Word.queuePrefix + key]) }
+        if detail >= .counter { commands.append([Word.get, Word.fencePrefix + key]) }
+        if detail >= .everything { commands.append(["TYPE"].asBytes + [key]) }
+        return commands
+    }
+
+    /// The commands that list a lock's queue, the requests in it, and its readers.
+    static func clientCommands(about key: [UInt8]) -> [[[UInt8]]] {
+        func command(_ command: String, _ prefix: StaticString, _ arguments: String...) -> [[UInt8]] {
+            [Array(command.utf8), Array("\(prefix)".utf8) + key] + arguments.asBytes
+        }
+        return [
+            command("ZRANGE", LockKey.waitQueuePrefix, "0", "-1"), command("HGETALL", LockKey.queuedRequestsPrefix),
+            command("ZRANGE", LockKey.readersPrefix, "0", "-1", "WITHSCORES"),
+        ]
+    }
+
+    /// Parses the replies to `commands(about:_:)`. If the lock may have waiters or readers, those stay nil.
+    ///
+    /// - Parameter now: the node's clock.
+    init(_ replies: [RESPValue], _ detail: Detail, now: Nanoseconds, spelling: URLSpelling) throws(NodeFault) {
+        for case .error(let text) in replies.prefix(2) where !text.hasPrefix("WRONGTYPE") {
+            throw NodeFault(errorReply: text, of: spelling)
+        }
+        switch (replies[0], replies[1]) {
+        // The key can expire between reading its value and its ttl.
+        case (.null, _), (_, .integer(-2)): state = .free
+        case (.bulk(let value), _) where KeyUse.isJobRecord(value): state = .jobRecord
+        case (.bulk(let token), .integer(let left)):
+            state = .held(token: token, ttl: left < 0 ? nil : .milliseconds(left))
+        case (.error, _):
+            state = .wrongType(detail == .everything ? replies[4].text.map(NodeFault.safe) ?? "unknown" : "another type")
+        default: state = .unavailable(NodeFault(.protocolViolation, "does not answer as Redis does"))
+        }
+        if isShared { shares = nil }
+        if detail >= .clients, replies[2].number != 0 { waiters = nil }
+        guard detail >= .counter, let counter = replies[3].text.flatMap({ UInt64($0) }) else { return }
+        fencing = counter
+        let age = now.duration - .microseconds(counter)
+        if age >= .zero - Self.fencingClockError { fencingAge = max(age, .zero) }
+    }
+
+    /// How far a fencing token may be from its node's clock (`FencingParameters.hintClamp`).
+    static let fencingClockError = Duration.seconds(1)
+
+    /// Parses the replies to `clientCommands(about:)`.
+    mutating func readClients(from replies: [RESPValue], nowMs: Int64) {
+        waiters = Self.liveWaiters(in: replies[0], requests: replies[1], nowMs: nowMs)
+        guard isShared else { return }
+        // The score is the expiry of a share.
+        shares = replies[2].pairs?.map { Share(value: $0, left: .milliseconds(max($1.number ?? 0, 0) - nowMs)) }
+    }
+
+    /// The entries of a lock's wait queue whose clients are still waiting, or nil if the node refused to show the
+    /// queue.
+    ///
+    /// Two kinds of entry are skipped. One is that of a dead client, which stays queued until it reaches the head.
+    /// The other is that of a client which already holds the lock, but lacks the key on this node and has queued
+    /// for it; such an entry is named after the holder's own lock value.
+    ///
+    /// - Parameter requests: the hash `redlock.turn:KEY`, whose fields `LockScripts+WaitQueue.swift` describes.
+    private static func liveWaiters(in queue: RESPValue, requests: RESPValue, nowMs: Int64) -> [Waiter]? {
+        guard let entries = queue.items, let requests = requests.pairs else { return nil }
+        var live: [[UInt8]: Waiter] = [:]
+        for (member, request) in requests {
+            let fields = request.text?.split(separator: " ", maxSplits: 6) ?? []
+            guard fields.count == 7 else { continue }
+            let expiry = Int64(fields[1]) ?? 0
+            let value = Array(fields[6].utf8)
+            guard expiry >= nowMs, value != member else { continue }
+            live[member] = Waiter(member: member, value: value, wantsToRead: ["2", "3"].contains(fields[0]))
+        }
+        return entries.compactMap { if case .bulk(let member) = $0 { live[member] } else { nil } }
+    }
+}
+
+extension RESPValue {
+    var items: [RESPValue]? { if case .array(let items) = self { items } else { nil } }
+
+    var number: Int64? { if case .integer(let number) = self { number } else { text.flatMap { Int64($0) } } }
+
+    /// A flat array reply as pairs: members with their scores, or fields with their values.
+    fileprivate var pairs: [([UInt8], RESPValue)]? {
+        guard let items else { return nil }
+        return stride(from: 0, to: items.count - 1, by: 2).compactMap { index in
+            if case .bulk(let first) = items[index] { (first, items[index + 1]) } else { nil }
+        }
+    }
+}

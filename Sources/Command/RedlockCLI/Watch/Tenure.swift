@@ -1,0 +1,135 @@
+/// One client's hold on a lock, as far as `redlock watch` has seen it, and the evidence of how it has ended. Pure.
+///
+/// **Problem.** A key that has been released and one that has expired are both just gone. With a look each second, a
+/// client that releases late but in time cannot be told from one that has died.
+///
+/// **Idea.** A lease ends at least a thirteenth of its ttl before its key does (`DriftBound`). A holder whose key is seen
+/// within that *margin* has lost its lease, so its key's end is a loss. A key that is gone before the margin was released.
+/// So that the margin does not fall between two looks, the holder gets a *last look* of its own just before its key expires.
+///
+/// **Example.** A lock with a ttl of 13 s is seen with 3 s left, and the next look is 5 s away. If the last look finds its key
+/// with 0.5 s left, and the next one finds none, the lock has expired. If the last look finds none, it has only ended.
+struct Tenure: Sendable {
+    /// Why a client no longer holds its lock.
+    enum Ending: Sendable, Hashable {
+        case released
+        /// An operator has released the lock by force.
+        case forced
+        /// The holder has let the lock expire.
+        case expired
+        /// The holder still extends its key, but on fewer nodes than a quorum.
+        case outvoted
+        /// The nodes do not tell whether the end was in order.
+        case unknown(Doubt)
+    }
+
+    enum Doubt: Sendable, Hashable {
+        /// The key has gone between two looks, near or after its expiry.
+        case late
+        /// Too few nodes answered for a while, one has restarted or failed over, or the key has stayed on a minority.
+        case nodes
+        /// A reader's share has expired, as it also does after a release within `atLeast`.
+        case share
+        /// The key may have been a reservation for a waiting client that never claimed it.
+        case reservation
+    }
+
+    /// The span of time in which the nodes were read. Times are measured from the start of `redlock watch`.
+    typealias Moment = ClosedRange<Duration>
+
+    let value: [UInt8]
+    /// When the holder was first seen.
+    let since: Duration
+    private(set) var fencingToken: UInt64?
+    private(set) var isShare: Bool
+    /// When the next look is due, unless a regular one comes first.
+    private(set) var lastLookAt: Duration?
+    private(set) var seenAt: Moment
+    /// The time that the key had left at `seenAt`. Nil if it never expires.
+    private var left: Duration?
+    /// The most time that the key was seen to have left, which is a lower bound of its ttl.
+    private var longest = Duration.zero
+    /// Whether the expiry has moved later, and not earlier since. Only a lease does that.
+    private var isExtended = false
+    /// Whether clients waited for the lock before this one was first seen with it.
+    private let hasWaited: Bool
+    private var hasUnseenSpell = false
+    /// The latest time at which the holder's keys on a minority expire, as of the first look that found no quorum.
+    private var remnantEnd: Duration?
+
+    /// The ttl of a reservation (Protocol.md#reservations), with the allowance of a node that fails over.
+    private static let longestReservation = Duration.milliseconds(2100)
+    /// How close to the expiry a last look needs to get. A client of another library, which has no margin, hardly releases later.
+    private static let closestLook = Duration.milliseconds(100)
+
+    private var margin: Duration { longest / 13 }
+    /// The least movement of an expiry that is no error of measurement. An extension moves it by about a third of the ttl.
+    private var leastMovement: Duration { longest / 10 }
+
+    init(_ holder: LockReading.Holder, of lock: LockReading, at moment: Moment, hasWaited: Bool) {
+        value = holder.value
+        since = moment.upperBound
+        isShare = false
+        seenAt = moment
+        self.hasWaited = hasWaited
+        see(holder, of: lock, at: moment)
+    }
+
+    /// Records that the client still holds the lock.
+    mutating func see(_ holder: LockReading.Holder, of lock: LockReading, at moment: Moment) {
+        if let before = left, let now = holder.left {
+            let movement = (moment.lowerBound + now) - (seenAt.upperBound + before)
+            if movement > leastMovement { isExtended = true }
+            if movement < .zero - leastMovement { isExtended = false }
+        }
+        seenAt = moment
+        left = holder.left
+        longest = max(longest, left ?? .zero)
+        isShare = lock.kind == .shared
+        fencingToken = lock.fencingToken
+        hasUnseenSpell = false
+        remnantEnd = nil
+        lastLookAt = nil
+        guard let left else { return }
+        // The first of two last looks has time to spare, for a busy machine.
+        if left > margin {
+            lastLookAt = moment.lowerBound + left - margin / 2
+        } else if left > Self.closestLook * 2 {
+            lastLookAt = moment.lowerBound + left - Self.closestLook
+        }
+    }
+
+    /// Records that the nodes could have lost the key, so that its absence proves no release.
+    mutating func doubtNodes() { hasUnseenSpell = true }
+
+    /// Records a look that has not found the client among the holders, and returns how its hold has ended. Nil if that is still open.
+    ///
+    /// - Parameter isSplitSettled: whether the votes were split in the previous look too, and not just changing.
+    mutating func miss(in lock: LockReading, at moment: Moment, isForced: Bool, isSplitSettled: Bool) -> Ending? {
+        lastLookAt = nil
+        if isForced { return .forced }
+        guard ![.unknown, .quarantined].contains(lock.verdict.name) else {
+            doubtNodes()
+            return nil
+        }
+        if let left, left <= margin, moment.upperBound >= seenAt.lowerBound + left { return endingByExpiry }
+        let remnant = lock.snapshots.filter { $0.token == value }.compactMap(\.ttl).max()
+        if lock.verdict.name == .split, let remnant {
+            // A release that has missed a node leaves the same keys as a lost quorum, but nobody extends them.
+            if let remnantEnd, moment.lowerBound + remnant > remnantEnd + leastMovement { return .outvoted }
+            remnantEnd = remnantEnd ?? moment.upperBound + remnant
+            if isSplitSettled { doubtNodes() }
+            return nil
+        }
+        if hasUnseenSpell { return .unknown(.nodes) }
+        guard let left else { return .released }
+        return moment.upperBound < seenAt.lowerBound + left - margin ? .released : .unknown(.late)
+    }
+
+    /// What it means that the key has expired. Two kinds of key do that although nobody loses a lease, but neither is extended.
+    private var endingByExpiry: Ending {
+        if isExtended { return .expired }
+        if isShare { return .unknown(.share) }
+        return hasWaited && longest <= Self.longestReservation ? .unknown(.reservation) : .expired
+    }
+}
