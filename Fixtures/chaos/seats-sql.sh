@@ -5,12 +5,15 @@ set -eu
 
 ask() { psql -XAqt -v ON_ERROR_STOP=1 -v resource="'seats'" -v token="${REDLOCK_FENCING_TOKEN-}" "$@" "$CHAOS_STORAGE"; }
 
-# Prints the article's block of SQL that contains this text.
+# Prints the paragraph of the article's SQL that contains this text, without its comments and its last semicolon.
 article() {
-    awk -v wanted="$1" '/^```/ { if (inside && index(block, wanted)) printf "%s", block; inside = /sql/; block = ""; next }
-        { block = block $0 "\n" }' "$(dirname "$0")/../../Sources/Redlock/Redlock.docc/Fencing.md"
+    awk -v wanted="$1" '/^```|^$/ { if (inside && index(part, wanted)) { sub(/;?\n$/, "", part); print part }; part = "" }
+        /^```/ { inside = /sql/ }
+        !/^```|^$|^--/ { part = part $0 "\n" }' "$(dirname "$0")/../../Sources/Redlock/Redlock.docc/Fencing.md"
 }
 
+# Begins a transaction, with its limits.
+begin=$(article 'set_config')
 # Raises the fence, and returns it as `token`.
 fence=$(article 'ON CONFLICT')
 # Takes the place of that statement in the jobs that are wrong.
@@ -19,7 +22,7 @@ no_fence='SELECT :token AS token'
 # Sells a seat if the given statement returns the holder's token.
 sell() {
     ask <<SQL
-BEGIN;
+$begin \g /dev/null
 WITH fence AS ($1) SELECT token = :token AS is_current FROM fence \gset
 \if :is_current
     SELECT last + 1 AS seat FROM hall \gset

@@ -18,6 +18,8 @@ from typing import Any
 import psycopg2
 import pymysql
 
+from manual import statements
+
 # Only a failing test waits for this long, in seconds.
 PATIENCE = 180
 PASSWORD = "sesame"
@@ -49,19 +51,27 @@ class Session:
         self.row_count = 0
 
     def run(self, sql: str, **values: object) -> list[tuple[Any, ...]]:
-        """Runs statements with placeholders such as `:token`, and returns the rows of the last one."""
+        """Sends statements one by one, with placeholders such as `:token`, and returns the rows of the last one."""
         with self.connection.cursor() as cursor:
-            for statement in sql.split(";"):
+            for statement in statements(sql):
                 cursor.execute(re.sub(r":(\w+)", r"%(\1)s", statement) if values else statement, values or None)
             self.row_count = cursor.rowcount
             return list(cursor.fetchall()) if cursor.description else []
 
 
-def connect_to_postgresql(port: int) -> Session:
-    connection = psycopg2.connect(
-        host="127.0.0.1", port=port, user="shop", password=PASSWORD, dbname="postgres", sslmode="disable")
+def postgresql_url(port: int, user: str = "shop") -> str:
+    return f"postgres://{user}:{PASSWORD}@127.0.0.1:{port}/postgres?sslmode=disable"
+
+
+def connect_to_postgresql(port: int, user: str = "shop") -> Session:
+    connection = psycopg2.connect(postgresql_url(port, user))
     connection.autocommit = True
     return Session(connection)
+
+
+def postgresql_program(name: str) -> str:
+    """The path of a program in the version that postgres.sh runs. Debian keeps some of them out of PATH."""
+    return str(max(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"), default=name))
 
 
 def connect_to_mysql(port: int, counts_found_rows: bool) -> Session:

@@ -44,33 +44,38 @@ extension EndToEnd {
 
             try await SceneSite.with(kind) { site, settings in
                 let url = settings.nodes[0]
-                func newToken() async throws -> UInt64 {
-                    let output = try await settings.terminal.shell(commands[0]).output
+                func printedToken(_ command: String) async throws -> UInt64 {
+                    let output = try await settings.terminal.shell(command).output
                     return try #require(UInt64(output.trimmingCharacters(in: .newlines)))
                 }
-                let earlier = try await newToken()
+                /// Ends any cooldown of the job, runs the job, and returns its token. The job is then in its cooldown.
+                func runJob() async throws -> UInt64 {
+                    _ = try await settings.terminal("release", "nightly-report", "--force", "--yes", "--timeout=20s")
+                    return try await printedToken("redlock run nightly-report --at-least 1h -- printenv REDLOCK_FENCING_TOKEN")
+                }
+                let earlier = try await runJob()
                 let twoHoursAhead = earlier + 7_200_000_000
                 for wrongToken in [twoHoursAhead, .max] {
                     #expect(try await isAccepted(wrongToken, for: "report", by: url))
                     let refusal = try await #require(throws: StaleFencingToken.self) {
-                        try await RedisFencingGuard(url).get("report", fencingToken: newToken())
+                        try await RedisFencingGuard(url).get("report", fencingToken: runJob())
                     }
                     let fence = try #require(refusal.description.firstMatch(of: /(\d+) has been seen/)).1
-                    let token = try await newToken()
+                    let token = try await printedToken(commands[0])
                     #expect(try token < #require(UInt64(fence)))
 
                     let lower = commands[1].replacing("OLD NEW", with: "\(fence) \(token)")
                     #expect(try await run(lower, for: fenceKey, on: site.servers[0]) == "1\n")
                     #expect(try await RedisFencingGuard(url).get("report", fencingToken: token) == "text")
                     #expect(try await !isAccepted(earlier, for: "report", by: url))
-                    #expect(try await isAccepted(newToken(), for: "report", by: url))
+                    #expect(try await isAccepted(runJob(), for: "report", by: url))
 
                     // A command that is repeated later must not lower a fence that is right.
                     #expect(try await run(lower, for: fenceKey, on: site.servers[0]) == "0\n")
                     #expect(try await !isAccepted(token, for: "report", by: url))
                 }
             }
-            for words in [#""has been seen""#, "Take the lock once", "End every process", "Replace the fence"] { try steps.read(words) }
+            for words in [#""has been seen""#, "Get a new token", "End every process", "Replace the fence"] { try steps.read(words) }
         }
 
         /// Takes a lock from its holder, and returns the holder's fencing token and the one that the command prints.

@@ -4,10 +4,10 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// Follows the step of WholeService.md for a ledger that an earlier version of the shop has written.
+    /// Follows the step of Changes.md for a ledger that an earlier version of the shop has written.
     @Suite(.takesTurns, .timeLimit(.minutes(2))) struct ShopLedgerTests {
         @Test func `the step copies only the shop's payments, replaces nothing, and fails if it cannot log in`() async throws {
-            let command = try MarkdownArticle("WholeService.md").block("sh", containing: "payments/")
+            let command = try MarkdownArticle("Changes.md").block("sh", containing: "payments/")
             try await withRedisServer(.init(password: "sesame")) { server in
                 func copy(password: String) async throws -> Program.Result {
                     let url = "redis://default:\(password)@127.0.0.1:\(server.port)"

@@ -1,5 +1,6 @@
 import Redlock
 import RedlockTesting
+import Synchronization
 import TestSupport
 import Testing
 
@@ -64,22 +65,34 @@ import Testing
         #expect(error.description == #"the access to "r" with fencing token 33 is refused: 34 has been seen"#)
     }
 
-    /// `Fixtures/sql` runs the page's SQL, whose result is `fence`.
-    @Test func `the manual's check passes only the holder whose token the database has returned`() async throws {
+    /// `Fixtures/sql` runs the page's SQL, for which `raiseFence` stands.
+    @Test func `the manual's check passes only a holder whose token the database has returned for each of its locks`() async throws {
         try await inEachOrder(seeds: 0..<1) { fleet in
             let redlock = try Redlock(configuration: fleet.configuration)
-            let lease = try await redlock.acquire("orders/42")
-            func check(_ fence: Int64) throws {
+            let lease = try await redlock.acquire(["account/2", "account/1"])
+            let fences = Mutex<[String: Int64]>([:])
+            @Sendable func raiseFence(of resource: String, to token: Int64) async throws -> Int64 {
+                fences.withLock { fences in
+                    let fence = max(fences[resource] ?? 1, token)
+                    fences[resource] = fence
+                    return fence
+                }
+            }
+            @Sendable func check() async throws {
                 // example: Fencing
-                guard fence == lease.fencingToken else {
-                    throw StaleFencingToken(resource: lease.resource, token: lease.fencingToken, largest: UInt64(exactly: fence))
+                for resource in lease.resources {
+                    let fence: Int64 = try await raiseFence(of: resource, to: lease.fencingToken)
+                    guard fence == lease.fencingToken else {
+                        throw StaleFencingToken(resource: resource, token: lease.fencingToken, largest: UInt64(exactly: fence))
+                    }
                 }
                 // end
             }
-            let token = bind(lease.fencingToken)
-            try check(token)
-            let error = #expect(throws: StaleFencingToken.self) { try check(token + 1) }
-            #expect(error?.largest == UInt64(token + 1))
+            try await check()
+            let successor = try await raiseFence(of: "account/2", to: bind(lease.fencingToken) + 1)
+            let error = await #expect(throws: StaleFencingToken.self) { try await check() }
+            #expect(error?.resource == "account/2")
+            #expect(error?.largest == UInt64(successor))
             await lease.release()
             await redlock.shutdown()
         }
