@@ -269,6 +269,77 @@ import Testing
         }
     }
 
+    @Test func `a value that only begins like a lock causes no probe`() async throws {
+        let digest = Self.digest
+        let values = [
+            digest + digest, digest + "0", digest + ":name", digest + " ", digest + " two\nlines", digest.uppercased(),
+            digest + " " + String(repeating: "x", count: LockValue.nameLimit + 1), "redlock.cooldown is over", "redlock.cooldown 1 2x",
+        ]
+        try await withRedisServer { server in
+            let shop = try await RedisFencingGuard(server.url)
+            try await server.perform("SET", "redlock.fence:session", "5")
+            for value in values {
+                try await server.perform("SET", "session", value, "EX", "600")
+                #expect(try await shop.get("session", fencingToken: 5) == value)
+            }
+            #expect(try await !server.cli("INFO", "commandstats").contains("cmdstat_pttl"))
+        }
+    }
+
+    @Test(arguments: ["~session ~redlock.guard*", "~*"])
+    func `the manual's user reads and writes digests without a denial, also beside a former lock's counter`(keys: String) async throws {
+        try await withGuardOfManual(keys: keys) { shop, server in
+            try await server.perform("SET", "redlock.fence:session", "4")
+            // Redis 6.2 cannot tell a script what is allowed, so it denies the probes of a lock's exact form.
+            let canAsk = try await server.cli("EVAL", "return type(redis.acl_check_cmd)", "0") == "function"
+            let exactForms = [Self.digest, Self.digest + " report.pdf", "redlock.shared"]
+            for value in exactForms + [Self.digest + Self.digest] {
+                try await server.perform("ACL", "LOG", "RESET")
+                try await shop.set("session", to: value, fencingToken: 5)
+                #expect(try await shop.get("session", fencingToken: 5) == value)
+                try await shop.set("session", to: "over", fencingToken: 5)
+                let denials = try await server.cli("ACL", "LOG")
+                if canAsk || !exactForms.contains(value) { #expect(!denials.contains("shop"), "\(value): \(denials)") }
+            }
+        }
+    }
+
+    @Test(arguments: ["web-3:6722", "Zoë's report", nil] as [HolderName?])
+    func `the manual's user replaces neither its own lock nor a cooldown, if it may read the counter`(holder: HolderName?) async throws {
+        try await withGuardOfManual(keys: "~*") { shop, server in
+            let setName = { (configuration: inout RedlockConfiguration) in configuration.holderName = holder }
+            try await withRedlock([server.url], setName) { redlock in
+                try await redlock.withLock("report", options: .extending(atLeast: .seconds(600))) { lease in
+                    await expectLock("report", behind: shop, token: lease.fencingToken)
+                }
+            }
+            try #require(try await server.cli("GET", "report").hasPrefix("redlock.cooldown"))
+            await expectLock("report", behind: shop, token: 5)
+        }
+    }
+
+    @Test(arguments: [LockMode.exclusive, .shared])
+    func `with the manual's further permissions, a guard notices the locks of others`(mode: LockMode) async throws {
+        let permissions = try ["~session ~redlock.guard*", Self.permissions(containing: "+pttl")].joined(separator: " ")
+        try await withGuardOfManual(keys: permissions) { shop, server in
+            try await withRedlock([server.url]) { redlock in
+                try await redlock.withLock("session", mode) { _ in await expectLock("session", behind: shop, token: 5) }
+            }
+        }
+    }
+
+    /// The advice for locks differs only on a server that has `SET IFEQ`, as in `Fixtures/servers/run`.
+    @Test func `a guard whose user may not run scripts is told only to allow them`() async throws {
+        try await withRedisServer(.init(extra: ["user shop on >sesame ~* +info +get +set"])) { server in
+            let url = "redis://shop:sesame@127.0.0.1:\(server.port)"
+            let error = try await #require(throws: RedlockError.self) { try await RedisFencingGuard(url) }
+            #expect(error.code == .unreachable)
+            #expect(error.message.hasSuffix("; grant the user +@scripting"), "\(error)")
+            try await server.perform("ACL", "SETUSER", "shop", "+@scripting")
+            try await RedisFencingGuard(url).set("stock", to: "10", fencingToken: 5)
+        }
+    }
+
     @Test(arguments: ["~stock +@scripting +get +set", "~* +@scripting +get"])
     func `a missing permission is an error whose remedy works`(permissions: String) async throws {
         try await withRedisServer(.init(extra: ["user shop on >sesame +info \(permissions)"])) { server in
@@ -340,6 +411,28 @@ import Testing
             let stale = await #expect(throws: StaleFencingToken.self) { try await shop.set("stock", to: "9", fencingToken: .max - 1) }
             #expect(stale?.largest == .max)
         }
+    }
+
+    /// A value with the form of a lock's token.
+    private static let digest = String(repeating: "0f", count: 16)
+
+    /// The ACL rules in Fencing.md that contain `rule`.
+    private static func permissions(containing rule: String) throws -> String {
+        let spans = try Repository.text("Sources/Redlock/Redlock.docc/Fencing.md").matches(of: /`(\+[^`\n]+)`/).map { String($0.1) }
+        return try #require(spans.first { $0.contains(rule) })
+    }
+
+    /// Runs `body` with a guard whose user has the commands that Fencing.md lists, for `keys`.
+    private func withGuardOfManual(keys: String, _ body: @Sendable (RedisFencingGuard, RedisServer) async throws -> Void) async throws {
+        let commands = try Self.permissions(containing: "+@scripting")
+        try await withRedisServer(.init(extra: ["user shop on >sesame \(keys) \(commands)"])) { server in
+            try await body(RedisFencingGuard("redis://shop:sesame@127.0.0.1:\(server.port)"), server)
+        }
+    }
+
+    private func expectLock(_ key: String, behind shop: RedisFencingGuard, token: UInt64) async {
+        let error = await #expect(throws: RedlockError.self) { try await shop.set(key, to: "text", fencingToken: token) }
+        #expect(error?.message.contains("is a lock, and not data") == true)
     }
 }
 

@@ -52,16 +52,34 @@ public final class RedisFencingGuard: Sendable {
     /// | 1 | The key is a lock. |
     /// | 2 | The key to read is not a string. |
     ///
-    /// Data can look like a lock, as an MD5 digest does. So a key counts as a lock only if it also expires, and has a
-    /// fencing counter or readers beside it. The guard's ACL user need not be able to see those, so `pcall` asks for them.
+    /// Data can have a lock's exact form, as an MD5 digest does. So the script *probes* such a key: it is a lock if it has
+    /// readers beside it, or if it expires and has a fencing counter. The guard's user need not be allowed to probe, and
+    /// a denied probe proves nothing. Without `PTTL`, a key with a counter is a lock only if its value is a cooldown, or if
+    /// the counter is the caller's own token, which shows that the caller has locked this very key.
+    ///
+    /// Each denial would add to the server's `ACL LOG`, so `probe` first asks `acl_check_cmd`. Redis 6.2 lacks that function.
     private static let script = """
+        local function probe(command, key)
+            local _, isAllowed = pcall(redis.acl_check_cmd, command, key)
+            if isAllowed == false then return nil end
+            local reply = redis.pcall(command, key)
+            if type(reply) == 'table' then return nil end
+            return reply
+        end
+
         local function isLock(value)
-            if value == 'redlock.shared' then return redis.pcall('EXISTS', '\(LockKey.readersPrefix)' .. KEYS[1]) == 1 end
-            if type(value) ~= 'string' then return false end
-            local hasToken = string.find(value, '^' .. string.rep('%x', \(LockToken.wireLength)))
-            if not hasToken and not string.find(value, '^redlock%.cooldown ') then return false end
-            if redis.pcall('PTTL', KEYS[1]) == -1 then return false end
-            return type(redis.pcall('GET', '\(LockKey.fencePrefix)' .. KEYS[1])) == 'string'
+            if value == 'redlock.shared' then return probe('EXISTS', '\(LockKey.readersPrefix)' .. KEYS[1]) == 1 end
+            if type(value) ~= 'string' or #value > \(LockValue.byteLimit) then return false end
+            local afterCooldown = string.match(value, '^redlock%.cooldown %d+ %d+(.*)')
+            local suffix = afterCooldown or string.match(value, '^' .. string.rep('[0-9a-f]', \(LockToken.wireLength)) .. '(.*)')
+            if not suffix then return false end
+            if suffix ~= '' and not string.find(suffix, '^ %C+$') then return false end
+
+            local remainingMs = probe('PTTL', KEYS[1])
+            if remainingMs == -1 then return false end
+            local counter = probe('GET', '\(LockKey.fencePrefix)' .. KEYS[1])
+            if not counter then return false end
+            return remainingMs ~= nil or afterCooldown ~= nil or counter == ARGV[1]
         end
 
         local largest, token = redis.call('GET', KEYS[2]), ARGV[1]
@@ -83,7 +101,7 @@ public final class RedisFencingGuard: Sendable {
     ///
     /// - Parameter url: The server's URL, in one of the forms that ``RedlockConfiguration/Node/init(url:)`` lists.
     /// - Throws: ``RedlockError`` with `invalidConfiguration` if the URL is invalid or the server may evict the largest
-    ///   token, and with `unreachable` if the server cannot be reached.
+    ///   token, and with `unreachable` if the server cannot be reached, refuses the login, or denies `INFO` or scripts.
     public convenience init(_ url: String) async throws(RedlockError) {
         try await self.init(RedlockConfiguration.Node(url: url))
     }
@@ -94,7 +112,7 @@ public final class RedisFencingGuard: Sendable {
     ///
     /// - Parameter server: The server's address, login and TLS settings.
     /// - Throws: ``RedlockError`` with `invalidConfiguration` if the settings are invalid or the server may evict the
-    ///   largest token, and with `unreachable` if the server cannot be reached.
+    ///   largest token, and with `unreachable` if the server cannot be reached, refuses the login, or denies `INFO` or scripts.
     public init(_ server: RedlockConfiguration.Node) async throws(RedlockError) {
         let endpoint: NodeEndpoint
         do {
