@@ -117,7 +117,7 @@ ASSUMPTIONS = [
     Assumption(
         'The name leads to terms in one order, and to a former one for at most D.',
         ['B1', 'lookup'],
-        [Stated('B1', 'finds an earlier one'), Enforced('PrimaryLookup'), Enforced('LookupStart')]),
+        [Stated('B1', 'finds an earlier term'), Enforced('PrimaryLookup'), Enforced('LookupStart')]),
     Assumption(
         'Whoever writes a marker has looked up the same name, with the same D and witnesses.',
         ['lookup', 'witnesses.py'],
