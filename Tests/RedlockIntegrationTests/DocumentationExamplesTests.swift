@@ -173,17 +173,46 @@ import Configuration
         withExtendedLifetime(fleet) {}
     }
 
-    @Test func `leases are acquired and released by hand`() async throws {
-        let fleet = try await TestFleet(nodes: 3)
-        let redlock = try Redlock(configuration: fleet.configuration)
-        // example: TakingLocks
-        if let lease = try await redlock.tryAcquire("reports/daily") {
-            try await writeReport()
-            await lease.release()
+    /// Keeps the leases that it gets, so that no deallocation makes up for a release that an example has skipped.
+    private final class LeaseKeeper {
+        let client: Redlock
+        private(set) var leases: [Lease] = []
+
+        init(_ client: Redlock) { self.client = client }
+
+        func tryAcquire(_ resource: String) async throws -> Lease? {
+            let lease = try await client.tryAcquire(resource)
+            if let lease { leases.append(lease) }
+            return lease
         }
-        // end
+    }
+
+    @Test(arguments: [false, true])
+    func `a lease is released by hand, even if the work throws`(workThrows: Bool) async throws {
+        struct NoReport: Error {}
+        func writeReport() async throws { if workThrows { throw NoReport() } }
+        let fleet = try await TestFleet(nodes: 3)
+        let redlock = LeaseKeeper(try Redlock(configuration: fleet.configuration))
+        var hasThrown = false
+        do {
+            // example: TakingLocks
+            if let lease = try await redlock.tryAcquire("reports/daily") {
+                do {
+                    try await writeReport()
+                } catch {
+                    await lease.release()
+                    throw error
+                }
+                await lease.release()
+            }
+            // end
+        } catch is NoReport {
+            hasThrown = true
+        }
+        #expect(hasThrown == workThrows)
         #expect(await fleet.nodes(holding: "reports/daily") < 2)
-        await redlock.shutdown()
+        #expect(redlock.leases.map(\.isValid) == [false])
+        await redlock.client.shutdown()
         withExtendedLifetime(fleet) {}
     }
 
