@@ -92,11 +92,11 @@ import Testing
                         await lease.release()
                     }
                 }
-                var waiting = [ask(0)]
+                // The first half asks before the nodes have refused the first call, and the second half after that.
+                var waiting = (0..<25).map(ask)
                 try await expect(["one"], in: fleet)
                 #expect(try await redlock.tryAcquire("r") == nil, "it never queues")
-                // Only now: calls that ask before the nodes have refused the first one can overtake each other.
-                waiting += (1..<50).map(ask)
+                waiting += (25..<50).map(ask)
                 let last = Task(executorPreference: executor) { try await redlock.tryAcquire("r") }
                 #expect(try await last.value == nil)
                 try await expect(["one"], in: fleet)
