@@ -20,7 +20,8 @@ extension CoordinatorState {
         record.loopState.apply(event, at: now, availability: availability, into: &effects)
         for index in effects.indices { perform(effects[index], of: record, at: now) }
         if record.loopState.status.isEnded { finish(record, at: now) }
-        if let length = leases.settle(record), record.role == .lock { metrics?.note(.joinedWaitQueue(length: length)) }
+        let lengthOfJoinedQueue = leases.settle(record)
+        if let lengthOfJoinedQueue, record.role == .lock { metrics?.note(.joinedWaitQueue(length: lengthOfJoinedQueue)) }
         leases.updatePatience(of: record, at: now)
     }
 

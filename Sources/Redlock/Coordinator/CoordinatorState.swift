@@ -93,7 +93,10 @@ struct CoordinatorState {
         if slicer.endTick() { yieldToReplies() }
     }
 
-    /// Goes on with the queues after a delay. That begins behind the tasks that are due already, which could otherwise use it up.
+    /// Lets the queues rest for `TimeSlicer.timeForReads`, so that the event loop reads replies, and then resumes them.
+    ///
+    /// The event loop reads no socket while a task is due. If the rest began now, the tasks that are due already could take
+    /// all of its time, and the queues would resume before any read. So `execute` starts the timer behind those tasks.
     private func yieldToReplies() {
         eventLoop.execute { [coordinator] in
             coordinator.onLoop(in: TimeSlicer.timeForReads) { state in

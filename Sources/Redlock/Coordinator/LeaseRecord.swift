@@ -6,7 +6,8 @@ import Synchronization
 /// The state of one lease, shared between the caller's `Lease` and the coordinator.
 ///
 /// Any thread can read the phase and the validity, which are atomic. Only the coordinator writes them: on its event loop,
-/// or in `CoordinatorRequest.refuse` after it has closed. All other mutable state is in `loopState`.
+/// or in `CoordinatorRequest.refuse` after it has closed. What else other threads read or write is atomic too, or behind a
+/// mutex, as `lossObservers` is. The state that only the coordinator uses is in `loopState`, and needs neither.
 final class LeaseRecord: Sendable {
     /// The lease's state as its holder sees it. In `mustStop`, the lease is still valid but will not be extended.
     enum Phase: UInt8, AtomicRepresentable { case pending, held, mustStop, lost, released }
@@ -41,7 +42,8 @@ final class LeaseRecord: Sendable {
     /// The call of which this request is a part; nil if the request is the whole call.
     let call: CompositeCall?
 
-    /// The lease's mutable state, which only the coordinator uses, on its event loop. The box around `CoordinatorState` checks that.
+    /// The state that only the coordinator may use, on its event loop. Nothing checks an access to this property. So use it
+    /// only from `CoordinatorState`, whose box does check the event loop, or in a closure that is submitted to that loop.
     #if !DEBUG
     @exclusivity(unchecked)
     #endif

@@ -9,8 +9,9 @@ import Synchronization
 /// on `CoordinatorState`, which passes them to each lease's `LeaseMachine` and performs what the machine decides:
 /// requests to all nodes, a grant after a quorum of votes, or a rollback. Architecture.md#one-acquire follows one call.
 ///
-/// All state of a lock belongs to one coordinator, so only the mailbox needs a mutex. The coordinator is not an actor,
-/// because each call would then hop to Swift's thread pool and back.
+/// All state of a lock belongs to one coordinator, so `CoordinatorState` needs no mutex. Mutexes guard only what other
+/// threads use too, such as `mailbox`, `statistics` and `outage`. The coordinator is not an actor, because each call would
+/// then hop to Swift's thread pool and back.
 ///
 /// It uses SwiftNIO's `EventLoop` directly, because requests, timer and connections all live on it: a protocol in
 /// between would cost time for every request and have one implementation. One event loop serves all nodes, because with

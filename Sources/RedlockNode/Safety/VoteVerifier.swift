@@ -212,8 +212,10 @@ struct VoteVerifier {
         replicationID: @autoclosure () -> String?
     ) throws(NodeFault) -> Bool {
         guard let head = reply.head, head.kind == .bulk else {
-            // An `ignored` extension would say that no other client counts this server's votes. A `failed` lock request
-            // would say that its rollback need not be repeated.
+            // Suppose that the server has granted a request, and then answers `INFO` with `-BUSY`. The grant must not count.
+            // A grant of a new lock becomes `ignored`, because the server has stored its key. `failed` would tell the lease
+            // that the rollback of that key need not be repeated. A granted extension becomes `failed`, because `ignored`
+            // would tell the lease that no other client counts this server's votes, which may be untrue.
             releaseHeldGrants(as: .ignored, extensionsAs: .failed)
             extensionsInPause = [:]
             return false
@@ -257,6 +259,18 @@ struct VoteVerifier {
     // MARK: Rules
 
     /// The vote that takes the place of an answer whose request was written during the server's quarantine.
+    ///
+    /// A grant of a new lock, or of a part of one, is always `ignored`. The vote on an extension depends on whether other
+    /// clients may have counted this server's votes, as they may if `isPauseDoubtful`, or in the phase `discarded`:
+    ///
+    /// | Others may have counted | Phase            | Server kept the key | Server restored it | Server refused |
+    /// |-------------------------|------------------|---------------------|--------------------|----------------|
+    /// | No                      | `quarantine`     | `ignored`           | `ignored`          | `ignored`      |
+    /// | No                      | `extensionsOnly` | `granted`           | `granted`          | `refused` (*)  |
+    /// | Yes                     | `extensionsOnly` | `granted`           | `refused`          | `refused`      |
+    /// | Yes                     | The other two    | `failed`            | `refused`          | `refused`      |
+    ///
+    /// (*) `ignored` on a node that fails over.
     private func voteInQuarantine(for answer: NodeAnswer, sentIn phase: Phase) -> Vote {
         if answer.ticket.kind.isAcquisitionStep { return .ignored }
         guard isPauseDoubtful || phase == .discarded else {

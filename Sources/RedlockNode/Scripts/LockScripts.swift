@@ -72,9 +72,11 @@ package enum LockScripts {
     /// the fencing counter plus one. The script returns the proposal (> 0), or −1 − PTTL of the lock's key (≤ 0) if
     /// the lock is taken.
     ///
-    /// A key that already has the caller's token counts as taken. No request is ever sent twice, so another client
-    /// must have the same token: a copy of this virtual machine, for example. A counter of 2^53 or more is an error,
-    /// because Lua counts in doubles and would propose the same number again.
+    /// A key that already has the caller's token counts as taken. No request is executed twice: the client resends one
+    /// only after `NOSCRIPT`, which means that the node has not run it. So another client must have the same token: a
+    /// copy of this virtual machine, for example.
+    ///
+    /// A counter of 2^53 or more is an error, because Lua counts in doubles and would propose the same number again.
     ///
     /// `SET`, `ZADD` and `PEXPIRE` without a script would cost a server less CPU. But they need eight more protocol
     /// rules, and counters in another format, which the clients of this script cannot read.

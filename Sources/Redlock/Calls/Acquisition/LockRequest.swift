@@ -33,8 +33,11 @@ struct LockRequest: Sendable {
     var shutdownPolicy = ShutdownPolicy.givesUp
     /// The call of which this request is a part; nil if the request is the whole call.
     var call: CompositeCall?
-    /// Whether the caller does not get the lock at its grant, because it is only a step of the call. Until `Lease.beginHold`,
-    /// its loss is not reported, `maximumHold` and `atLeast` do not count, and it is not extended while the call is stalled.
+    /// Whether the lock is only a step of a larger call, so that the caller does not get it at its grant.
+    ///
+    /// Suppose that a call for `a` and `b` has `a`, and waits for `b`. No work runs under `a` yet. So a loss of `a` is not
+    /// reported, the times of `maximumHold` and `atLeast` have not begun, and `a` is not extended while the call is stalled.
+    /// `Lease.beginHold` ends these exceptions when the call has all that it needs.
     var isProvisional = false
     /// Whether the lock is one of so many that their holder's requests must wait until the nodes have capacity.
     var isPaced = false

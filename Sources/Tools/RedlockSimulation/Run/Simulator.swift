@@ -132,10 +132,11 @@ final class Simulator: @unchecked Sendable {
     /// Whether a majority of the nodes serves during the whole run, fast enough for every lease.
     private(set) lazy var isQuiet: Bool = {
         let gentle: [Fault.Kind] = [.forget, .forgetScripts, .shutDown]
-        // So a lease can lose only one connection while it is extended.
+        // The `forget` faults must be at least `maxTTL` apart, so that a lease loses at most one connection while it is extended.
         let forgets = faults.filter { $0.kind == .forget }.map(\.at)
         let areApart = zip(forgets, forgets.dropFirst()).allSatisfy { $1 - $0 >= options.maxTTL }
-        // One that is forgotten while it is made is noticed only when the time to connect is over.
+        // No `forget` fault may come in the first second, while clients connect. If the network forgets a connection that is
+        // still being set up, its client notices that only at the connection timeout.
         let areMade = forgets.allSatisfy { $0 >= 1_000_000_000 }
         return options.failoverNodes == 0 && isQuick && areApart && areMade && faults.allSatisfy { gentle.contains($0.kind) }
     }()
