@@ -74,7 +74,7 @@ extension EndToEnd {
             }
         }
 
-        @Test(arguments: ["release -dash --force --yes", "inspect -x"])
+        @Test(arguments: ["release -dash --force --yes", "inspect -x", "jobs -dash", "list -dash", "watch -dash"])
         func `a pasted name that begins with a dash is not taken for options`(line: String) async throws {
             let result = try await paste(line, Program())
             #expect(result.status == 64 && result.errors.contains("last, after --"), "\(result)")

@@ -92,10 +92,7 @@ struct UsageTests {
 
     @Test(
         "--help succeeds, and has examples and exit statuses",
-        arguments: [
-            "redlock", "redlock run", "redlock inspect", "redlock status", "redlock release", "redlock watch", "redlock doctor",
-            "redlock list", "redlock jobs", "redlock admit", "redlock bench", "redlock completions",
-        ])
+        arguments: ["redlock"] + RedlockCommand.configuration.subcommands.map { "redlock \($0.configuration.commandName ?? "")" })
     func help(command: String) async throws {
         let result = try await Program.help(of: command)
         #expect(result.status == 0 && result.errors.isEmpty, "\(result.errors)")

@@ -104,12 +104,23 @@ struct RedlockCommand: AsyncParsableCommand {
         Foundation.exit(exitCode(for: error).rawValue)
     }
 
-    /// Whether a name such as `-dash` may have been pasted into a command that has no short options. The parser would take its `h` for
-    /// a request for help, and exit with 0.
+    /// Whether a name such as `-dash` may have been pasted into a subcommand. The parser would take its `h` for a request for help,
+    /// and exit with 0.
     private static var mayHaveDashedName: Bool {
         let words = RawArguments.text.dropFirst().prefix { $0 != "--" }
-        guard let command = words.first, ["inspect", "jobs", "release"].contains(command) else { return false }
+        guard let subcommand = subcommand(named: words.first), takesNames(subcommand) else { return false }
         return words.contains { $0.starts(with: /-[^-0-9]/) && $0 != "-h" && $0 != "-help" }
+    }
+
+    /// Whether a word with one dash is more likely a name than an option. That holds for each subcommand with positional arguments,
+    /// except for one that has short options, or whose arguments never begin with a dash.
+    private static func takesNames(_ subcommand: any ParsableCommand.Type) -> Bool {
+        if subcommand == RunCommand.self || subcommand == AdmitCommand.self || subcommand == CompletionsCommand.self { return false }
+        return helpMessage(for: subcommand).contains("\nARGUMENTS:\n")
+    }
+
+    static func subcommand(named name: String?) -> (any ParsableCommand.Type)? {
+        configuration.subcommands.first { $0.configuration.commandName == name }
     }
 
     /// Rejects an unknown subcommand and suggests a similar one. The parser would instead report every later argument

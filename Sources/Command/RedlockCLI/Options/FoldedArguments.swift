@@ -38,7 +38,7 @@ enum FoldedArguments {
 
     /// Parses the arguments after the program's name.
     static func parse(_ arguments: [String]) throws -> any ParsableCommand {
-        let subcommand = RedlockCommand.configuration.subcommands.first { $0.configuration.commandName == arguments.first }
+        let subcommand = RedlockCommand.subcommand(named: arguments.first)
         let folded = subcommand is any CommandWithList.Type ? fold(arguments) : arguments
         guard folded.count <= limit else {
             throw CommandFailure(ExitStatus.usage, "\(arguments.count) arguments are too many; write a pattern in quotes, as in 'orders/*'")
