@@ -30,6 +30,44 @@ struct RunMachineTests {
     private static let script = RunMachine.Event.childExamined(isInteractiveShell: false)
     private static let clearExceptNohupJobs: [RunMachine.Effect] = [.armGrace(.seconds(2)), .spareNohupJobs, .watchGroup]
 
+    private static let grantTerminal: [RunMachine.Effect] = [.giveTerminal, .signalGroup(SIGCONT)]
+
+    private static func members(stoppedBy signals: Int32?..., in foreground: RunMachine.Foreground = .ours, lockIsValid: Bool = true)
+        -> RunMachine.Event
+    {
+        .membersStopped(by: Set(signals), foreground: foreground, lockIsValid: lockIsValid)
+    }
+
+    /// The command ignores SIGTTIN, as `timeout --foreground` does.
+    private static let scenariosBelowTimeout = [
+        Scenario("a member that reads gets the terminal", members(stoppedBy: SIGTTIN), gives: grantTerminal),
+        Scenario("a member that turns echo off gets the terminal", members(stoppedBy: SIGTTOU), gives: grantTerminal),
+        Scenario("an unknown stop counts as a question", members(stoppedBy: nil), gives: grantTerminal),
+        Scenario("a question is answered beside a deliberate stop", members(stoppedBy: SIGSTOP, SIGTTIN), gives: grantTerminal),
+        Scenario("nothing happens while no member is stopped", members(), gives: []),
+        Scenario("a deliberate stop is not undone", members(stoppedBy: SIGSTOP, SIGTSTP), gives: []),
+        Scenario("a question in the background waits", members(stoppedBy: SIGTTIN, in: .elsewhere), gives: []),
+        Scenario("no member is resumed without the lock", members(stoppedBy: SIGTTIN, lockIsValid: false), gives: []),
+        Scenario(
+            "--on-lost ignore lets a member ask without the lock", onLost: .ignore, .lost(grace: second),
+            members(stoppedBy: SIGTTIN, lockIsValid: false), gives: grantTerminal),
+        Scenario(
+            "no member of a suspended command is resumed", .childStopped(by: SIGTSTP, foreground: .ours), members(stoppedBy: SIGTTIN),
+            gives: []),
+        Scenario("no member is resumed after a loss", .lost(grace: .zero), members(stoppedBy: SIGTTIN), gives: []),
+        Scenario("a pager gets the terminal back", members(stoppedBy: SIGTTIN), .signalled(SIGTTIN), gives: [.returnTerminal]),
+        Scenario(
+            "a member asks again after bg and fg", .started(isInteractive: true), .childStopped(by: SIGTSTP, foreground: .ours),
+            .continued(lockIsValid: true), members(stoppedBy: SIGTTIN), gives: grantTerminal),
+        Scenario("the start alone sends no signal", .started(isInteractive: true), gives: [.giveTerminal]),
+        Scenario(
+            "a member that has read too early is resumed", .started(isInteractive: true), members(stoppedBy: SIGTTIN),
+            gives: grantTerminal),
+        Scenario(
+            "a member that has read too early is not resumed without the lock", .started(isInteractive: true),
+            members(stoppedBy: SIGTTIN, lockIsValid: false), gives: []),
+    ]
+
     private static let scenarios = [
         Scenario("the command's exit status is passed on", .childEnded(.status(3), lockIsValid: true), gives: [.finish(.status(3))]),
         Scenario(
@@ -155,7 +193,7 @@ struct RunMachineTests {
             .stoppedTooLong(grace: second), gives: []),
     ]
 
-    @Test("while the command runs", arguments: scenarios)
+    @Test("while the command runs", arguments: scenarios + scenariosBelowTimeout)
     func running(scenario: Scenario) {
         var machine = RunMachine(onLost: scenario.onLost, descendantGrace: .seconds(2))
         #expect(machine.handle(.locked(isUsable: true)) == [.startCommand])

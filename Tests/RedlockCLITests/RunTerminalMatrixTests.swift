@@ -3,6 +3,8 @@ import RedisServers
 import TestSupport
 import Testing
 
+@testable import RedlockCLI
+
 extension EndToEnd {
     /// Lets each caller of `redlock run`, with each job, meet each event on a terminal.
     ///
@@ -30,11 +32,15 @@ extension EndToEnd {
         enum Job: String, CaseIterable {
             case plain = ". ./work"
             case asks = "echo asking >asks; read -r answer </dev/tty; echo $answer; . ./work"
+            /// `timeout` ignores SIGTTIN, so only the script below it is stopped for its question.
+            case asksBelowTimeout = "exec timeout --foreground 200 sh ask"
             case step = "timeout 200 sh work; echo finished"
             case traps = "trap 'sleep 0.5; echo old >>log; exit 1' INT TERM HUP; . ./work"
             case trapsAboveStep = "trap 'exit 1' INT TERM HUP; timeout 200 sh work & wait"
             /// An orphan in a group of its own, which ignores the terminal's signals.
             case deafOrphan = "(set -m; (trap '' INT HUP TSTP; . ./work) &); until [ -f over ]; do sleep 0.1; done"
+
+            var hasQuestion: Bool { self == .asks || self == .asksBelowTimeout }
         }
 
         enum Event: CaseIterable {
@@ -62,7 +68,9 @@ extension EndToEnd {
             /// A job under `timeout` is in the background, where it cannot ask and gets no Ctrl-C, with or without `redlock`.
             var isPossible: Bool {
                 if caller == .nestedInStep, event == .ctrlCThenKilled { return false }
-                return (event != .callerKilled || caller.rawValue.contains(">caller")) && (caller != .nestedInStep || job != .asks)
+                // An inner run gets the terminal from the outer one by stopping, which it does only together with its command.
+                if caller == .nestedInPipe, job == .asksBelowTimeout { return false }
+                return (event != .callerKilled || caller.rawValue.contains(">caller")) && (caller != .nestedInStep || !job.hasQuestion)
             }
         }
 
@@ -74,10 +82,12 @@ extension EndToEnd {
             Case(.pager, .asks, .key), Case(.parallel, .plain, .key), Case(.script, .plain, .callerKilled), Case(.logged, .step, .hangUp),
             Case(.direct, .step, .scriptKilled), Case(.direct, .deafOrphan, .ctrlZ), Case(.nestedInStep, .deafOrphan, .ctrlZ),
             Case(.nestedInPipe, .asks, .bg), Case(.direct, .trapsAboveStep, .ctrlC), Case(.direct, .step, .ctrlCThenKilled),
+            Case(.pager, .asksBelowTimeout, .key), Case(.direct, .asksBelowTimeout, .bg),
         ]
 
         private static let files = [
             "work": "until [ -f over ]; do echo old >>log; sleep 0.1; done",
+            "ask": Job.asks.rawValue,
             "pager": "read -r line; until [ \"$key\" = q ]; do read -r key </dev/tty || exit; done; cat",
             "question": "until [ -f event ]; do sleep 0.1; done; read -r answer </dev/tty",
             // The one key with which the user leaves the pager, answers the question, resumes a stopped job, and tries the shell.
@@ -104,6 +114,32 @@ extension EndToEnd {
             }
         }
 
+        @Test(.enabled(if: tellsStopSignals, "needs a kernel that tells which signal has stopped a process"), arguments: ["", ">output"])
+        func `a script that is stopped on purpose below timeout stays stopped`(redirection: String) async throws {
+            try await withRedisServer { server in
+                let files = ["job": "echo $$ >script; kill -STOP $$; echo resumed >log"]
+                try await InteractiveShell.with(Program(trusting: [server.url]), files: files) { shell in
+                    try shell.type("./redlock run a -- timeout --foreground 200 sh job \(redirection); echo $? >status\n")
+                    let script = try await shell.pid(in: "script")
+                    let isStopped = await eventually(within: .seconds(60), every: .milliseconds(50)) {
+                        ProcessEntry(reading: script)?.isStopped == true
+                    }
+                    #expect(isStopped)
+                    // `redlock` looks for stopped members once a second.
+                    try await Task.sleep(for: .milliseconds(2500))
+                    #expect(shell["log"].isEmpty)
+                    kill(script, SIGCONT)
+                    try await shell.wait(for: "0\n", in: "status")
+                }
+            }
+        }
+
+        /// Linux before version 6 may hide the signal.
+        private static var tellsStopSignals: Bool {
+            let release = (try? String(contentsOfFile: "/proc/sys/kernel/osrelease", encoding: .utf8)) ?? ""
+            return Int(release.prefix { $0.isNumber }) ?? 0 >= 6
+        }
+
         private static func run(_ one: Case, _ program: Program) async throws {
             let lock = UUID().uuidString
             var files = files
@@ -113,7 +149,7 @@ extension EndToEnd {
                 .replacing("RUN", with: "./redlock run \(lock) --ttl 5s -- bash job")
             try await InteractiveShell.with(program, files: files) { shell in
                 try shell.type(". ./profile; \(line)\n")
-                if one.job == .asks {
+                if one.job.hasQuestion {
                     try await shell.wait(for: "asking", in: "asks")
                     try shell.type("yes\n")
                 }

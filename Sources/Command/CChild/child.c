@@ -71,12 +71,17 @@ bool child_read_process(pid_t process, struct child_process_row *row) {
     close(file);
     if (length <= 0) return false;
     text[length] = 0;
-    // The name of the process is in parentheses, and may contain some itself. proc(5) numbers the fields 3, 4, 5, 20, 22, 33 and 34.
+    // The name of the process is in parentheses, and may contain some itself. proc(5) numbers the fields 3, 4, 5, 20, 22, 33, 34 and 52.
     const char *name_end = strrchr(text, ')');
     const char *format = ") %c %d %d %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d %*s %lld"
-                         " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %llu %llu";
+                         " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %llu %llu"
+                         " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d";
     if (!name_end) return false;
-    return sscanf(name_end, format, &row->state, &row->parent, &row->group, &row->threads, &row->start, &row->ignored, &row->caught) == 7;
+    row->exit_code = 0;
+    int count = sscanf(
+        name_end, format, &row->state, &row->parent, &row->group, &row->threads, &row->start, &row->ignored, &row->caught, &row->exit_code);
+    // An emulated kernel may lack the last field.
+    return count >= 7;
 }
 
 /// Opens a pipe whose ends close on exec. Returns 0 or an errno value.

@@ -30,6 +30,8 @@ struct child_process_row {
     long long start;
     /// Bit masks, in which bit N - 1 stands for signal N.
     unsigned long long ignored, caught;
+    /// For a stopped process, the signal that has stopped it, or 0 if the kernel does not tell.
+    int exit_code;
 };
 
 /// Reads a row of Linux's process table. Returns false if the process is gone.

@@ -54,6 +54,17 @@ struct ChildCommand: Sendable {
             lockIsValid: lockIsValid())
     }
 
+    /// Whether the command ignores SIGTTIN, as `timeout --foreground` does.
+    var ignoresSIGTTIN: Bool { ProcessEntry(reading: group)?.dispositions?.ignores(SIGTTIN) == true }
+
+    /// Reads the process table, and returns the signals that have stopped other members of the command's group. Nil stands for a
+    /// signal that the system does not tell.
+    func stopSignalsOfMembers() -> Set<Int32?> {
+        let table = ProcessEntry.readSession() ?? []
+        let stopped = table.filter { $0.group == group && $0.pid != group && $0.isStopped }
+        return Set(stopped.map(\.stopSignal))
+    }
+
     /// Our environment, byte for byte, with the given variables replaced. A nil value removes a variable.
     private static func changed(by variables: [String: String?]) -> [[UInt8]] {
         let entries: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>? = environ

@@ -8,7 +8,7 @@ import Foundation
 /// know of the signal too, to end the command's steps.
 ///
 /// Keeping the command in the background until it uses the terminal would miss every Ctrl-C after a prompt. It would also
-/// hang a prompt below a program that ignores SIGTTIN, as `timeout --foreground` does.
+/// delay a prompt below a program that ignores SIGTTIN, as `timeout --foreground` does.
 struct InterruptListener {
     enum Interrupt {
         case ctrlC

@@ -16,6 +16,9 @@ struct ProcessEntry: Sendable, Hashable {
     /// False for a process that has exited.
     let isAlive: Bool
     let isStopped: Bool
+    /// The signal that has stopped the process; nil if it runs, or if the system does not tell. Linux hides the signal for another
+    /// user's process, and once the parent has collected it. Old kernels never tell it.
+    var stopSignal: Int32?
     /// Whether a tracer has halted the process. `strace` does that for a moment at each system call, and for as long as it is stopped.
     var isHaltedByTracer = false
     /// Nil if the system no longer tells them.
@@ -46,6 +49,7 @@ extension ProcessEntry {
         let isAlive = state != "Z" && state != "X" || row.threads > 1
         let identity = Identity(pid: pid, start: row.start)
         self.init(identity: identity, parent: row.parent, group: row.group, isAlive: isAlive, isStopped: state == "T")
+        if isStopped, row.exit_code != 0 { stopSignal = row.exit_code }
         isHaltedByTracer = state == "t"
         dispositions = SignalDispositions(ignored: UInt64(row.ignored), caught: UInt64(row.caught))
     }
@@ -84,6 +88,7 @@ extension ProcessEntry {
         // A process that is exiting has left its session before it becomes a zombie.
         let isAlive = state != SZOMB && row.kp_proc.p_flag & P_WEXIT == 0
         self.init(identity: identity, parent: row.kp_eproc.e_ppid, group: row.kp_eproc.e_pgid, isAlive: isAlive, isStopped: state == SSTOP)
+        if isStopped, row.kp_proc.p_xstat != 0 { stopSignal = Int32(row.kp_proc.p_xstat) }
         // macOS makes an exiting process ignore all signals.
         guard isAlive else { return }
         dispositions = SignalDispositions(ignored: UInt64(row.kp_proc.p_sigignore), caught: UInt64(row.kp_proc.p_sigcatch))

@@ -10,6 +10,10 @@ import Foundation
 /// The machine also mirrors job control. A suspended `redlock` extends no lock, so it suspends itself only after all of the command
 /// has stopped, and the command resumes only if the lock is still valid.
 ///
+/// If a process uses the terminal from the background, the system sends SIGTTIN or SIGTTOU to its whole group. So the command usually
+/// stops too, and then gets the terminal. But `timeout --foreground sh ask` ignores both signals. Only `sh` stops, and no SIGCHLD tells
+/// us. So for such a command, the machine also hears of stopped members of its group.
+///
 /// Timers are armed first, because a signal can take a reading of the process table. Messages are printed last.
 struct RunMachine: Hashable {
     enum State: Hashable {
@@ -110,6 +114,10 @@ struct RunMachine: Hashable {
         case (.ending(_, isKilled: false), .signalled(let number)): return [.signalGroup(number)]
 
         case (.running, .childStopped(let number, let foreground)): return childStopped(number, foreground)
+        case (.running(stop: nil), .membersStopped(let signals, foreground: .ours, let lockIsValid)):
+            // A member that SIGSTOP or Ctrl-Z has stopped stays so. An unknown signal counts as a question, which would otherwise hang.
+            let wantsTerminal = !signals.isDisjoint(with: [SIGTTIN, SIGTTOU, nil])
+            return wantsTerminal && mayResume(lockIsValid) ? grantTerminal() : []
         case (.running(let stop?), .allStopped):
             // An outer run answers SIGTTIN and SIGTTOU with the terminal. Other callers, such as `timeout`, may ignore them.
             let number = hasOuterRun && stop != SIGSTOP ? stop : SIGTSTP
@@ -164,10 +172,7 @@ struct RunMachine: Hashable {
 
     private mutating func childStopped(_ number: Int32, _ foreground: Foreground) -> [Effect] {
         let wantsTerminal = number == SIGTTIN || number == SIGTTOU
-        if wantsTerminal && foreground == .ours {
-            usesTerminal = true
-            return [.giveTerminal, .signalGroup(SIGCONT)]
-        }
+        if wantsTerminal && foreground == .ours { return grantTerminal() }
         state = .running(stop: number)
         // Somebody stopped only the command, and will resume only the command. So this process must keep running.
         if foreground == .none || number == SIGSTOP && foreground == .elsewhere { return [.armSuspensionLimit] }
@@ -176,9 +181,17 @@ struct RunMachine: Hashable {
         return [.stopAll]
     }
 
+    /// Moves the command to the foreground, and resumes the processes that have asked for the terminal.
+    private mutating func grantTerminal() -> [Effect] {
+        usesTerminal = true
+        return [.giveTerminal, .signalGroup(SIGCONT)]
+    }
+
+    private func mayResume(_ lockIsValid: Bool) -> Bool { lockIsValid || onLost == .ignore }
+
     private mutating func resume(_ lockIsValid: Bool) -> [Effect] {
         // The lock expired while we were suspended, so the command must not resume even briefly.
-        if !lockIsValid && onLost != .ignore { return kill() }
+        guard mayResume(lockIsValid) else { return kill() }
         let wasStopped = state != .running(stop: nil)
         state = .running(stop: nil)
         return (wasStopped ? terminalEffects : []) + [.signalGroup(SIGCONT)] + (lockIsValid ? [] : continueWithoutLock())
@@ -247,6 +260,8 @@ extension RunMachine {
         /// be stopped.
         case notStopped(lockIsValid: Bool)
         case childStopped(by: Int32, foreground: Foreground)
+        /// The command ignores SIGTTIN, and these signals have stopped other members of its group. Nil stands for an unknown signal.
+        case membersStopped(by: Set<Int32?>, foreground: Foreground, lockIsValid: Bool)
         case childContinued(lockIsValid: Bool)
         /// The command has been suspended for a whole ttl, so the lock is given up. If the command is then sent
         /// SIGTERM, it has `grace` to exit.

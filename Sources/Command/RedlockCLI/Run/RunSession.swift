@@ -30,6 +30,9 @@ final class RunSession: @unchecked Sendable {
     /// How often the timer has been set, so that one that was replaced is ignored when it fires.
     private var timerGeneration = 0
     private var graceEndsAt = ContinuousClock.now
+    /// An interactive command gets the terminal a moment after its start. Until this instant, we look for a member of its group that
+    /// has read in that moment, and was stopped for it.
+    private var seeksEarlyReadUntil = ContinuousClock.now
     /// The explanation to print if the lock ends before the command.
     private var lossExplanation: String
     private var isLost = false
@@ -184,6 +187,15 @@ final class RunSession: @unchecked Sendable {
         handle(.childExamined(isInteractiveShell: dispositions.areThoseOfInteractiveShell))
     }
 
+    /// Tells the machine of stopped members of the command's group. That takes a reading of the process table, so it is done only if
+    /// a member may be waiting for the terminal, and only for a command that would not have stopped together with that member.
+    private func pollMembers(of child: ChildCommand) {
+        guard let terminal, case .running = machine.state else { return }
+        guard terminal.isOurs || .now < seeksEarlyReadUntil, child.ignoresSIGTTIN else { return }
+        let signals = child.stopSignalsOfMembers()
+        handle(.membersStopped(by: signals, foreground: foreground(of: child), lockIsValid: isLockValid))
+    }
+
     private func foreground(of child: ChildCommand) -> RunMachine.Foreground {
         guard let terminal else { return .none }
         // The command may have been stopped for using the terminal just as it was moved to the foreground.
@@ -217,7 +229,8 @@ final class RunSession: @unchecked Sendable {
     }
 
     /// Checks at least once a second that the lease is still being extended, and that the `CommandGuard` is alive. Also polls for what
-    /// no signal reports: on macOS, that the command has resumed, and that `fg` has moved a running job to the foreground.
+    /// no signal reports: on macOS, that the command has resumed; that `fg` has moved a running job to the foreground; and that a
+    /// member of the command's group has asked for the terminal.
     private func watch(_ lease: Lease, _ child: ChildCommand) {
         guard outcome == nil else { return }
         // Normally the client reports the loss first. This deadline covers a client whose thread hangs.
@@ -225,6 +238,7 @@ final class RunSession: @unchecked Sendable {
         if left <= .zero { lose("this machine is too busy to extend it in time") }
         pollChild()
         if machine.state == .running(stop: nil) { terminal?.resumeRestOfJob() }
+        pollMembers(of: child)
         executor.after(left <= .zero ? .seconds(1) : min(left, .seconds(1))) { self.watch(lease, child) }
     }
 
@@ -371,6 +385,7 @@ final class RunSession: @unchecked Sendable {
             [childGuard?.process, terminal?.listener?.process].compactMap(\.self)
         }
         handle(.started(isInteractive: isInteractive))
+        if isInteractive { seeksEarlyReadUntil = .now + .seconds(3) }
         watch(lease, child)
         if let atMost = request.command.atMost {
             executor.after(atMost) {
