@@ -155,6 +155,29 @@ import Testing
         #expect(bench.machine.parameters.giveUpAt == .ms(1_450))
     }
 
+    @Test("If the probe at the end of a wait reaches no node, even the longest backoff leaves time to find the holder")
+    func unansweredProbe() throws {
+        let roundTrip = Nanoseconds.milliseconds(100)
+        let retry = RetrySchedule(base: .milliseconds(500), cap: .seconds(10))
+        for seed: UInt64 in 1...50 {
+            var bench = Bench(.usual(giveUpAt: .ms(1_000), retry: retry))
+            bench.start(seed: seed)
+            bench.votes([0, 1], .refused, at: .ms(1))
+            bench.wakeOnTime()
+            // This is what the coordinator passes while the nodes are overloaded.
+            bench.availability = .nobody
+            #expect(bench.votes([0, 1], .refused, at: .ms(1_000)).requests.isEmpty)
+            bench.availability = .everyone
+            let retryAt = try #require(bench.machine.wakeAt)
+            bench.wakeOnTime(.c)
+            #expect(bench.votes([0, 1], .refused, at: retryAt + roundTrip).requests == [.probeHolder])
+            let answeredAt = retryAt + roundTrip * 2
+            bench.wake(at: answeredAt)
+            bench.votes([0, 1], .found(7), at: answeredAt)
+            #expect(bench.machine.state == .ended(.notObtained(.contended)), "seed \(seed)")
+        }
+    }
+
     @Test("A tie that lasts for the time of an attempt ends the call")
     func endless() {
         var bench = Bench(Self.parameters)

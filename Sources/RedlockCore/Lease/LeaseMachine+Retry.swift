@@ -79,11 +79,14 @@ extension LeaseMachine {
     }
 
     /// Plans the next attempt after a random backoff, or ends the wait if no attempt fits in before the call's deadline.
-    mutating func backOff(atLeast shortest: Nanoseconds = .zero, orEndWith failure: AcquireFailure, _ step: inout Step) {
+    mutating func backOff(
+        atLeast shortest: Nanoseconds = .zero, atMost longest: Nanoseconds = Nanoseconds(.max), orEndWith failure: AcquireFailure,
+        _ step: inout Step
+    ) {
         guard let giveUpAt = parameters.giveUpAt,
             let wait = parameters.retry.delay(afterFailures: attempts, within: giveUpAt - step.now, random: jitter.next())
         else { return endWait(lastFailure ?? failure, &step) }
-        state = .backingOff(until: step.now + max(wait, shortest))
+        state = .backingOff(until: step.now + min(max(wait, shortest), longest))
     }
 
     /// Begins the next attempt after a backoff, unless the timer was so late that the call's deadline has passed.

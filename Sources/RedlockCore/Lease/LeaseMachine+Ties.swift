@@ -115,8 +115,9 @@ extension LeaseMachine {
         if timeLeft(step) == .zero {
             endTieBreak(after: probe, &step)
         } else if !probe.isAnswered {
-            // An attempt finds out whether this is an outage.
-            backOff(orEndWith: .contended, &step)
+            // An attempt finds out whether this is an outage. If it is refused, the call needs time for another probe, or it
+            // would report a tie without having looked for a holder.
+            backOff(atMost: timeLeft(step) / 2, orEndWith: .contended, &step)
         } else if !probe.suspects.isEmpty {
             // An attempt would be refused, and could keep a holder from restoring its key on the free nodes.
             read(probe, in: min(probe.watchInterval, timeLeft(step)), step)
