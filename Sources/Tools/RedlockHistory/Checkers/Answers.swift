@@ -19,6 +19,24 @@ struct GroundTruth {
         pauses = Pauses(History(operations), grace: settings.recovery)
         calls = Call.all(in: operations)
     }
+
+    /// Whether a call ended in an outage that its client has had the time to notice.
+    ///
+    /// An outage can pass from one node to another. The client then sees the first node return, and needs that time again to
+    /// notice the second. That excuses only a call in the client's local queue, which asks no node (EdgeCases.md#the-wait-queue).
+    fileprivate func mustKnowOfOutage(atEndOf call: Call) -> Bool {
+        let view = availability[call.process]
+        let timeToNotice = call.endedAt - settings.detection...call.endedAt
+        guard view.outages.gaps(in: timeToNotice).isEmpty else { return false }
+        let nodesDownThroughout = view.downtimes.count { $0.gaps(in: timeToNotice).isEmpty }
+        return nodesDownThroughout >= settings.blockingNodes || !mayHaveEndedInLocalQueue(call)
+    }
+
+    private func mayHaveEndedInLocalQueue(_ call: Call) -> Bool {
+        guard call.waiting != nil else { return false }
+        let otherCallsOfClient = calls.filter { $0.process == call.process && $0.id != call.id }
+        return otherCallsOfClient.contains { $0.interval.contains(call.endedAt) && $0.resources.contains(where: call.resources.contains) }
+    }
 }
 
 extension RunSettings {
@@ -41,7 +59,7 @@ extension Checker {
         let detection = truth.settings.detection
         let claims = Claims(truth.calls, leases: search.byID, truth.settings)
         for call in truth.calls where call.isJudged && call.outcome == .refused("contended") {
-            if truth.availability[call.process].outages.gaps(in: call.endedAt - detection...call.endedAt).isEmpty {
+            if truth.mustKnowOfOutage(atEndOf: call) {
                 search.found("lease \(call.id) was refused as contended, although no quorum could vote", at: call.endedAt, call.id)
                 continue
             }

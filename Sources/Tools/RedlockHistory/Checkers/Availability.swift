@@ -9,6 +9,8 @@ struct Availability {
     struct View {
         /// Too many nodes were down for a quorum, and the process was running.
         var outages = Intervals()
+        /// When each node was down, in no particular order of the nodes.
+        var downtimes: [Intervals] = []
         /// Too many nodes were impaired, recovering or quarantined, or the process was paused.
         var doubts = Intervals()
         /// Too many nodes may have been quarantined, whatever the others did.
@@ -43,7 +45,7 @@ struct Availability {
         var unreliable: [Int: [Intervals.Interval]] = [:]
         for process in Set(operations.map(\.process)) where process != Operation.world {
             let paused = Intervals(pauses[process] ?? [])
-            var down: [Intervals.Interval] = []
+            var downtimes: [Intervals] = []
             var doubtful: [Intervals.Interval] = []
             var quarantined: [Intervals.Interval] = []
             for (node, all) in faultsByNode {
@@ -51,12 +53,13 @@ struct Availability {
                 let quarantines = Self.quarantines(after: own, paused: paused, settings).all
                 let doubts = Intervals(own.map { $0.interval.extended(by: settings.recovery) } + quarantines).all
                 quarantined += quarantines
-                down += Intervals(own.filter { $0.impairment == .down }.map(\.interval)).all
+                downtimes.append(Intervals(own.filter { $0.impairment == .down }.map(\.interval)))
                 doubtful += doubts
                 unreliable[node, default: []] += doubts.map { $0.extended(by: settings.keyLifetime) }
             }
+            let withoutQuorum = Intervals(downtimes.flatMap(\.all), depth: settings.blockingNodes)
             views[process] = View(
-                outages: Intervals(Intervals(down, depth: settings.blockingNodes).all.flatMap(paused.gaps)),
+                outages: Intervals(withoutQuorum.all.flatMap(paused.gaps)), downtimes: downtimes,
                 doubts: Intervals(Intervals(doubtful, depth: settings.blockingNodes).all + paused.all),
                 quarantines: Intervals(quarantined, depth: settings.blockingNodes), pauses: paused)
         }
