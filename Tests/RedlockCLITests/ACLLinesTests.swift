@@ -15,6 +15,9 @@ extension EndToEnd {
             logins = article.blocks("", below: "ACL permissions")
         }
 
+        /// The page's user that may only look.
+        private var viewer: String { String(article.blocks("", below: "A user that may only look").joined().dropLast()) }
+
         /// The page's three users, with the `rights` appended: that of its redis.conf, the minimal one, and one for a prefix.
         private func users(adding rights: [String]) throws -> [String] {
             let usual = try #require(article.blocks("").first?.split(separator: "\n").last)
@@ -29,7 +32,7 @@ extension EndToEnd {
         private func options(_ users: [String]) throws -> RedisServer.Options {
             // The wrong login replaces that of the test servers, so that replication depends on the page's.
             let replication = ["masteruser nobody", "masterauth wrong", try #require(logins.first)]
-            return .init(password: "ADMINPASSWORD", username: "admin", extra: users + replication)
+            return .init(password: "ADMINPASSWORD", username: "admin", extra: users + [viewer] + replication)
         }
 
         /// - Parameter url: the deployment's URL, with the administrator's login.
@@ -44,6 +47,9 @@ extension EndToEnd {
                 try await user.followDoctor(on: servers)
                 try await user.expectAllCommandsToWork()
             }
+            let node = url.replacing("admin:ADMINPASSWORD", with: "viewer:PASSWORD")
+            try await ACLUser(line: viewer, program: Program(nodes: [node], variables: variables))
+                .expectToLookOnly(beside: Program(nodes: [url], variables: variables))
         }
 
         @Test func `an independent server`() async throws {

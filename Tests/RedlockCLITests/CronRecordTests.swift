@@ -105,7 +105,7 @@ struct CronRecordTests {
         var line = try Line(minutes: 60)
         line.run(at: 0, status: 3)
         let cooldown = Cooldown(grantedAtMs: Line.timeMs(60), endsAtMs: Line.timeMs(117), holder: nil)
-        let row = line.row(at: 90, lock: .held(token: cooldown.value, nodes: 3, atLeast: .seconds(27 * 60)))
+        let row = line.row(at: 90, lock: LockReading("job", [LockSnapshot(state: .held(token: cooldown.value, ttl: .seconds(27 * 60)))]))
         #expect(row.state == .cooldown && row.outcome == .unknown && row.problem == nil)
     }
 }

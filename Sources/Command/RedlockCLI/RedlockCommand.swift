@@ -108,8 +108,8 @@ struct RedlockCommand: AsyncParsableCommand {
     /// and exit with 0.
     private static var mayHaveDashedName: Bool {
         let words = RawArguments.text.dropFirst().prefix { $0 != "--" }
-        guard let subcommand = subcommand(named: words.first), takesNames(subcommand) else { return false }
-        return words.contains { $0.starts(with: /-[^-0-9]/) && $0 != "-h" && $0 != "-help" }
+        guard words.contains(where: { $0.starts(with: /-[^-0-9]/) && $0 != "-h" && $0 != "-help" }) else { return false }
+        return subcommand(named: words.first).map(takesNames) ?? false
     }
 
     /// Whether a word with one dash is more likely a name than an option. That holds for each subcommand with positional arguments,

@@ -181,7 +181,7 @@ extension EndToEnd {
                 guard story.ending == .handedOver else { continue }
                 let permits = story.kind == .permit ? ["--permits", "1"] : []
                 let refusal = try await stage.program.start(["run", story.resource] + permits + ["--try", "--", "true"]).end
-                #expect(refusal.status == 75 && refusal.errors.contains(/ \(?old\b/) == !story.holders.isEmpty, "\(story): \(refusal)")
+                #expect(refusal.status == 75 && refusal.errors.contains(/[ (]old\b/) == !story.holders.isEmpty, "\(story): \(refusal)")
             }
             // The set that waits is one more client.
             let waiting = stories.flatMap(waiters).count + 1

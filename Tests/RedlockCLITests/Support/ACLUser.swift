@@ -52,4 +52,28 @@ struct ACLUser {
             return watch.output.contains("orders")
         }
     }
+
+    /// Expects that the user sees the locks of `client`, can change none, and is told nothing false.
+    func expectToLookOnly(beside client: Program) async throws {
+        let holder = try client.start(["run", "viewed", "--shared", "--name", "reader", "--wait", "60s", "--", "sleep", "600"])
+        defer { holder.signal(SIGKILL) }
+        try await eventually("the reader", within: .seconds(120), every: .milliseconds(200)) {
+            try await program("inspect", "viewed").output.contains("shared by: 1 (reader)")
+        }
+        let forced = try await program("release", "viewed", "--force", "--yes")
+        #expect(forced.status == 69 && forced.output.contains("did not release the lock"), "\(forced)")
+        #expect(try await program("list").output.contains("shared by: 1 (reader)"))
+        #expect(try await program("jobs").output.contains("report-"))
+        try await eventually("the reader in watch", within: .seconds(120)) {
+            try await program("watch", "--json", "--count", "1").output.contains("\"holder_name\":\"reader\"")
+        }
+        for (command, status) in [("status", 69), ("doctor", 2)] as [(String, Int32)] {
+            let result = try await program(command)
+            let text = result.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            #expect(result.status == status && text.contains("this user may not take locks"), "\(result)")
+            #expect(!text.contains("ok writes") && !text.contains(/(vote|\d): no lock can be taken/), "\(result)")
+        }
+        holder.signal(SIGTERM)
+        #expect(await holder.end.status == 143, "the reader has kept its lock")
+    }
 }
