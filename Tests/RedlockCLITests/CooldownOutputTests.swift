@@ -43,8 +43,7 @@ struct CooldownOutputTests {
     @Test("a forced release warns of a holder unless every value is a cooldown")
     func confirmation() {
         func warning(_ values: String?...) -> String {
-            let lock = LockReading("job", Self.snapshots(values))
-            return ReleaseCommand.warning(about: lock, ForcedFence(of: lock, template: CommandTemplate()))
+            ReleaseCommand.warning(about: LockReading("job", Self.snapshots(values)))
         }
         #expect(warning(cooldown, cooldown, nil).hasPrefix("This ends only the cooldown"))
         #expect(warning(cooldown, cooldown, token).hasPrefix("Stop the holder"))

@@ -459,7 +459,7 @@ struct DiagnosisTests {
         #expect(missing.filter { $0.purposes != [.tools] }.map(\.grant) == ["+set", "+time", "+info"])
         #expect(
             missing.filter { $0.purposes == [.tools] }.map(\.grant) == [
-                "+client|setname", "+get", "+pttl", "+type", "+zrange", "+hgetall", "+getrange", "+zcard", "+exists", "+scan",
+                "+client|setname", "+get", "+pttl", "+zcard", "+type", "+getrange", "+zrange", "+hgetall", "+exists", "+scan",
                 "+client|list",
             ])
         let old = probe.attempts.map { _ in RESPValue.error("ERR syntax error") }
@@ -485,7 +485,7 @@ struct DiagnosisTests {
             "this user has no permissions to run the 'zcard' command or its subcommand",
             "User locks has no permissions to run the 'zcard' command",
         ] { #expect(missing("+zcard", text) == ["+zcard"]) }
-        #expect(missing("+zcard", "No permissions to access a key") == ["~redlock.line:*", "~redlock.readers:*"])
+        #expect(missing("+zrange", "No permissions to access a key") == ["~redlock.line:*", "~redlock.readers:*"])
         #expect(missing("+client|list", "User locks has no permissions to run the 'client|list' command") == ["+client|list"])
     }
 

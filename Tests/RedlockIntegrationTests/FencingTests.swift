@@ -311,6 +311,8 @@ import Testing
             try await withRedlock([server.url], setName) { redlock in
                 try await redlock.withLock("report", options: .extending(atLeast: .seconds(600))) { lease in
                     await expectLock("report", behind: shop, token: lease.fencingToken)
+                    // A former holder that writes late must not destroy its successor's lock.
+                    await expectLock("report", behind: shop, token: lease.fencingToken - 1)
                 }
             }
             try #require(try await server.cli("GET", "report").hasPrefix("redlock.cooldown"))

@@ -55,7 +55,7 @@ public final class RedisFencingGuard: Sendable {
     /// Data can have a lock's exact form, as an MD5 digest does. So the script *probes* such a key: it is a lock if it has
     /// readers beside it, or if it expires and has a fencing counter. The guard's user need not be allowed to probe, and
     /// a denied probe proves nothing. Without `PTTL`, a key with a counter is a lock only if its value is a cooldown, or if
-    /// the counter is the caller's own token, which shows that the caller has locked this very key.
+    /// the counter has reached the caller's token, which shows that the caller or a successor has locked this very key.
     ///
     /// Each denial would add to the server's `ACL LOG`, so `probe` first asks `acl_check_cmd`. Redis 6.2 lacks that function.
     private static let script = """
@@ -79,7 +79,7 @@ public final class RedisFencingGuard: Sendable {
             if remainingMs == -1 then return false end
             local counter = probe('GET', '\(LockKey.fencePrefix)' .. KEYS[1])
             if not counter then return false end
-            return remainingMs ~= nil or afterCooldown ~= nil or counter == ARGV[1]
+            return remainingMs ~= nil or afterCooldown ~= nil or (tonumber(counter) or 0) >= tonumber(ARGV[1])
         end
 
         local largest, token = redis.call('GET', KEYS[2]), ARGV[1]

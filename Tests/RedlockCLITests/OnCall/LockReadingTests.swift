@@ -126,17 +126,37 @@ struct LockReadingTests {
 
     // MARK: Fences
 
+    @Test func `an attempt that has failed on one node does not make a holder's token younger`() {
+        func age(_ seconds: Int...) -> Duration? {
+            let nodes = seconds.map {
+                LockSnapshot(state: .held(token: Array(lockValue("a").utf8), ttl: .seconds(9)), fencingAge: .seconds($0))
+            }
+            return LockReading("x", nodes).fencingAge
+        }
+        #expect([age(60, 60, 1), age(60, 60, 500), age(60)] == Array(repeating: .seconds(60), count: 3))
+    }
+
     @Test func `a forced release gives a number only if no quorum can have had a higher token`() {
         let counted = LockSnapshot.holding(lockValue("a"), counter: 41)
         let uncounted = LockSnapshot.holding(lockValue("a"))
         var restarted = counted
         restarted.continuity = .seconds(30)
-        func advice(_ nodes: LockSnapshot...) -> String { ForcedFence(of: LockReading("x", nodes), template: CommandTemplate()).advice }
-        for sure in [advice(counted), advice(counted, counted, .down), advice(restarted, counted, counted)] {
-            #expect(sure.hasPrefix("if the old holder has a fencing token, pass 42 "), "\(sure)")
+        // The counter is a second older than the server's restart may be.
+        var quicklyRestarted = counted
+        quicklyRestarted.continuity = .seconds(60)
+        func advice(_ nodes: LockSnapshot..., later: LockSnapshot? = nil) -> String {
+            ForcedFence(of: LockReading("x", nodes), template: CommandTemplate()).advice(afterRemoving: later.map { [$0] } ?? nodes)
         }
-        for unsure in [advice(uncounted), advice(restarted), advice(counted, uncounted, .down), advice(restarted, counted, .down)] {
-            #expect(unsure.contains("`redlock run x -- printenv REDLOCK_FENCING_TOKEN`") && !unsure.contains("42"), "\(unsure)")
+        for sure in [advice(counted), advice(counted, counted, .down), advice(restarted, counted, counted)] {
+            #expect(sure.contains("if the old holder has a fencing token, pass 42 "), "\(sure)")
+        }
+        // A set that waited gets its token while the question is open.
+        let overtaken = advice(counted, later: .holding(lockValue("a"), counter: 50))
+        for unsure in [
+            overtaken, advice(quicklyRestarted), advice(uncounted), advice(restarted), advice(counted, uncounted, .down),
+            advice(restarted, counted, .down),
+        ] {
+            #expect(unsure.contains("`redlock run x -- printenv REDLOCK_FENCING_TOKEN`") && !unsure.contains("pass 42"), "\(unsure)")
         }
     }
 }

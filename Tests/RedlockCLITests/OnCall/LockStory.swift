@@ -62,6 +62,12 @@ struct LockStory: CustomStringConvertible, Sendable {
         }
     }
 
+    /// Whether these are the story's `events`. The release of a reader with `atLeast` may also show as what it is: if that time is
+    /// over, or the share ends before the next look.
+    func isTold(by found: [String]) -> Bool {
+        found == events || events.first == "ended old" && found == ["released old"] + events.dropFirst()
+    }
+
     /// The outcomes that `redlock jobs` may show afterwards. A run that is forced out stores its failure once it has noticed.
     var outcomes: [String] {
         switch ending {

@@ -3,6 +3,8 @@ import RedisServers
 import TestSupport
 import Testing
 
+@testable import RedlockCLI
+
 extension EndToEnd {
     /// Tells all stories with one ending at the same time, on three servers and under one `redlock watch` with its default settings.
     @Suite("Each kind of lock and each ending, on real servers", .takesTurns, .long, .timeLimit(.minutes(10)))
@@ -45,7 +47,7 @@ extension EndToEnd {
                 case .permit: options = ["--permits", "1"]
                 case .heldSet: options = ["zz-free"]
                 case .waitingSet: options = ["zz-taken"]
-                case .cronJob: options = ["--once-per", "24h"]
+                case .cronJob: options = ["--once-per", "24h", "--at", String(clockTime(.now).prefix(5))]
                 case .atLeast: options = ["--at-least", "1h"]
                 case .readerAtLeast: options = ["--shared", "--at-least", "25s"]
                 }
@@ -137,11 +139,7 @@ extension EndToEnd {
                 stories.indices.allSatisfy { events($0).count >= stories[$0].events.count }
             }
             try await stage.awaitLook()
-            for (index, story) in stories.enumerated() {
-                // On a slow machine, the reader's `atLeast` is over before it ends, so that its release frees the lock.
-                let isLate = story.kind == .readerAtLeast && story.events.first == "ended old" && events(index).first == "released old"
-                #expect(events(index) == (isLate ? ["released old"] + story.events.dropFirst() : story.events), "\(story)")
-            }
+            for (index, story) in stories.enumerated() { #expect(story.isTold(by: events(index)), "\(story): \(events(index))") }
             #expect(!stage.log.lines.contains { $0.contains("turnstile") })
             for story in stories.filter(\.isJob) {
                 let outcome: String? = try await stage.program("inspect", story.resource, "--json")["locks.0.job.outcome"]

@@ -94,7 +94,7 @@ struct LockStoryTests {
                 var model = WatchModel(nodes: ["a"])
                 let length = ending == .waiterKilled ? 25 : story.kind == .foreign ? 35 : 45
                 let events = model.watch(for: .seconds(length), every: .seconds(interval), keys.look)
-                #expect(Array(events.stories.dropFirst()) == story.events, "\(story), \(phase) ms")
+                #expect(story.isTold(by: Array(events.stories.dropFirst())), "\(story), \(phase) ms: \(events.stories)")
                 #expect((model.summary.lossesPerS > 0) == (ending == .killed || ending == .frozen), "\(story), \(phase) ms")
                 if ending == .waiterKilled { #expect(model.summary.waiting == 0, "\(story)") }
             }

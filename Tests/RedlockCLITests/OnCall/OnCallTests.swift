@@ -141,6 +141,8 @@ extension EndToEnd {
                     #expect(try await site.program("release", name, "--force", "--yes", "--json")["verdict"] == "not_released")
                 }
                 #expect(try await site.inspect("rep*").contains("`redlock list 'rep*'`"))
+                try await site.start("waiter", "reports", "--permits", "1", showingIn: "reports")
+                #expect(try await site.program("release", "reports#turnstile-1", "--force", "--yes").output.contains("taken from") == false)
                 // A script whose own lock has expired is not concerned with the semaphore, nor one whose name matches nothing.
                 #expect(try await site.program("release", "reports", "--token", "its-own-token").status == 0)
                 #expect(try await site.program("release", "page?id=[1]", "--force", "--yes").status == 0)

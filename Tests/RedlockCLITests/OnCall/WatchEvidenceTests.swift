@@ -85,6 +85,20 @@ struct WatchEvidenceTests {
         #expect(events.stories == ["held first", "lost first", "granted second", "released second"])
     }
 
+    @Test func `a client that waits for several locks with the names of permits waits for each`() {
+        var model = WatchModel(nodes: ["a"])
+        model.take(WatchSample(at: .zero, (0..<3).map { LockReading("order#\($0)", [.holding(Self.old, waiters: [.init("web")])]) }))
+        #expect(model.summary.waiting == 3)
+    }
+
+    @Test func `a lock that comes to look like a turnstile is not looked at without end`() {
+        var model = WatchModel(nodes: ["a"])
+        for second in [0, 8] {
+            model.take(WatchSample(at: .seconds(second), [LockReading("q#turnstile-3", [key(at: Double(second), expiring: 10)])]))
+        }
+        #expect(model.lastLookAt == nil)
+    }
+
     @Test func `votes that are split in only one look are not counted`() {
         var model = WatchModel(nodes: ["a"])
         func split(at second: Int, _ name: String) -> Int {

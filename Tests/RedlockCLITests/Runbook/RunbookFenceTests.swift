@@ -38,7 +38,8 @@ extension EndToEnd {
         func `a fence from the future is lowered for new holders, but not for earlier ones`(storage kind: SceneSite.Kind) async throws {
             let heading = "A fence refuses every holder"
             let steps = try PrintedSteps(heading)
-            let commands = try MarkdownArticle("Runbook.md").blocks("sh", below: heading)
+            let runbook = try MarkdownArticle("Runbook.md")
+            let commands = runbook.blocks("sh", below: heading)
             try #require(commands.count == 2)
             let fenceKey = kind == .cluster ? "redlock.guard{report}" : "redlock.guard:report"
 
@@ -53,7 +54,13 @@ extension EndToEnd {
                     _ = try await settings.terminal("release", "nightly-report", "--force", "--yes", "--timeout=20s")
                     return try await printedToken("redlock run nightly-report --at-least 1h -- printenv REDLOCK_FENCING_TOKEN")
                 }
+                func lastToken() async throws -> UInt64 {
+                    let inspect = try await settings.terminal.shell(runbook.code(containing: "redlock inspect nightly") + " --json")
+                    return try #require(inspect["locks.0.fencing_token"])
+                }
+                let first = try await printedToken(commands[0])
                 let earlier = try await runJob()
+                #expect(try await lastToken() == earlier && earlier > first)
                 let twoHoursAhead = earlier + 7_200_000_000
                 for wrongToken in [twoHoursAhead, .max] {
                     #expect(try await isAccepted(wrongToken, for: "report", by: url))
@@ -61,7 +68,9 @@ extension EndToEnd {
                         try await RedisFencingGuard(url).get("report", fencingToken: runJob())
                     }
                     let fence = try #require(refusal.description.firstMatch(of: /(\d+) has been seen/)).1
-                    let token = try await printedToken(commands[0])
+                    #expect(try await settings.terminal.shell(commands[0]).status == 75, "the job is in its cooldown")
+                    #expect(try await lastToken() < #require(UInt64(fence)))
+                    let token = try await printedToken(runbook.code(containing: "fence-repair"))
                     #expect(try token < #require(UInt64(fence)))
 
                     let lower = commands[1].replacing("OLD NEW", with: "\(fence) \(token)")
@@ -75,7 +84,9 @@ extension EndToEnd {
                     #expect(try await !isAccepted(token, for: "report", by: url))
                 }
             }
-            for words in [#""has been seen""#, "Get a new token", "End every process", "Replace the fence"] { try steps.read(words) }
+            for words in [#""has been seen""#, "Take the lock once", "If that exits with 75", "End every process", "Replace the fence"] {
+                try steps.read(words)
+            }
         }
 
         /// Takes a lock from its holder, and returns the holder's fencing token and the one that the command prints.

@@ -70,6 +70,7 @@ struct ListCommand: AsyncParsableCommand {
         while let locks = await scan.next() { try StandardOutput.write(text: writer.text(of: locks)) }
         let list = scan.summary
         try StandardOutput.write(text: writer.end(of: list))
+        if !json, list.counts.locks == 0, let hint = ResourceName.semaphoreHint(forPattern: pattern) { StandardError.log(hint) }
         if json { list.nodes.remarks.forEach(StandardError.log) }
         guard list.verdict == .known else { throw ExitCode(ExitStatus.unavailable) }
     }

@@ -11,8 +11,8 @@ struct ReleaseCommand: AsyncParsableCommand {
         discussion: """
             --force takes the lock from any holder, or from all its readers. Stop them first if you can: a holder notices \
             the loss only when it next extends the lock. The command shows them and asks you to type the lock's name; \
-            without a terminal, write --yes. It deletes the lock only if that holder still has it, or if no other reader \
-            has begun since. It also says how to get a fencing token above the old holder's, if that holder has one. \
+            without a terminal, write --yes. It deletes the lock only if that holder still has it, and a shared one only \
+            if no reader has begun while the question was open. It also says how to get a fencing token above the old holder's, if that holder has one. \
             Pass that number to the protected storage, so that it rejects the old holder's writes.
 
             The command releases one lock. For a semaphore, name the permit that redlock inspect shows, such as reports#2.
@@ -92,7 +92,8 @@ struct ReleaseCommand: AsyncParsableCommand {
         let template = deployment.commandTemplate
         if let semaphore = await connections.semaphore(resource) {
             guard let token else {
-                return "this is a semaphore; release one of the permits that \(template.command("inspect", resource)) shows"
+                return "no lock has this name, but others look like its permits; release one of those that "
+                    + "\(template.command("inspect", resource)) shows"
             }
             let own = semaphore.permits.first { $0.holders.contains { LockValue($0.value).token.elementsEqual(token) } }
             return own.map { "this is a semaphore; release the token's permit, \(Escaping.argument($0.resource))" }
@@ -142,8 +143,13 @@ struct ReleaseCommand: AsyncParsableCommand {
     /// Takes the lock from its holder, after asking for confirmation unless `--yes` was given.
     private func forceRelease(_ key: LockKey, _ deployment: Deployment) async -> ReleaseReport {
         let lock = await NodeConnections(deployment).locks([resource], .everything)[0]
+        if lock.isTurnstile, lock.hasValue {
+            var report = ReleaseReport(resource, key, deployment.nodes, .unconfirmed, lock.snapshots.map { .init(snapshot: $0) })
+            report.refuse(because: "this is \(lock.summary), whose clients hold nothing")
+            return report
+        }
         let fence = ForcedFence(of: lock, template: deployment.commandTemplate)
-        if !yes, lock.hasValue, !confirm(lock, deployment, fence) {
+        if !yes, lock.hasValue, !confirm(lock, deployment) {
             StandardError.log("the name does not match; nothing was released")
             return ReleaseReport(resource, key, deployment.nodes, .unconfirmed, lock.snapshots.map { .init(snapshot: $0) })
         }
@@ -154,14 +160,14 @@ struct ReleaseCommand: AsyncParsableCommand {
         return ReleaseReport(resource, key, deployment.nodes, verdict, outcomes, fence: fence)
     }
 
-    private func confirm(_ lock: LockReading, _ deployment: Deployment, _ fence: ForcedFence) -> Bool {
+    private func confirm(_ lock: LockReading, _ deployment: Deployment) -> Bool {
         let width = Terminal.error.size.columns
         let shown = InspectedLock(lock: lock, nodes: deployment.nodes).lines(width: width)
-        return Confirmation.ask(shown + wrapped(Self.warning(about: lock, fence), width: width), for: resource)
+        return Confirmation.ask(shown + wrapped(Self.warning(about: lock), width: width), for: resource)
     }
 
     /// What the operator should know before confirming a forced release.
-    static func warning(about lock: LockReading, _ fence: ForcedFence) -> String {
+    static func warning(about lock: LockReading) -> String {
         if lock.snapshots.allSatisfy({ $0.token == nil || $0.state.cooldown != nil }) {
             return "This ends only the cooldown. The job has run already, and can then run again at once."
         }
@@ -169,6 +175,6 @@ struct ReleaseCommand: AsyncParsableCommand {
             return "This takes the lock from all these readers. Stop them first if you can: each goes on until it next extends the lock."
         }
         return "Stop the holder first if you can: it goes on until it next extends the lock, or until the ttl is over. "
-            + "After the release, \(fence.advice)."
+            + "Only a fencing token can make the protected storage reject its writes meanwhile."
     }
 }

@@ -18,7 +18,7 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
             the name, esc clear the filter, arrows or j k scroll, space freeze the screen.
 
             Quote the PATTERN: * is any text, ? one byte, [ab] one of these bytes. Every string key counts as a lock. \
-            So if the nodes store other keys, give a PATTERN or --prefix.
+            So if the nodes store other keys, give a PATTERN or --prefix. For a semaphore, write 'NAME#*'.
 
             In each --interval, the command searches at most 100,000 keys of a node, for at most half of that time, \
             and reads at most --limit locks. It says so if there are more, or if too few nodes can be read. It may miss \
@@ -34,8 +34,9 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
 
             A key that is gone well before its ttl is over was released, or deleted. Any other end is called ended, \
             and is no loss. So is that of a reader that was never seen to extend its share, because one that ends \
-            within its --at-least leaves the same keys. Whether a lock was lost while too few nodes answered, only the \
-            clients' metrics and logs know.
+            within its --at-least leaves the same keys. So is a loss at whose moment this command was held up, as by a \
+            node that had just fallen silent. Whether a lock was lost while too few nodes answered, only the clients' \
+            metrics and logs know.
 
             EXAMPLES
               redlock watch 'orders/*'

@@ -165,7 +165,7 @@ extension Diagnosis {
         let untried = facts.filter { !$0.mayLock || $0.fault != nil || $0.refusal != nil }
         let tried = untried.isEmpty ? "all nodes" : "\(NodeShare(facts.count - untried.count, of: facts.count))"
         let isKnown = facts.count - untried.count >= needed
-        let summary = isKnown ? "\(tried) accepted and deleted a test key" : "not known: too few nodes let this user write a test key"
+        let summary = isKnown ? "\(tried) accepted and deleted a test key" : "not known: a test key could be tried on too few nodes"
         return checkEachNode(.writes, otherwise: summary, isKnown: isKnown) { node in
             // A server that cannot be a node at all is reported by the role check or the mode check.
             guard let fault = node.writeFault, node.refusal == nil else { return nil }

@@ -27,7 +27,7 @@ struct JobSnapshot: Sendable {
         guard let beganAtMs = record.beganAtMs else { return true }
         guard lock.holders.contains(where: { $0.name == record.holder }) else { return false }
         // Several processes may have one name. But a run gets its fencing token before it begins.
-        guard let tokenAge = lock.fencingAges.max() else { return true }
+        guard let tokenAge = lock.fencingAge else { return true }
         let runAge = Duration.milliseconds(timeMs - beganAtMs)
         return tokenAge + clockSpread + LockSnapshot.fencingClockError * 2 >= runAge
     }

@@ -39,7 +39,7 @@ struct InspectedLock {
         let summary = listCommand.map { "no lock has exactly this name; \($0) takes it as a pattern" } ?? lock.summary
         let remarks = [
             lock.hidesWaiters ? "who waits is unknown: this user may not read the queue" : nil,
-            lock.fencingAges.min().map { "the last fencing token was given \($0.text) ago" }, quorumWarning, job?.sentence,
+            lock.fencingAge.map { "the last fencing token was given \($0.text) ago" }, quorumWarning, job?.sentence,
         ]
         let sentences = [summary] + tokenOwners + lock.clientSentences(mostReaders: .max) + remarks.compactMap(\.self)
         return section(lock.resource, sentences, table, width: width)
@@ -74,7 +74,7 @@ extension SemaphoreReading {
         var table = Table(ofNames: ["PERMIT", "STATE", "TTL", "LAST TOKEN", "HOLDER"])
         for permit in permits {
             let listed = ListedRow(permit)
-            let age = permit.fencingAges.min().map { "\($0.text) ago" } ?? "-"
+            let age = permit.fencingAge.map { "\($0.text) ago" } ?? "-"
             table.add(Escaping.argument(permit.resource), listed.state, listed.ttl, age, listed.holder)
         }
         return section(name, [summary] + remarks + [waitersSentence].compactMap(\.self), table, width: width)

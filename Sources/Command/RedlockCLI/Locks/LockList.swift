@@ -75,7 +75,7 @@ struct ListedRow {
     func cells(atMost limit: Int) -> [String] {
         let clients = lock.clientSentences(mostReaders: limit, mostWaiters: limit)
         let name = Escaping.argument(lock.title)
-        if lock.isTurnstile { return [name, lock.label, "-", clients.first ?? "-"] }
+        if lock.isTurnstile { return [name, lock.label, "-", clients.first ?? "who waits is unknown"] }
         let namesReaders = value == LockValue.shared && !lock.readers.isEmpty
         return [name, state, ttl, ((namesReaders ? [] : [holder]) + clients).joined(separator: "; ")]
     }

@@ -21,8 +21,13 @@ struct LockReading: Sendable, Hashable {
         let value: [UInt8]
         /// How long a quorum keeps the value unless it is extended or released. Nil if it never expires.
         let left: Duration?
+        let name: String?
 
-        var name: String? { LockValue(value).name }
+        init(value: [UInt8], left: Duration?) {
+            self.value = value
+            self.left = left
+            name = LockValue(value).name
+        }
     }
 
     let key: [UInt8]
@@ -33,6 +38,9 @@ struct LockReading: Sendable, Hashable {
     let verdict: LockVerdict
     /// What the key would be for a semaphore, going by its name.
     let part: SemaphorePart?
+    /// The readers whose share may be on a quorum, in the order of their names. A share on fewer nodes is what a release or a
+    /// failed attempt has left, so its client holds nothing.
+    let readers: [Holder]
 
     init(key: [UInt8], prefix: String, _ snapshots: [LockSnapshot]) {
         self.init(key: key, resource: Escaping.text(key.dropFirst(prefix.utf8.count)), snapshots)
@@ -44,6 +52,7 @@ struct LockReading: Sendable, Hashable {
         self.snapshots = snapshots
         verdict = LockVerdict(snapshots)
         part = SemaphorePart(resource, snapshots)
+        readers = Self.readers(in: snapshots)
     }
 
     /// The reading for a caller that knows that the nodes vote, or for which a key on a paused node is evidence enough.
@@ -76,9 +85,7 @@ struct LockReading: Sendable, Hashable {
         return readers.isEmpty ? [Holder(value: value, left: left)] : readers
     }
 
-    /// The readers whose share may be on a quorum, in the order of their names. A share on fewer nodes is what a release or a
-    /// failed attempt has left, so its client holds nothing.
-    var readers: [Holder] {
+    private static func readers(in snapshots: [LockSnapshot]) -> [Holder] {
         guard snapshots.contains(where: \.isShared) else { return [] }
         var timesLeft: [[UInt8]: [Duration]] = [:]
         var doubts = 0
@@ -128,11 +135,12 @@ struct LockReading: Sendable, Hashable {
     /// The largest fencing counter of any node.
     var fencingToken: UInt64? { snapshots.compactMap(\.fencing).max() }
 
-    /// How long ago each node gave its last fencing token. Of a held lock, only the holder's nodes count, because the others
-    /// also give tokens to attempts that fail.
-    var fencingAges: [Duration] {
-        guard case .held(let value, _, _) = verdict else { return snapshots.compactMap(\.fencingAge) }
-        return snapshots.filter { $0.token == value }.compactMap(\.fencingAge)
+    /// How long ago the last fencing token was given. For a held lock, that is the latest one that a quorum has: the holder's
+    /// is on a quorum, and a failed attempt leaves its own on fewer nodes.
+    var fencingAge: Duration? {
+        guard case .held(let value, _, _) = verdict else { return snapshots.compactMap(\.fencingAge).min() }
+        let ages = snapshots.filter { $0.token == value }.compactMap(\.fencingAge)
+        return ages.sorted().prefix(Quorum(nodes: snapshots.count).needed).last
     }
 
     /// Whether ``fencingToken`` is sure to be at least the holder's token, if the holder has one.
@@ -143,7 +151,7 @@ struct LockReading: Sendable, Hashable {
         let witnesses = snapshots.count { snapshot in
             guard let age = snapshot.fencingAge, let continuity = snapshot.continuity else { return false }
             // A server counts its uptime in whole seconds.
-            return age <= continuity + LockSnapshot.fencingClockError + .seconds(1)
+            return age + LockSnapshot.fencingClockError + .seconds(1) <= continuity
         }
         return witnesses > snapshots.count - Quorum(nodes: snapshots.count).needed
     }
@@ -168,8 +176,8 @@ extension LockReading {
     func clientSentences(mostReaders: Int = ClientTally.usualLimit, mostWaiters: Int = ClientTally.usualLimit) -> [String] {
         let waiters = waiters
         var tallies = [readerTally.sentence("shared by", atMost: mostReaders)]
-        if isTurnstile {
-            tallies.append(waiterTally.sentence("waiting for a permit", atMost: mostWaiters))
+        if case .turnstile(let limit) = part?.role {
+            tallies.append(waiterTally.sentence("waiting for a permit of \(limit)", atMost: mostWaiters))
         } else if kind == .shared || waiters.contains(where: \.wantsToRead) {
             for (verb, wantsToRead) in [("waiting to write", false), ("waiting to read", true)] {
                 let names = waiters.filter { $0.wantsToRead == wantsToRead }.map(\.name)

@@ -49,7 +49,7 @@ struct LockRow: Encodable {
         ranAt = lock.verdict.cooldown?.ranAt
         cooldown = ranAt == nil ? nil : true
         fencingToken = lock.fencingToken
-        fencingAgeMs = lock.fencingAges.min()?.milliseconds
+        fencingAgeMs = lock.fencingAge?.milliseconds
         let readers = lock.readerTally
         sharing = readers.countIfAny
         sharingNames = readers.namesIfAny

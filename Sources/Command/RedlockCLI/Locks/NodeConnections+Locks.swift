@@ -8,6 +8,7 @@ struct ForcedRelease: Sendable, Hashable {
     /// For readers this is `LockValue.shared`, because they all have one marker.
     let value: [UInt8]
 
+    /// `LockKey.forcedReleaseName` in bytes, because the keys and values of other libraries need not be UTF-8.
     var markerKey: [UInt8] { Array("\(LockKey.forcedReleasePrefix)".utf8) + key + [UInt8(ascii: ":")] + value }
 }
 

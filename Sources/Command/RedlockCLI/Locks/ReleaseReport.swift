@@ -8,20 +8,29 @@ import RedlockCore
 struct ForcedFence {
     /// The value to which the release raises the fencing counters. Nil if there is no counter.
     let token: UInt64?
-    /// What makes the protected storage reject the old holder.
-    let advice: String
+    private let isAboveHolders: Bool
+    private let tokenCommand: String
 
     /// Lua numbers are doubles, so no counter can be raised beyond 2^53.
     private static let limit: UInt64 = 1 << 53
 
     init(of lock: LockReading, template: CommandTemplate) {
         token = lock.fencingToken.flatMap { lock.hasValue && $0 < Self.limit ? $0 + 1 : nil }
+        isAboveHolders = lock.knowsHighestToken
+        tokenCommand = template.tokenCommand(lock.resource)
+    }
+
+    /// What makes the protected storage reject the old holder.
+    ///
+    /// - Parameter removed: what the nodes stored just before the release. A set that was still waiting when the question was
+    ///   asked has got a higher token since, under the same value.
+    func advice(afterRemoving removed: [LockSnapshot]) -> String {
         let condition = "if the old holder has a fencing token"
-        if let token, lock.knowsHighestToken {
-            advice = "\(condition), pass \(token) to the protected storage, so that it rejects that holder's writes"
-        } else {
-            advice = "\(condition), get a higher one with \(template.tokenCommand(lock.resource)), and pass that to the protected storage"
-        }
+        let detour = "\(condition), get a higher one with \(tokenCommand), and pass that to the protected storage"
+        guard let token else { return "no node has a fencing counter to raise; \(detour)" }
+        let raised = "fencing counters raised to \(token)"
+        guard isAboveHolders, removed.allSatisfy({ $0.fencing ?? 0 < token }) else { return "\(raised), which may be too low; \(detour)" }
+        return "\(raised); \(condition), pass \(token) to the protected storage now, so that it rejects that holder's writes"
     }
 }
 
@@ -65,17 +74,17 @@ struct ReleaseReport: Report {
 
         let removed = outcomes.filter { $0.isReleased && $0.state.cooldown == nil }.map(\.snapshot)
         // Readers write nothing that a fence would reject.
-        fencingDetail = removed.contains { !$0.isShared } ? fence?.advice : nil
+        fencingDetail = removed.contains { !$0.isShared } ? fence?.advice(afterRemoving: removed) : nil
         let isRefused = verdict.name == .notReleased
         // A release by token ends one share, and leaves the others alone.
         let lock = LockReading(key: Array(key.name.utf8), resource: resource, outcomes.map(\.snapshot))
-        let readers = ClientTally(isRefused || fence != nil ? lock.readers.map(\.name) : [])
+        let readers = ClientTally(isRefused || fence != nil && verdict.name == .released ? lock.readers.map(\.name) : [])
         sharingNames = readers.namesIfAny
         if readers.count > 0 {
             clients = readers.sentence(isRefused ? "shared by" : "taken from the readers", atMost: .max)
         } else {
             let holders = Set(removed.compactMap(\.token).compactMap(LockValue.holderName).map(Escaping.name)).sorted()
-            clients = holders.isEmpty ? nil : "taken from \(holders.joined(separator: ", "))"
+            clients = holders.isEmpty || verdict.name != .released ? nil : "taken from \(holders.joined(separator: ", "))"
         }
     }
 

@@ -2,7 +2,7 @@ import CommandOutput
 import Redlock
 import RedlockCore
 
-/// The job that a key would have in a semaphore (Protocol.md#permits). Only its name tells, so a plain lock such as `issue#12`
+/// The role that a key would have in a semaphore (Protocol.md#permits). Only its name tells, so a plain lock such as `issue#12`
 /// looks like a permit too.
 struct SemaphorePart: Sendable, Hashable {
     enum Role: Sendable, Hashable {
@@ -87,11 +87,13 @@ struct SemaphoreReading: Sendable {
     /// Whether the keys show that some client has another limit than this.
     func contradicts(limit: Int) -> Bool { highestSlot >= limit || limits.contains { $0 != limit } }
 
-    /// A sentence such as `a semaphore with 2 permits taken; its limit is at least 58`.
+    /// A sentence such as `a semaphore with 2 permits taken; its limit is 2`. Without a turnstile, the permits may be plain locks.
     var summary: String {
         let doubtful = permits.count - takenCount
         let taken = "\(takenCount) \(takenCount == 1 ? "permit" : "permits") taken" + (doubtful > 0 ? ", and perhaps \(doubtful) more" : "")
-        guard let highestLimit = limits.last else { return "a semaphore with \(taken); its limit is at least \(highestSlot + 1)" }
+        guard let highestLimit = limits.last else {
+            return "going by the names of other locks, a semaphore with \(taken); its limit is at least \(highestSlot + 1)"
+        }
         if limits.count == 1, !contradicts(limit: highestLimit) { return "a semaphore with \(taken); its limit is \(highestLimit)" }
         let higher = highestSlot >= highestLimit ? ["at least \(highestSlot + 1)"] : []
         return "a semaphore with \(taken); its clients have different limits: \((limits.map { "\($0)" } + higher).joined(separator: ", "))"

@@ -52,6 +52,11 @@ enum ResourceName {
     /// Whether `redlock list` would take the name for a pattern.
     static func looksLikePattern(_ name: String) -> Bool { name.unicodeScalars.contains { "*?[".unicodeScalars.contains($0) } }
 
+    /// The advice for an empty listing whose pattern may be the name of a semaphore. Nil for a pattern with wildcards.
+    static func semaphoreHint(forPattern pattern: String) -> String? {
+        looksLikePattern(pattern) ? nil : "for a semaphore, write \(Escaping.argument(pattern + "#*"))"
+    }
+
     static func validate(pattern: String) throws {
         try refuseURL(pattern)
         try require(

@@ -115,7 +115,7 @@ struct RunMachine: Hashable {
 
         case (.running, .childStopped(let number, let foreground)): return childStopped(number, foreground)
         case (.running(stop: nil), .membersStopped(let signals, foreground: .ours, let lockIsValid)):
-            // A member that SIGSTOP or Ctrl-Z has stopped stays so. An unknown signal counts as a question, which would otherwise hang.
+            // A stop by SIGSTOP or Ctrl-Z is no question. An unknown signal counts as a question, which would otherwise hang.
             let wantsTerminal = !signals.isDisjoint(with: [SIGTTIN, SIGTTOU, nil])
             return wantsTerminal && mayResume(lockIsValid) ? grantTerminal() : []
         case (.running(let stop?), .allStopped):

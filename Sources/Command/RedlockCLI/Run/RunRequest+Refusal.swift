@@ -51,7 +51,8 @@ extension RunRequest {
         let nesting = isNested ? "; this command was itself started under that lock, so leave this redlock run out" : ""
         if let permits = command.permits {
             let holders = SemaphoreReading(command.resources[0], locks).holderTally
-            return "all \(permits) permits of \(name) are taken\(holders.names.isEmpty ? "" : " (\(holders.list()))")\(nesting)"
+            let taken = permits == 1 ? "the only permit of \(name) is taken" : "all \(permits) permits of \(name) are taken"
+            return "\(taken)\(holders.names.isEmpty ? "" : " (\(holders.list()))")\(nesting)"
         }
         let subject = locks.count == 1 ? "the lock on \(name)" : "one of the locks on \(name)"
         return (blocked?.obstacle(toReader: command.shared) ?? fallback ?? "\(subject) is held by another client") + nesting

@@ -61,6 +61,8 @@ struct Tenure: Sendable {
     private static let longestReservation = Duration.milliseconds(2100)
     /// How close to the expiry a last look needs to get. A client of another library, which has no margin, hardly releases later.
     private static let closestLook = Duration.milliseconds(100)
+    /// How much earlier than its ttl has said a key may expire, by rounding and by the drift of its node's clock.
+    private static let ttlError = Duration.milliseconds(5)
 
     private var margin: Duration { longest / 13 }
     /// The least movement of an expiry that is no error of measurement. An extension moves it by about a third of the ttl.
@@ -112,7 +114,7 @@ struct Tenure: Sendable {
             doubtNodes()
             return nil
         }
-        if let left, left <= margin, moment.upperBound >= seenAt.lowerBound + left { return endingByExpiry }
+        if let left, left <= margin, moment.upperBound + Self.ttlError >= seenAt.lowerBound + left { return endingByExpiry }
         let remnant = lock.snapshots.filter { $0.token == value }.compactMap(\.ttl).max()
         if lock.verdict.name == .split, let remnant {
             // A release that has missed a node leaves the same keys as a lost quorum, but nobody extends them.

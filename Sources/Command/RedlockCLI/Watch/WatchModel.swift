@@ -36,8 +36,10 @@ struct WatchModel: Sendable {
         let readings = locks.values.map(\.reading)
         let plain = readings.filter { !$0.isTurnstile }
         // A client that waits for a permit is in several queues.
-        let waitingForPermits = SemaphoreReading.all(among: readings).map(\.waiters.count)
-        let waitingForLocks = readings.filter { $0.part == nil }.map(\.waiters.count)
+        let semaphores = SemaphoreReading.all(among: readings).filter { !$0.limits.isEmpty }
+        let semaphoreNames = Set<String?>(semaphores.map(\.name))
+        let waitingForPermits = semaphores.map(\.waiters.count)
+        let waitingForLocks = readings.filter { !semaphoreNames.contains($0.part?.semaphore) }.map(\.waiters.count)
         func rate(_ times: [Duration]) -> Double {
             let span = min(max(elapsed, .seconds(1)), Self.rateWindow) / .seconds(1)
             return (Double(times.count) / span * 100).rounded() / 100

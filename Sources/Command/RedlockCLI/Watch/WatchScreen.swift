@@ -34,7 +34,7 @@ struct WatchScreen {
 
     /// The rendered screen: exactly `height` lines, none wider than `width`.
     var lines: [Line] {
-        let summary = wrapped(model.headline, width: width).prefix(3).map {
+        let summary = wrapped(model.headline, width: width).prefix(height < 12 ? 2 : 3).map {
             Line($0, model.summary.hasQuorum && model.sample.coverage != .blind ? nil : .red)
         }
         // On a small screen, locks take priority over nodes, and nodes over events.
@@ -133,7 +133,7 @@ struct WatchScreen {
             return "unknown: there may be locks\(name), but not among the \(model.locks.count) that are read"
         }
         return switch model.sample.coverage {
-        case .all: "no locks\(name)"
+        case .all: "no locks\(name)" + (ResourceName.semaphoreHint(forPattern: pattern).map { "; \($0)" } ?? "")
         case .part: "no locks\(name) found so far"
         case .blind: "unknown: there may be locks\(name), but too few nodes can tell"
         }

@@ -47,7 +47,11 @@ struct WatchedLock: Sendable {
         reading = next
         isSplit = next.verdict.name == .split && !next.isTurnstile && (isNew ? look.isFirst : next.hasSameValue(as: previous))
         defer { isNew = false }
-        guard !next.isTurnstile else { return [] }
+        guard !next.isTurnstile else {
+            // A lock with such a name is taken for a turnstile once its ttl is as short.
+            tenures = []
+            return []
+        }
 
         let hadCooldown = cooldown != nil
         var endings = endTenures(in: look)

@@ -34,8 +34,9 @@ struct GroundTruth {
 
     private func mayHaveEndedInLocalQueue(_ call: Call) -> Bool {
         guard call.waiting != nil else { return false }
-        let otherCallsOfClient = calls.filter { $0.process == call.process && $0.id != call.id }
-        return otherCallsOfClient.contains { $0.interval.contains(call.endedAt) && $0.resources.contains(where: call.resources.contains) }
+        let waitingOfClient = calls.filter { $0.process == call.process && $0.id != call.id && $0.waiting != nil }
+        let ahead = waitingOfClient.filter { $0.startedAt <= call.startedAt }
+        return ahead.contains { $0.interval.contains(call.endedAt) && $0.resources.contains(where: call.resources.contains) }
     }
 }
 
