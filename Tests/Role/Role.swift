@@ -14,15 +14,17 @@ import Redlock
         let redlock = try Redlock(configuration: configuration)
         let parent = getppid()
         let work: @Sendable () async throws -> Void = {
-            while !FileManager.default.fileExists(atPath: arguments[5]), getppid() == parent {
-                try await Task.sleep(for: .milliseconds(200))
-            }
+            while !FileManager.default.fileExists(atPath: arguments[5]) { try await Task.sleep(for: .milliseconds(200)) }
         }
         let role = Task {
             guard arguments[1] == "lead" else {
                 return try await redlock.every(.seconds(366 * 86_400), arguments[3]) { _ in try await work() }
             }
-            try await redlock.lead(arguments[3]) { _ in try await work() }
+            try await redlock.lead(arguments[3]) { _ in
+                try await work()
+                // A leader whose body returns would campaign again.
+                throw CancellationError()
+            }
         }
         while getppid() == parent { try await Task.sleep(for: .seconds(1)) }
         role.cancel()

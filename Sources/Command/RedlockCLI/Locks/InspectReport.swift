@@ -36,8 +36,10 @@ struct InspectedLock {
             let vote = left.map { $0 > LockVerdict.longestQuarantine ? "no" : "no, \($0.countdown)" } ?? "yes"
             return [node.holder ?? "free", ttl, vote, node.fencingToken.map { "\($0)" } ?? "-"]
         }
-        let summary = listCommand.map { "no lock has exactly this name; \($0) takes it as a pattern" } ?? lock.summary
+        // Names have question marks and brackets more often than patterns do, but hardly ever an asterisk.
+        let summary = listCommand != nil && lock.resource.contains("*") ? "no lock has exactly this name" : lock.summary
         let remarks = [
+            listCommand.map { "\($0) takes the name as a pattern" },
             lock.hidesWaiters ? "who waits is unknown: this user may not read the queue" : nil,
             lock.fencingAge.map { "the last fencing token was given \($0.text) ago" }, quorumWarning, job?.sentence,
         ]
