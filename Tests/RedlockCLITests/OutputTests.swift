@@ -120,7 +120,7 @@ struct OutputTests {
         func removal(_ outcomes: [LockRemoval.Outcome], fence: UInt64?) -> ReleaseReport {
             let verdict = RemovalVerdict(outcomes, anyHolder: fence != nil)
             let before = fence.map { LockSnapshot.holding("x", counter: $0 - 1) }
-            let forced = before.map { ForcedFence(of: LockReading("orders/42", [$0]), template: CommandTemplate()) }
+            let forced = before.map { ForcedFence(of: LockReading("orders/42", [$0])) }
             return ReleaseReport(
                 "orders/42", LockKey("orders/42"), Array(Self.nodes.prefix(outcomes.count)), verdict, outcomes, fence: forced)
         }

@@ -77,7 +77,7 @@ struct LockReadingTests {
         let node = LockSnapshot.sharing(names)
         let lock = LockReading("x", [node])
         let outcomes = [LockRemoval.Outcome(snapshot: node, isReleased: true)]
-        let fence = ForcedFence(of: lock, template: CommandTemplate())
+        let fence = ForcedFence(of: lock)
         let result = ReleaseReport("x", LockKey("x"), ["a"], RemovalVerdict(outcomes, anyHolder: true), outcomes, fence: fence)
         for lines in [InspectedLock(lock: lock, nodes: ["a"]).lines(width: 80), result.lines(width: 80)] {
             #expect(names.allSatisfy(lines.joined().contains), "\(lines)")
@@ -141,11 +141,11 @@ struct LockReadingTests {
         let uncounted = LockSnapshot.holding(lockValue("a"))
         var restarted = counted
         restarted.continuity = .seconds(30)
-        // The counter is a second older than the server's restart may be.
+        // The counter seems younger than the restart, but may come from a clock that is ahead.
         var quicklyRestarted = counted
-        quicklyRestarted.continuity = .seconds(60)
+        quicklyRestarted.continuity = .seconds(65)
         func advice(_ nodes: LockSnapshot..., later: LockSnapshot? = nil) -> String {
-            ForcedFence(of: LockReading("x", nodes), template: CommandTemplate()).advice(afterRemoving: later.map { [$0] } ?? nodes)
+            ForcedFence(of: LockReading("x", nodes), after: later.map { LockReading("x", [$0]) }).advice
         }
         for sure in [advice(counted), advice(counted, counted, .down), advice(restarted, counted, counted)] {
             #expect(sure.contains("if the old holder has a fencing token, pass 42 "), "\(sure)")
@@ -153,7 +153,8 @@ struct LockReadingTests {
         // A set that waited gets its token while the question is open.
         let overtaken = advice(counted, later: .holding(lockValue("a"), counter: 50))
         for unsure in [
-            overtaken, advice(quicklyRestarted), advice(uncounted), advice(restarted), advice(counted, uncounted, .down),
+            overtaken, advice(counted, later: .down), advice(quicklyRestarted), advice(uncounted), advice(restarted),
+            advice(counted, uncounted, .down),
             advice(restarted, counted, .down),
         ] {
             #expect(unsure.contains("`redlock run x -- printenv REDLOCK_FENCING_TOKEN`") && !unsure.contains("pass 42"), "\(unsure)")

@@ -154,28 +154,31 @@ extension EndToEnd {
                 output["\(row).sharing_names"] ?? (output["\(row).holder_name"] as String?).map { [$0] } ?? []
             }
             var inspected: Program.Result?
-            try await eventually("the waiters in inspect", within: Self.patience, every: .milliseconds(500)) {
+            try await eventually("the waiters and the running jobs in inspect", within: Self.patience, every: .milliseconds(500)) {
                 let output = try await stage.program.start(["inspect", "--json"] + stories.map(\.resource)).end
                 inspected = output
-                return stories.indices.allSatisfy { output["locks.\($0).waiting_names"] ?? [] == waiters(stories[$0]) }
+                return stories.enumerated().allSatisfy { index, story in
+                    let isRunning = !story.isJob || output["locks.\(index).job.outcome"] == "running"
+                    return isRunning && output["locks.\(index).waiting_names"] ?? [] == waiters(story)
+                }
             }
             let inspect = try #require(inspected)
             var listed: Program.Result?
             try await eventually("the waiters in list", within: Self.patience, every: .milliseconds(500)) {
                 let output = try await stage.program("list", "--json")
                 listed = output
-                let heirs = (output["locks.waiting_names"] as [[String]]? ?? []).count { $0 == ["heir"] }
-                return heirs == stories.flatMap(waiters).count && (output["semaphores.0.waiting_names"] ?? []) == waiters(stories[0])
+                // The set that waits is queued for the last lock.
+                let queues = stories.flatMap(waiters).map { [$0] } + [["old"]]
+                let hasAllLocks = Set(output["locks.resource"] ?? []) == Set(stories.map(\.lock) + ["zz-free", "zz-taken"])
+                let waitingForPermit: [String] = output["semaphores.0.waiting_names"] ?? []
+                return hasAllLocks && output["locks.waiting_names"] == queues && waitingForPermit == waiters(stories[0])
             }
             let list = try #require(listed)
             let resources: [String] = try #require(list["locks.resource"])
-            #expect(Set(resources) == Set(stories.map(\.lock) + ["zz-free", "zz-taken"]))
-            #expect(list["locks.\(resources.count - 1).waiting_names"] == ["old"], "the set that waits")
             for (index, story) in stories.enumerated() {
                 let row = story.kind == .permit ? "semaphores.0.permits.0" : "locks.\(index)"
                 #expect(inspect["locks.\(index).kind"] == story.shownKind && names(in: inspect, at: row) == story.holders, "\(story)")
                 #expect(names(in: list, at: "locks.\(resources.firstIndex(of: story.lock) ?? 0)") == story.holders, "\(story)")
-                if story.isJob { #expect(inspect["locks.\(index).job.outcome"] == "running", "\(story)") }
                 guard story.ending == .handedOver else { continue }
                 let permits = story.kind == .permit ? ["--permits", "1"] : []
                 let refusal = try await stage.program.start(["run", story.resource] + permits + ["--try", "--", "true"]).end

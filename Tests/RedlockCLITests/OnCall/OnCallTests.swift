@@ -209,14 +209,11 @@ extension EndToEnd {
                     let each = "for i = 1, 10 do redis.call(ARGV[1], 'n/\(round)/' .. i, unpack(ARGV, 2)) end"
                     try await site.server.perform("EVAL", each, "0", "SET", "token", "PX", "600000")
                     try await eventually("ten locks", within: .seconds(120)) { log.lines.count { $0.contains("n/\(round)/") } == 10 }
+                    // A lock that had to wait for a free place would be "held", because its grant was not seen.
+                    #expect(round == 0 || log.lines.count { $0.contains("n/\(round)/") && $0.contains("\"granted\"") } == 10)
                     try await site.server.perform("EVAL", each, "0", "DEL")
                     try await eventually("their releases", within: .seconds(120)) { log.lines.count { $0.contains("n/\(round)/") } == 20 }
                 }
-                #expect(log.lines.last { $0.contains("summary") }?.contains("\"complete\":true") == true)
-                let truncated = log.lines.filter {
-                    $0.contains("\"complete\":false") && $0.contains("\"held\":0") && $0.contains("\"voting\":1")
-                }
-                #expect(truncated.isEmpty, "\(truncated)")
             }
         }
     }

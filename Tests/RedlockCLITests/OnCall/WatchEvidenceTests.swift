@@ -99,6 +99,15 @@ struct WatchEvidenceTests {
         #expect(model.lastLookAt == nil)
     }
 
+    @Test(arguments: [0.999, 1, 60]) func `the rate of grants does not depend on the interval`(interval: Double) {
+        var model = WatchModel(nodes: ["a"])
+        for number in 0...30 {
+            let holder = lockValue("a", number: UInt64(number))
+            model.take(WatchSample(at: .seconds(interval) * number, [LockReading("x", [.holding(holder, left: nil)])]))
+        }
+        #expect(abs(model.summary.grantsPerS - 1 / interval) < 0.01)
+    }
+
     @Test func `votes that are split in only one look are not counted`() {
         var model = WatchModel(nodes: ["a"])
         func split(at second: Int, _ name: String) -> Int {

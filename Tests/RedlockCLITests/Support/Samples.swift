@@ -46,6 +46,13 @@ extension LockRemoval.Outcome {
     init(state: LockSnapshot.State, isReleased: Bool = false) { self.init(snapshot: LockSnapshot(state: state), isReleased: isReleased) }
 }
 
+extension ForcedFence {
+    /// The fence of a release of `lock`, whose nodes' clocks are at most 10 s apart.
+    init(of lock: LockReading, after: LockReading? = nil) {
+        self.init(before: lock, after: after ?? lock, clockTolerance: .seconds(10), template: CommandTemplate())
+    }
+}
+
 extension WatchLook {
     init(at time: Duration, _ locks: [LockReading]) { self.init(moment: time...time, isFirst: time == .zero, locks: locks) }
 }

@@ -148,12 +148,14 @@ struct ReleaseCommand: AsyncParsableCommand {
             report.refuse(because: "this is \(lock.summary), whose clients hold nothing")
             return report
         }
-        let fence = ForcedFence(of: lock, template: deployment.commandTemplate)
         if !yes, lock.hasValue, !confirm(lock, deployment) {
             StandardError.log("the name does not match; nothing was released")
             return ReleaseReport(resource, key, deployment.nodes, .unconfirmed, lock.snapshots.map { .init(snapshot: $0) })
         }
-        let outcomes = await LockRemoval.forceRelease(key, shown: lock, wasAsked: !yes, raising: fence.token, deployment)
+        let outcomes = await LockRemoval.forceRelease(key, shown: lock, wasAsked: !yes, raising: ForcedFence.token(for: lock), deployment)
+        let after = outcomes.contains(where: \.isReleased) ? await NodeConnections(deployment).locks([resource], .everything)[0] : lock
+        let fence = ForcedFence(
+            before: lock, after: after, clockTolerance: deployment.clockTolerance.duration, template: deployment.commandTemplate)
         let quarantined = zip(lock.snapshots, outcomes).count { $0.state == .free && $0.quarantine != nil && $1.state == .free }
         let isPause = lock.snapshots.contains(where: \.isPaused)
         let verdict = RemovalVerdict(outcomes, anyHolder: true, quarantined: quarantined, isPause: isPause)

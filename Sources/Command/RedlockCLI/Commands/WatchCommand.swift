@@ -22,7 +22,8 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
 
             In each --interval, the command searches at most 100,000 keys of a node, for at most half of that time, \
             and reads at most --limit locks. It says so if there are more, or if too few nodes can be read. It may miss \
-            locks that last less than --interval, so the true rates may be higher. STATE is the verdict of redlock \
+            locks that last less than --interval, so the true rates may be higher. One that begins during a search \
+            may count only from the next one. STATE is the verdict of redlock \
             inspect, WAIT the number of clients that wait, and HELD the time since this command first saw the holder.
 
             A loss needs evidence, for which the command reads a lock again just before its ttl is over. The losses are:

@@ -147,11 +147,14 @@ struct LockReading: Sendable, Hashable {
     ///
     /// The holder has stored its token on a quorum. But a node that has restarted or failed over since may have an older
     /// counter. So every quorum must contain a node whose counter is younger than its last restart or failover.
-    var knowsHighestToken: Bool {
+    ///
+    /// - Parameter clockTolerance: how far the nodes' clocks may be apart. A token may come from another node's clock.
+    func knowsHighestToken(clockTolerance: Duration) -> Bool {
+        // A server counts its uptime in whole seconds.
+        let ageError = clockTolerance + LockSnapshot.fencingClockError + .seconds(1)
         let witnesses = snapshots.count { snapshot in
             guard let age = snapshot.fencingAge, let continuity = snapshot.continuity else { return false }
-            // A server counts its uptime in whole seconds.
-            return age + LockSnapshot.fencingClockError + .seconds(1) <= continuity
+            return age + ageError <= continuity
         }
         return witnesses > snapshots.count - Quorum(nodes: snapshots.count).needed
     }

@@ -6,31 +6,33 @@ import RedlockCore
 /// The keys do not say whether a holder has a fencing token: a counter may be an earlier holder's, and a node that has
 /// restarted may have lost the present holder's.
 struct ForcedFence {
-    /// The value to which the release raises the fencing counters. Nil if there is no counter.
+    /// The value to which the release has raised the fencing counters. Nil if there is no counter.
     let token: UInt64?
-    private let isAboveHolders: Bool
-    private let tokenCommand: String
+    /// What makes the protected storage reject the old holder.
+    let advice: String
 
     /// Lua numbers are doubles, so no counter can be raised beyond 2^53.
     private static let limit: UInt64 = 1 << 53
 
-    init(of lock: LockReading, template: CommandTemplate) {
-        token = lock.fencingToken.flatMap { lock.hasValue && $0 < Self.limit ? $0 + 1 : nil }
-        isAboveHolders = lock.knowsHighestToken
-        tokenCommand = template.tokenCommand(lock.resource)
-    }
+    /// The value to which a forced release of this lock raises its counters.
+    static func token(for lock: LockReading) -> UInt64? { lock.fencingToken.flatMap { lock.hasValue && $0 < limit ? $0 + 1 : nil } }
 
-    /// What makes the protected storage reject the old holder.
-    ///
-    /// - Parameter removed: what the nodes stored just before the release. A set that was still waiting when the question was
-    ///   asked has got a higher token since, under the same value.
-    func advice(afterRemoving removed: [LockSnapshot]) -> String {
+    /// - Parameter after: the lock after the release. A set that was still waiting in `before` may have got a higher token
+    ///   since, under the same value.
+    init(before: LockReading, after: LockReading, clockTolerance: Duration, template: CommandTemplate) {
+        token = Self.token(for: before)
         let condition = "if the old holder has a fencing token"
-        let detour = "\(condition), get a higher one with \(tokenCommand), and pass that to the protected storage"
-        guard let token else { return "no node has a fencing counter to raise; \(detour)" }
+        let detour = "\(condition), get a higher one with \(template.tokenCommand(before.resource)), and pass that to the protected storage"
+        guard let token else {
+            advice = "no node has a fencing counter to raise; \(detour)"
+            return
+        }
         let raised = "fencing counters raised to \(token)"
-        guard isAboveHolders, removed.allSatisfy({ $0.fencing ?? 0 < token }) else { return "\(raised), which may be too low; \(detour)" }
-        return "\(raised); \(condition), pass \(token) to the protected storage now, so that it rejects that holder's writes"
+        let isHighest = [before, after].allSatisfy { $0.knowsHighestToken(clockTolerance: clockTolerance) && $0.fencingToken ?? 0 <= token }
+        advice =
+            isHighest
+            ? "\(raised); \(condition), pass \(token) to the protected storage now, so that it rejects that holder's writes"
+            : "\(raised), which may be too low; \(detour)"
     }
 }
 
@@ -74,7 +76,7 @@ struct ReleaseReport: Report {
 
         let removed = outcomes.filter { $0.isReleased && $0.state.cooldown == nil }.map(\.snapshot)
         // Readers write nothing that a fence would reject.
-        fencingDetail = removed.contains { !$0.isShared } ? fence?.advice(afterRemoving: removed) : nil
+        fencingDetail = removed.contains { !$0.isShared } ? fence?.advice : nil
         let isRefused = verdict.name == .notReleased
         // A release by token ends one share, and leaves the others alone.
         let lock = LockReading(key: Array(key.name.utf8), resource: resource, outcomes.map(\.snapshot))

@@ -19,8 +19,10 @@ struct WatchModel: Sendable {
     /// The times of recent grants and losses, for their rates per second.
     private var grants: [Duration] = []
     private var losses: [Duration] = []
+    /// The times of the samples that those rates cover. The first one is the latest that is at least `rateWindow` old.
+    private var sampleTimes: [Duration] = []
 
-    /// The period over which grants and losses per second are averaged.
+    /// The least period over which grants and losses per second are averaged.
     private static let rateWindow = Duration.seconds(10)
     /// The number of round trips to keep for each node.
     private static let historyLength = 24
@@ -41,7 +43,7 @@ struct WatchModel: Sendable {
         let waitingForPermits = semaphores.map(\.waiters.count)
         let waitingForLocks = readings.filter { !semaphoreNames.contains($0.part?.semaphore) }.map(\.waiters.count)
         func rate(_ times: [Duration]) -> Double {
-            let span = min(max(elapsed, .seconds(1)), Self.rateWindow) / .seconds(1)
+            let span = max(elapsed - (sampleTimes.first ?? .zero), .seconds(1)) / .seconds(1)
             return (Double(times.count) / span * 100).rounded() / 100
         }
         return WatchSummary(
@@ -80,7 +82,9 @@ struct WatchModel: Sendable {
         let keys = Set(sample.look.locks.map(\.key))
         locks = locks.filter { keys.contains($0.key) }
         let lockEvents = take(sample.look)
-        let windowStart = elapsed - Self.rateWindow
+        sampleTimes.append(elapsed)
+        while sampleTimes.count > 1, sampleTimes[1] <= elapsed - Self.rateWindow { sampleTimes.removeFirst() }
+        let windowStart = sampleTimes[0]
         grants.removeAll { $0 <= windowStart }
         losses.removeAll { $0 <= windowStart }
         return nodeEvents + lockEvents

@@ -22,14 +22,15 @@ extension WatchCommand {
     private func watch(_ deployment: Deployment, _ show: (WatchModel, [WatchEvent], _ number: Int?) throws -> Void) async throws {
         var sampler = WatchSampler(NodeConnections(deployment), pattern: pattern, interval: period, limit: limit)
         var model = WatchModel(nodes: deployment.nodes)
+        var nextSampleAt = Duration.zero
         for number in 1...(count ?? .max) {
             let begunAt = sampler.elapsed
             let events = model.take(await sampler.sample(after: model))
             try show(model, events, number)
             guard number != count else { return }
-            let nextSampleAt = period * number
+            nextSampleAt = max(nextSampleAt + period, sampler.elapsed)
             // A last look that would fall into the next sample comes first, because that sample would read the lock too late.
-            let horizon = max(nextSampleAt, sampler.elapsed) + min(sampler.elapsed - begunAt, period)
+            let horizon = nextSampleAt + min(sampler.elapsed - begunAt, period)
             while let dueAt = model.lastLookAt, max(dueAt, sampler.elapsed) < horizon {
                 try await Task.sleep(for: max(dueAt - sampler.elapsed, Self.lastLookSpacing))
                 let events = model.take(await sampler.lastLook(after: model))
