@@ -20,11 +20,11 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
             Quote the PATTERN: * is any text, ? one byte, [ab] one of these bytes. Every string key counts as a lock. \
             So if the nodes store other keys, give a PATTERN or --prefix. For a semaphore, write 'NAME#*'.
 
-            In each --interval, the command searches at most 100,000 keys of a node, for at most half of that time, \
-            and reads at most --limit locks. It says so if there are more, or if too few nodes can be read. It may miss \
-            locks that last less than --interval, so the true rates may be higher. One that begins during a search \
-            may count only from the next one. STATE is the verdict of redlock \
-            inspect, WAIT the number of clients that wait, and HELD the time since this command first saw the holder.
+            In each --interval, the command searches at most 100,000 keys of a node, for at most half of that time or \
+            500 ms, and reads at most --limit locks. It says so if there are more, or if too few nodes can be read. It \
+            may miss locks that last less than --interval, so the true rates may be higher. A lock that begins during \
+            a search may count only from the next search. STATE is the verdict of redlock inspect, WAIT the number of \
+            clients that wait, and HELD the time since this command first saw the holder.
 
             A loss needs evidence, for which the command reads a lock again just before its ttl is over. The losses are:
 
@@ -34,10 +34,10 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
                            on fewer nodes than a quorum
 
             A key that is gone well before its ttl is over was released, or deleted. Any other end is called ended, \
-            and is no loss. So is that of a reader that was never seen to extend its share, because one that ends \
-            within its --at-least leaves the same keys. So is a loss at whose moment this command was held up, as by a \
-            node that had just fallen silent. Whether a lock was lost while too few nodes answered, only the clients' \
-            metrics and logs know.
+            and does not count as a loss, although it may be one. That includes a reader that dies before it is seen to \
+            extend its share, because one that ends within its --at-least leaves the same keys. It also includes a key \
+            that expires while this command is held up, as by a node that has just fallen silent. Whether a lock was \
+            lost while too few nodes answered, only the clients' metrics and logs know.
 
             EXAMPLES
               redlock watch 'orders/*'
