@@ -195,7 +195,7 @@ extension EndToEnd {
         /// Waits until the readers have extended their shares. Before that, a dead reader looks like one that has ended within `atLeast`.
         private func awaitExtension(ofReadersIn stories: [LockStory], _ stage: Stage) async throws {
             for story in stories.filter(\.isReader) {
-                func shares() async throws -> String {
+                nonisolated(nonsending) func shares() async throws -> String {
                     try await stage.fleet[0].cli("ZRANGE", "redlock.readers:\(story.lock)", "0", "-1", "WITHSCORES")
                 }
                 let before = try await shares()

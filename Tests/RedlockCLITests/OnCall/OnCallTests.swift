@@ -186,7 +186,7 @@ extension EndToEnd {
 
         @Test func `watch is not complete while the node is silent, or has more keys than it can search`() async throws {
             try await withSite { site in
-                func isComplete() async throws -> Bool {
+                nonisolated(nonsending) func isComplete() async throws -> Bool {
                     try await site.program("watch", "--json", "--count", "1", "--timeout", "5s").output.contains("\"complete\":true")
                 }
                 try await eventually("a complete sample", within: .seconds(120), isComplete)
