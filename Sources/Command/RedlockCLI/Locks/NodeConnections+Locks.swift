@@ -74,7 +74,7 @@ extension Connections where Client == NodeClient {
         return semaphore.isInUse ? semaphore : nil
     }
 
-    /// Those of the markers that any node has, each with its longest ttl. A marker that the ACL hides is not found.
+    /// Looks for the markers of forced releases, and returns the longest ttl of each that a node has. The ACL may hide a marker.
     func find(_ markers: [ForcedRelease], skipping faults: [NodeFault?]) async -> [ForcedRelease: Duration] {
         guard !markers.isEmpty else { return [:] }
         let responses = await query(skipping: faults) { node, _ throws(NodeFault) in

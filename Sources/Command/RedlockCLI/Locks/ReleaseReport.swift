@@ -24,7 +24,7 @@ struct ForcedFence {
         let condition = "if the old holder has a fencing token"
         let detour = "\(condition), get a higher one with \(template.tokenCommand(before.resource)), and pass that to the protected storage"
         guard let token else {
-            advice = "no node has a fencing counter to raise; \(detour)"
+            advice = "no fencing counter was raised; \(detour)"
             return
         }
         let raised = "fencing counters raised to \(token)"
