@@ -10,7 +10,7 @@ extension CoordinatorState {
     /// - Parameter availability: overrides which nodes the lease may ask.
     mutating func step(_ record: LeaseRecord, _ event: LeaseEvent, at now: Instant, availability: NodeAvailability? = nil) {
         guard record.isOpen else { return }
-        nodeGroup.updateAvailability(at: now)
+        nodeGroup.flushAndUpdateAvailabilityIfStale(at: now)
         var availability = availability ?? nodeGroup.availability
         if let since = availability.outageSince { availability.outageSince = max(since, record.outagesCountFrom) }
         if case .woke = event { availability.owingReply = record.nodesOwingReply }

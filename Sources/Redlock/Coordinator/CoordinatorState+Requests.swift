@@ -101,7 +101,7 @@ extension CoordinatorState {
     }
 
     private mutating func canEnqueue(_ record: LeaseRecord, at now: Instant) -> Bool {
-        nodeGroup.updateAvailability(at: now)
+        nodeGroup.flushAndUpdateAvailabilityIfStale(at: now)
         let nodes = nodeGroup.availability.canEnqueue.intersection(nodeGroup.availability.reachable)
         return record.loopState.machine.parameters.queues && nodes.count >= configuration.quorum.needed
     }

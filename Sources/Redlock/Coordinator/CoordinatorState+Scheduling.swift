@@ -98,7 +98,7 @@ extension CoordinatorState {
         }
         // Answers that were merely lost say nothing about the nodes now.
         guard head.lacksQuorum, head.lastTally?.failed.isEmpty == false else { return false }
-        nodeGroup.updateAvailability(at: now)
+        nodeGroup.flushAndUpdateAvailabilityIfStale(at: now)
         return nodeGroup.health.outageSince == nil
     }
 

@@ -8,7 +8,7 @@ extension CoordinatorState {
     /// Adds a lease's new request to the batch.
     mutating func send(_ request: NodeRequest, to nodes: NodeSet, round: RoundID, of record: LeaseRecord, at now: Instant) {
         guard let id = record.loopState.id else { return }
-        nodeGroup.capacity -= 1
+        nodeGroup.countBatchedRequest()
         nodeGroup.shortenReplacementTimeout(to: record.loopState.machine.parameters.attemptTimeout / 4)
         if case .enqueue(_, _, let previousToken, _) = request {
             // One node is asked for the holder's name, which the error needs if the wait is in vain. A claim would find its own.
@@ -74,7 +74,7 @@ extension CoordinatorState {
         release.wasHeld = record.loopState.heldSince != nil
         release.footprint = record.loopState.footprint
         leases.track(release, of: record)
-        nodeGroup.capacity -= 1
+        nodeGroup.countBatchedRequest()
         addToBatch(release, of: record, to: nodes)
     }
 

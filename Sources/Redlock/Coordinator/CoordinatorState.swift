@@ -87,7 +87,7 @@ struct CoordinatorState {
         nodeGroup.reviewHealth(at: now)
         closeIfDrained(at: now)
         setTimer(at: now)
-        nodeGroup.capacity = 0
+        nodeGroup.markAvailabilityStale()
         tokens.endTick()
         nodeGroup.health.lateness.recordRun(at: now)
         if slicer.endTick() { yieldToReplies() }

@@ -29,12 +29,12 @@ struct NodeGroup {
     var batch: CommandBatch
     /// The polls that wait for room at the nodes, oldest first.
     var polls = Deque<PendingPoll>()
-    /// Which nodes accept which requests, as of the last `updateAvailability`.
+    /// Which nodes accept which requests, as of the last `flushAndUpdateAvailabilityIfStale`.
     private(set) var availability = NodeAvailability.nobody
     /// Whether a quorum can vote, but no quorum would answer a new attempt promptly because of its backlog.
     private(set) var isOverloaded = false
-    /// How many more requests and releases may be added to the batch before `availability` must be computed again.
-    var capacity = 0
+    /// How many more requests and releases may be added to the batch before `availability` is stale.
+    private var roomInBatch = 0
     var health: NodeHealth
     var log: NodeLog
     /// Whether changes are published to `Redlock.outage`. False once the client is shutting down, which `outage` then reports.
@@ -161,14 +161,21 @@ struct NodeGroup {
         return min(max(nodes[0].backlog / 4, Self.batchLimits.lowerBound), Self.batchLimits.upperBound)
     }
 
-    /// Recomputes which nodes accept requests, and how many more requests may be sent. Does nothing until the
-    /// number that was computed last time, `capacity`, is used up.
-    mutating func updateAvailability(at now: Instant) {
-        guard capacity <= 0 else { return }
+    /// Counts a new request or release against the room in the batch.
+    mutating func countBatchedRequest() { roomInBatch -= 1 }
+
+    /// Marks `availability` as stale at the end of a tick, because the nodes' state can change before the next tick.
+    mutating func markAvailabilityStale() { roomInBatch = 0 }
+
+    /// Writes the batch to the sockets, and recomputes which nodes accept requests and how many more fit into the batch.
+    ///
+    /// Does nothing unless `availability` is stale, which happens when the batch is full or a tick ends.
+    mutating func flushAndUpdateAvailabilityIfStale(at now: Instant) {
+        guard roomInBatch <= 0 else { return }
         // The batch is written first, because its requests count against the nodes' limits too.
         write()
         reviewHealth(at: now)
-        capacity = largestBatch
+        roomInBatch = largestBatch
         availability = .nobody
         availability.subscribed = handovers.subscribed
         availability.outageSince = health.outageSince
@@ -190,7 +197,7 @@ struct NodeGroup {
         isOverloaded = reliedOn.count >= needed && reliedOn.intersection(prompt).count < needed
     }
 
-    /// Records in `availability` which kinds of requests a node accepts, and lowers `capacity` to the number of
+    /// Records in `availability` which kinds of requests a node accepts, and lowers `roomInBatch` to the number of
     /// requests that the node can still take.
     ///
     /// - Returns: whether the node would answer a new attempt within half of the attempt timeout.
@@ -208,7 +215,7 @@ struct NodeGroup {
         guard limit > 0 else { return false }
         availability.canAttempt.insert(node.id)
         let promptCapacity = node.promptCapacity(within: configuration.attemptTimeout / 2)
-        capacity = min(capacity, promptCapacity > 0 ? min(limit, promptCapacity) : limit)
+        roomInBatch = min(roomInBatch, promptCapacity > 0 ? min(limit, promptCapacity) : limit)
         return promptCapacity > 0
     }
 
@@ -218,7 +225,7 @@ struct NodeGroup {
     /// Silent nodes are an outage and not an overload, so attempts then begin, and report it.
     mutating func flushToMakeRoom(at now: Instant) -> Bool {
         guard connectionGate.isOpen else { return false }
-        updateAvailability(at: now)
+        flushAndUpdateAvailabilityIfStale(at: now)
         return !isOverloaded
     }
 
