@@ -9,9 +9,10 @@ struct DelayedGrant {
     let dueAt: Instant
 }
 
-/// Holds back the grants of a node whose clock was stepped forward, until the lease that the step may have cut short is over (C4).
+/// Passes the nodes' grants to their leases, normally without delay.
 ///
-/// To the `LeaseMachine`, such a node is merely slow, and its own timer is late: the round does not time out while a grant for it is held
+/// If a node's clock was stepped forward, its grants are held back until the lease that the step may have cut short has expired (C4).
+/// To the `LeaseMachine`, that node is merely slow, and its own timer is late: the round does not time out while a grant for it is held
 /// back. If the other nodes decide the round first, the grant is dropped.
 extension CoordinatorState {
     /// Passes a node's grant to its lease: at once, or as a `DelayedGrant`.
