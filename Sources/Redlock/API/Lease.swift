@@ -171,7 +171,7 @@ extension Lease {
 
     /// Submits an extension, or a raise of the fencing token, to the coordinator and waits for the result.
     func requestChange(_ change: LeaseEvent) async throws(RedlockError) {
-        let result = await record.coordinator.answer { .change(record, change, $0) }
+        let result = await record.coordinator.submitAndAwaitAnswer { .change(record, change, $0) }
         try result.get()
     }
 
@@ -228,14 +228,14 @@ extension Lease {
             if !coordinators.contains(where: { $0 === record.coordinator }) { coordinators.append(record.coordinator) }
         }
         for coordinator in coordinators {
-            await coordinator.answer { .whenWritten(isPaced: record.isPaced, $0) }
+            await coordinator.submitAndAwaitAnswer { .whenWritten(isPaced: record.isPaced, $0) }
         }
         endHoldSpan()
     }
 
     private func release(isUnused: Bool) async {
         if parts.isEmpty {
-            await record.coordinator.answer { (call: SuspendedCall<Void>) in .release(record, isUnused: isUnused, call) }
+            await record.coordinator.submitAndAwaitAnswer { (call: SuspendedCall<Void>) in .release(record, isUnused: isUnused, call) }
         } else {
             await withTaskGroup { group in
                 for part in parts { group.addTask { await part.release(isUnused: isUnused) } }

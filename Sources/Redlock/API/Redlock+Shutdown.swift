@@ -25,7 +25,7 @@ extension Redlock {
         for coordinator in runtime.coordinators { coordinator.submit(.shutDown(grace, awaitsBodies: awaitingBodies, nil)) }
         semaphores.closeQueues()
         for coordinator in runtime.coordinators {
-            await coordinator.answer { (call: SuspendedCall<Void>) in .shutDown(grace, awaitsBodies: awaitingBodies, call) }
+            await coordinator.submitAndAwaitAnswer { (call: SuspendedCall<Void>) in .shutDown(grace, awaitsBodies: awaitingBodies, call) }
         }
         // All coordinators share one log and one environment.
         let first = runtime.coordinators[0]

@@ -45,7 +45,7 @@ struct SuspendedCall<Value: Sendable>: @unchecked Sendable {
 
 extension QuorumCoordinator {
     /// Submits a request to the coordinator, and suspends the calling task until it is answered.
-    func answer<Value: Sendable>(to request: (SuspendedCall<Value>) -> CoordinatorRequest) async -> Value {
+    func submitAndAwaitAnswer<Value: Sendable>(to request: (SuspendedCall<Value>) -> CoordinatorRequest) async -> Value {
         await SuspendedCall.suspend(waitingFor: self) { submit(request($0)) }
     }
 }

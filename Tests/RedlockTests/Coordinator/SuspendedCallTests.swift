@@ -19,7 +19,7 @@ import Testing
             let lateCopy = Shared<SuspendedCall<Void>?>(nil)
             let isGone = Shared(false)
             Task {
-                await redlock.runtime.coordinators[0].answer { (call: SuspendedCall<Void>) in
+                await redlock.runtime.coordinators[0].submitAndAwaitAnswer { (call: SuspendedCall<Void>) in
                     lateCopy.withLock { $0 = call }
                     return .whenWritten(isPaced: false, call)
                 }

@@ -53,7 +53,7 @@ extension Lease {
         let reports = SetReports()
         for coordinator in acquirer.runtime.coordinators {
             let records = parts.map(\.record).filter { $0.coordinator === coordinator }
-            if !records.isEmpty { await coordinator.answer { .beginHold(records, limit: limit, reports, $0) } }
+            if !records.isEmpty { await coordinator.submitAndAwaitAnswer { .beginHold(records, limit: limit, reports, $0) } }
         }
     }
 

@@ -177,7 +177,7 @@ final class LockAcquirer: Sendable {
     /// Cancelling the task cancels the request.
     private func submitAndWait(_ record: LeaseRecord) async -> Result<Lease, RedlockError> {
         let result = await withTaskCancellationHandler {
-            await record.coordinator.answer { .acquire(record, $0) }
+            await record.coordinator.submitAndAwaitAnswer { .acquire(record, $0) }
         } onCancel: {
             record.coordinator.submit(.cancel(record))
         }
