@@ -82,7 +82,7 @@ extension History {
             operations.map { old in
                 switch old.what {
                 case .acquire: old.as(.acquire(resource: resource(old.lease)))
-                case .limits(let own, let permits): old.as(.limits(waiting: waiting ?? own, permits: permits))
+                case .limits(let own, let permits, _, _): old.as(.limits(waiting: waiting ?? own, permits: permits))
                 case .granted, .refused: old.as(.refused(reason))
                 default: old
                 }

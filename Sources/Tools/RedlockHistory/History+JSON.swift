@@ -100,7 +100,8 @@ extension Operation.What {
         case .outside(let assumption): put("outside", "assumption", assumption.rawValue)
         case .quiet(let within): put("quiet", ("cleanWithin", within.count))
         case .healed(let liveBy, let within): put("healed", ("liveBy", liveBy.nanoseconds), ("cleanWithin", within.count))
-        case .limits(let waiting, let permits): put("limits", ("waiting", waiting?.count), ("permits", permits.map { Int64($0) }))
+        case .limits(let waiting, let permits, let isShared, let usesScripts):
+            Self.jsonOfLimits(waiting: waiting, permits: permits, isShared: isShared, usesScripts: usesScripts)
         case .partOf(let lease): put("partOf", ("call", Int64(lease)))
         case .impaired(let node, let until, let impairment):
             put("impaired", ("node", Int64(node)), ("until", until.nanoseconds)) + ",\"impairment\":\"\(impairment.rawValue)\""
@@ -117,6 +118,14 @@ extension Operation.What {
         }
     }
 
+    /// Omits the flags that have their default values.
+    private static func jsonOfLimits(waiting: Nanoseconds?, permits: Int?, isShared: Bool, usesScripts: Bool) -> String {
+        var json = put("limits", ("waiting", waiting?.count), ("permits", permits.map { Int64($0) }))
+        if isShared { json += ",\"shared\":true" }
+        if !usesScripts { json += ",\"scripts\":false" }
+        return json
+    }
+
     /// The operations without fields, by their names.
     fileprivate static let plain = Dictionary(
         uniqueKeysWithValues: [
@@ -129,7 +138,7 @@ extension Operation: Decodable {
     private enum Key: String, CodingKey {
         case at, process, lease, what, resource, until, fence, reason, orderedWithin, value, cleanWithin, token, node, by, text, assumption
         case liveBy, waiting, permits, call, impairment, nodes, attemptTimeout, maxTTL, waitingForNodes, recovery, slack
-        case failoverOverlap, distance, jitter, event, kind, period, offset, clockError, periodStartMs, missedPeriods
+        case failoverOverlap, distance, jitter, event, kind, period, offset, clockError, periodStartMs, missedPeriods, shared, scripts
     }
 
     package init(from decoder: any Decoder) throws {
@@ -186,7 +195,11 @@ extension Operation: Decodable {
             what = .outside(assumption)
         case "quiet": what = .quiet(cleanWithin: try span())
         case "healed": what = .healed(liveBy: try instant(.liveBy), cleanWithin: try span())
-        case "limits": what = .limits(waiting: try spanIfPresent(.waiting), permits: try fields.decodeIfPresent(Int.self, forKey: .permits))
+        case "limits":
+            let permits = try fields.decodeIfPresent(Int.self, forKey: .permits)
+            let isShared = try fields.decodeIfPresent(Bool.self, forKey: .shared) ?? false
+            let usesScripts = try fields.decodeIfPresent(Bool.self, forKey: .scripts) ?? true
+            what = .limits(waiting: try spanIfPresent(.waiting), permits: permits, isShared: isShared, usesScripts: usesScripts)
         case "partOf": what = .partOf(lease: try fields.decode(Int.self, forKey: .call))
         case "impaired":
             guard let impairment = Impairment(rawValue: try text(.impairment)) else { throw wrong("such impairment") }

@@ -26,7 +26,8 @@ package struct Operation: Hashable, Sendable {
         /// A lock was requested.
         case acquire(resource: String)
         /// How long the call waits for a holder; nil if it only tries. With `permits`, it wants any one permit of this semaphore.
-        case limits(waiting: Nanoseconds?, permits: Int?)
+        /// `isShared` and `usesScripts` decide behind which of its client's other calls it can wait.
+        case limits(waiting: Nanoseconds?, permits: Int?, isShared: Bool = false, usesScripts: Bool = true)
         /// The request belongs to the call of another lease: it is one of several locks, or the permit that the call got.
         case partOf(lease: Int)
         /// The lock was granted, and is valid until this instant. `fence` is 0 without fencing.

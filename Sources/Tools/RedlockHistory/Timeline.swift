@@ -29,7 +29,7 @@ extension Operation.What {
         case .acquire(let resource): "asks for \(resource)"
         case .granted(let until, let fence): "GRANTED, valid until \(until.text)\(fence == 0 ? "" : ", fencing token \(fence)")"
         case .refused(let reason): "is refused: \(reason)"
-        case .limits(let waiting, let permits):
+        case .limits(let waiting, let permits, _, _):
             (waiting.map { "waits up to \($0.milliseconds) ms" } ?? "does not wait") + (permits.map { " for one of \($0) permits" } ?? "")
         case .partOf(let lease): "belongs to the call for lease \(lease)"
         case .unknown: "will never know whether it was granted"

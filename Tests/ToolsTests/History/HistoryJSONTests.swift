@@ -13,6 +13,12 @@ import Testing
         #expect(Set(history.operations.map { Mirror(reflecting: $0.what).children.first?.label ?? "\($0.what)" }) == declared)
     }
 
+    @Test("The mode of a call, and a client without scripts, are written as they were read")
+    func flagsOfLimits() throws {
+        let text = #"{"at":1,"process":0,"lease":1,"what":"limits","waiting":5,"shared":true,"scripts":false}"# + "\n"
+        #expect(try History(jsonLines: text).jsonLines == text)
+    }
+
     @Test(
         "What is no history is refused with the line and the reason",
         arguments: [

@@ -24,19 +24,31 @@ struct GroundTruth {
     ///
     /// An outage can pass from one node to another. The client then sees the first node return, and needs that time again to
     /// notice the second. That excuses only a call in the client's local queue, which asks no node (EdgeCases.md#the-wait-queue).
-    fileprivate func mustKnowOfOutage(atEndOf call: Call) -> Bool {
+    fileprivate func mustKnowOfOutage(atEndOf call: Call, leases: [Int: HeldLease]) -> Bool {
         let view = availability[call.process]
         let timeToNotice = call.endedAt - settings.detection...call.endedAt
         guard view.outages.gaps(in: timeToNotice).isEmpty else { return false }
         let nodesDownThroughout = view.downtimes.count { $0.gaps(in: timeToNotice).isEmpty }
-        return nodesDownThroughout >= settings.blockingNodes || !mayHaveEndedInLocalQueue(call)
+        return nodesDownThroughout >= settings.blockingNodes || !mayHaveEndedInLocalQueue(call, leases: leases)
     }
 
-    private func mayHaveEndedInLocalQueue(_ call: Call) -> Bool {
-        guard call.waiting != nil else { return false }
-        let waitingOfClient = calls.filter { $0.process == call.process && $0.id != call.id && $0.waiting != nil }
-        let ahead = waitingOfClient.filter { $0.startedAt <= call.startedAt }
-        return ahead.contains { $0.interval.contains(call.endedAt) && $0.resources.contains(where: call.resources.contains) }
+    private func mayHaveEndedInLocalQueue(_ call: Call, leases: [Int: HeldLease]) -> Bool {
+        guard call.joinsLocalQueue else { return false }
+        let forSameLock = calls.filter { $0.id != call.id && $0.resources.contains(where: call.resources.contains) }
+        let queued = forSameLock.filter { $0.process == call.process && $0.joinsLocalQueue }
+        let ahead = queued.filter { $0.startedAt <= call.startedAt && $0.interval.contains(call.endedAt) }
+        guard let first = ahead.first else { return false }
+        guard call.isShared else { return true }
+        // Readers ask the nodes together, and queue behind each other only after a writer has blocked them.
+        let timeInQueue = first.startedAt...call.endedAt
+        return forSameLock.contains { !$0.isShared && timeOfBlocking(by: $0, leases: leases).overlaps(timeInQueue) }
+    }
+
+    /// When a call or its keys may have blocked other calls.
+    private func timeOfBlocking(by call: Call, leases: [Int: HeldLease]) -> Intervals.Interval {
+        let endsOfLeases = call.leases.map { leases[$0]?.endedAt ?? .distantFuture }
+        let end = endsOfLeases.reduce(call.interval.upperBound, max)
+        return (call.startedAt...end).extended(by: max(settings.keyLifetime, .zero))
     }
 }
 
@@ -60,7 +72,7 @@ extension Checker {
         let detection = truth.settings.detection
         let claims = Claims(truth.calls, leases: search.byID, truth.settings)
         for call in truth.calls where call.isJudged && call.outcome == .refused("contended") {
-            if truth.mustKnowOfOutage(atEndOf: call) {
+            if truth.mustKnowOfOutage(atEndOf: call, leases: search.byID) {
                 search.found("lease \(call.id) was refused as contended, although no quorum could vote", at: call.endedAt, call.id)
                 continue
             }

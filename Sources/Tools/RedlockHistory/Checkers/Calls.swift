@@ -17,6 +17,9 @@ struct Call {
     /// The locks that the call wants; for a semaphore, its permits.
     var resources: [String]
     var wantsPermit = false
+    var isShared = false
+    /// Whether the call's client may run Lua scripts.
+    var usesScripts = true
     /// Whether the history tells the call's limits. Other calls are not judged, but may be the reason for a refusal.
     var isJudged = false
     /// How long the call waits for a holder; nil for `tryAcquire`.
@@ -25,6 +28,9 @@ struct Call {
     var leases: [Int] = []
 
     var interval: Intervals.Interval { startedAt...max(startedAt, endedAt) }
+
+    /// Whether the call joins its client's `LocalWaitQueue`. A call for a permit reads the nodes before it gives up.
+    var joinsLocalQueue: Bool { waiting ?? .zero > .zero && usesScripts && !wantsPermit }
 
     /// All calls of a history, in the order in which they began.
     static func all(in operations: [Operation]) -> [Call] {
@@ -54,9 +60,11 @@ struct Call {
 
     private mutating func apply(_ operation: Operation) {
         switch operation.what {
-        case .limits(let waiting, let permits):
+        case .limits(let waiting, let permits, let isShared, let usesScripts):
             isJudged = true
             self.waiting = waiting
+            self.isShared = isShared
+            self.usesScripts = usesScripts
             guard let permits, let name = resources.first else { return }
             wantsPermit = true
             resources = (0..<max(permits, 0)).map { "\(name)#\($0)" }

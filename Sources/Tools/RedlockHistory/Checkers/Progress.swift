@@ -82,7 +82,7 @@ extension Checker {
         var waitEnds: [Int: Instant] = [:]
         for operation in search.operations {
             switch operation.what {
-            case .limits(let waiting?, _): waitEnds[operation.lease] = operation.at + waiting
+            case .limits(let waiting?, _, _, _): waitEnds[operation.lease] = operation.at + waiting
             case .refused: leftAt[operation.lease] = operation.at
             case .granted: leftAt[operation.lease] = waitEnds[operation.lease].flatMap { $0 <= operation.at ? $0 : nil }
             default: break

@@ -138,7 +138,7 @@ extension LockUser {
     ) async {
         let ttl = ttl
         let waiting = waiting ?? patience
-        let id = call(for: resource, waiting: waiting)
+        let id = call(for: resource, waiting: waiting, isShared: mode == .shared)
         if isInWaitQueue { wait(id) }
         do {
             try await redlock?.withLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { lease in
@@ -242,9 +242,10 @@ extension LockUser {
     /// Records a call with its limits, so that its answer and its duration are judged.
     ///
     /// - Parameter waiting: nil for a call that only tries.
-    func call(for resource: String, waiting: Duration?, permits: Int? = nil) -> Int {
+    func call(for resource: String, waiting: Duration?, permits: Int? = nil, isShared: Bool = false) -> Int {
         let id = ask(for: resource)
-        note(.limits(waiting: waiting.map { Nanoseconds($0) }, permits: permits), id)
+        let usesScripts = options.usesScripts(inProcess: index)
+        note(.limits(waiting: waiting.map { Nanoseconds($0) }, permits: permits, isShared: isShared, usesScripts: usesScripts), id)
         return id
     }
 

@@ -100,6 +100,8 @@ package struct SimulationOptions: Hashable, Sendable {
     /// many times.
     var patienceAtEnd: Int64 { 5_000_000_000 + (hasNoWaitQueue || scriptless > 0 ? retryCap * 16 : 0) }
 
+    func usesScripts(inProcess index: Int) -> Bool { index >= scriptless }
+
     /// Whether a holder may rightly lose its lock to another client, after a clock step, a forced release or a flush.
     var mayLoseKeys: Bool { clocksJump || faults.contains(.takeAway) || faults.contains(.flushAll) }
 

@@ -329,7 +329,7 @@ extension Simulator {
         configuration.connection.longestSilence = .nanoseconds(options.stallTimeout)
         configuration.connection.requestLimit = options.inFlightLimit
         configuration.fencing = options.fencing == .always || options.fencing == .mixed && process.isMultiple(of: 2)
-        configuration.usesScripts = process >= options.scriptless
+        configuration.usesScripts = options.usesScripts(inProcess: process)
         if !configuration.usesScripts { configuration.fencing = false }
         // Without a name, a job's record would have this machine's.
         configuration.holderName = process.isMultiple(of: 3) || options.jobs != nil ? HolderName("process-\(process)") : nil
