@@ -84,6 +84,20 @@ import Testing
         #expect(history.jsonLines.contains("\"distance\":\(run.distance)000000}"))
     }
 
+    @Test("The history shows replies that a client abandons with a connection, which takes a slow network")
+    func abandonedReplies() async {
+        func abandonsReplies(spikeEvery: Int) async -> Bool {
+            var options = SimulationOptions()
+            options.spike = 600_000_000
+            options.spikeEvery = spikeEvery
+            let history = await Simulation(seed: 1, options: options, faults: []).runAside().history
+            let notes = (0..<options.nodes).map(RedlockHistory.Operation.What.abandonsReplies)
+            return history.operations.contains { notes.contains($0.what) }
+        }
+        #expect(await abandonsReplies(spikeEvery: 16))
+        #expect(await !abandonsReplies(spikeEvery: 0))
+    }
+
     @Test("Long outages come with 1, 3 and 5 nodes, with every workload, and with and without a limit for nodes")
     func longOutages() {
         let runs = (1...5_000).map { Simulation(seed: $0).options }.filter(\.hasLongOutages)

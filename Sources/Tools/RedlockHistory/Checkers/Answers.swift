@@ -67,7 +67,8 @@ extension Checker {
     ///
     /// The claim must fall into the last seconds of the call. A call for several locks needs a claim on one of them, and a call for a
     /// permit needs one on each permit. Refusals are not judged while stray keys may block a quorum; a failed minority is no such excuse.
-    /// In an outage that the client has had the time to notice, `contended` is wrong whoever holds the lock.
+    /// In an outage that the client has had the time to notice, `contended` is wrong whoever holds the lock. A quorum of grants that
+    /// a rival could not count looks like a holder (`TieExcuses.hasMetUncountedHold`).
     static let contention = Checker("contended has a holder", isLiveness: true, needs: [.callWithoutStrayKeys]) { search, truth in
         let detection = truth.settings.detection
         let claims = Claims(truth.calls, leases: search.byID, truth.settings)
@@ -80,6 +81,7 @@ extension Checker {
             if truth.lastingAvailability.strayKeys.overlaps(window) { continue }
             let free = call.resources.filter { !claims.isClaimed($0, in: window, against: call) }
             guard let resource = free.first, call.wantsPermit || free.count == call.resources.count else { continue }
+            if TieExcuses(search.operations)?.hasMetUncountedHold(call) == true { continue }
             search.found("lease \(call.id) was refused as contended, although nobody had or got \(resource)", at: call.endedAt, call.id)
         }
     }

@@ -6,11 +6,15 @@ struct TieExcuses {
     private struct Hold {
         let process: Int?
         let interval: Intervals.Interval
+
+        func isTaken(by call: Call) -> Bool { process == call.process && call.interval.contains(interval.lowerBound) }
     }
 
     private let settings: RunSettings
     private let calls: [Call]
     private let holds: [Hold]
+    /// The holds that their clients could not count, because they replaced a connection while a grant was on its way.
+    private let uncountedHolds: [Hold]
     /// When the late keys of one attempt looked like a holder.
     private let blockedByLateKeys: Intervals
 
@@ -20,12 +24,17 @@ struct TieExcuses {
         self.settings = settings
         calls = Call.all(in: operations)
         let lives = KeyLife.all(in: operations, settings)
-        holds = Dictionary(grouping: lives, by: \.key.token).values.flatMap { attempt in
-            let onQuorum = Intervals(attempt.map(\.interval), depth: settings.nodes / 2 + 1)
-            return onQuorum.all.map { Hold(process: attempt[0].process, interval: $0) }
-        }
+        let attempts = Dictionary(grouping: lives, by: \.key.token).values
+        holds = attempts.flatMap { Self.holds(of: $0, settings) }
+        let uncounted = attempts.filter { attempt in attempt.count { !$0.isReplyAbandoned } <= settings.nodes / 2 }
+        uncountedHolds = uncounted.flatMap { Self.holds(of: $0, settings) }
         let lateAttempts = Dictionary(grouping: lives.filter(\.isLate), by: \.key.token).values
         blockedByLateKeys = Intervals(lateAttempts.flatMap { Self.apparentHolds(of: $0, in: operations, settings) })
+    }
+
+    private static func holds(of attempt: [KeyLife], _ settings: RunSettings) -> [Hold] {
+        let onQuorum = Intervals(attempt.map(\.interval), depth: settings.nodes / 2 + 1)
+        return onQuorum.all.map { Hold(process: attempt[0].process, interval: $0) }
     }
 
     var excusedCalls: [Call] { tiedSetsAndRivals + calls.filter(hasMetLateKeys) }
@@ -35,6 +44,11 @@ struct TieExcuses {
         guard call.outcome == .refused("contended") else { return nil }
         let afterWait = call.interval.length - (call.waiting ?? .zero)
         return call.interval.suffix(lasting: max(afterWait + settings.attemptTimeout, .zero))
+    }
+
+    /// Like `sightingOfHolder`, but nil if the keys of one attempt cannot explain the refusal, because they block only one permit.
+    private func sightingOfBlockingAttempt(by call: Call) -> Intervals.Interval? {
+        call.wantsPermit && call.resources.count > 1 ? nil : sightingOfHolder(by: call)
     }
 
     // MARK: A tie for one of several locks
@@ -69,15 +83,25 @@ struct TieExcuses {
     }
 
     private func holds(takenBy call: Call) -> [Hold] {
-        holds.filter { $0.process == call.process && call.interval.contains($0.interval.lowerBound) }
+        holds.filter { $0.isTaken(by: call) }
+    }
+
+    // MARK: A grant on a connection that was replaced
+
+    /// Whether a call found a rival's key on a quorum, and the rival had to roll that attempt back, because it had abandoned one of the
+    /// grants with its connection (C8). Only the rival's retry can get the lock then (EdgeCases.md#calls).
+    func hasMetUncountedHold(_ call: Call) -> Bool {
+        guard let sighting = sightingOfBlockingAttempt(by: call) else { return false }
+        let rivals = calls.filter { $0.id != call.id && $0.resources.contains(where: call.resources.contains) }
+        return uncountedHolds.contains { hold in
+            hold.interval.overlaps(sighting) && rivals.contains { hold.isTaken(by: $0) }
+        }
     }
 
     // MARK: A request that arrives after its release
 
     private func hasMetLateKeys(_ call: Call) -> Bool {
-        // The keys of one attempt block only one permit.
-        if call.wantsPermit && call.resources.count > 1 { return false }
-        guard let sighting = sightingOfHolder(by: call) else { return false }
+        guard let sighting = sightingOfBlockingAttempt(by: call) else { return false }
         return blockedByLateKeys.overlaps(sighting)
     }
 
@@ -97,11 +121,13 @@ struct TieExcuses {
 private struct KeyLife {
     let key: StoredKey
     let process: Int?
-    /// Whether the node had executed the key's release or rollback before it first stored the key. That is the only sign of a
-    /// replaced connection that a history has.
+    /// Whether the node had executed the key's release or rollback before it first stored the key, which shows that the
+    /// request's connection was replaced.
     let isLate: Bool
     /// Ends with the key's deletion, or when it must have expired unless it was extended.
     var interval: Intervals.Interval
+    /// Whether the key's process abandoned this node's replies while the node had the key.
+    var isReplyAbandoned = false
 
     static func all(in operations: [Operation], _ settings: RunSettings) -> [KeyLife] {
         // A node's clock may be off by a hundredth.
@@ -126,9 +152,18 @@ private struct KeyLife {
                 guard var life = stored.removeValue(forKey: key) else { continue }
                 life.interval = life.interval.clamped(to: Instant.distantPast...operation.at)
                 deleted.append(life)
+            case .note:
+                for (key, life) in stored where life.process == operation.process && life.interval.contains(operation.at) {
+                    if operation.what == .abandonsReplies(of: key.node) { stored[key]?.isReplyAbandoned = true }
+                }
             default: break
             }
         }
         return deleted + stored.values
     }
+}
+
+extension Operation.What {
+    /// The operation's process has replaced its connection to a node, although replies were on their way.
+    package static func abandonsReplies(of node: Int) -> Self { .note("replaces its connection to node \(node) before the replies arrive") }
 }

@@ -2,6 +2,7 @@ import DequeModule
 import NIOCore
 import NIOSSL
 import RedlockCore
+import RedlockHistory
 import RedlockNode
 import RedlockNodeModel
 
@@ -97,5 +98,11 @@ final class SimulatedConnection: NodeWire {
         process.plan { self.client.closed() }
     }
 
-    func abort() { close() }
+    func abort() {
+        let hasRepliesInFlight = isOpen && inbox == nil && !answers.isEmpty
+        if hasRepliesInFlight, hasReplacement { process.simulator.annotate(.abandonsReplies(of: node), process: process.index) }
+        close()
+    }
+
+    private var hasReplacement: Bool { process.connections.contains { $0 !== self && $0.node == node && $0.inbox == nil } }
 }

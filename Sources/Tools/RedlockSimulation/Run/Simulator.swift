@@ -203,6 +203,12 @@ final class Simulator: @unchecked Sendable {
         }
     }
 
+    /// Records a fact that follows from other events of the run, and so is left out of the digest.
+    func annotate(_ what: Operation.What, process: Int) {
+        guard !isOver else { return }
+        history.append(Operation(at: Instant(nanoseconds: now), process: process, what))
+    }
+
     func say(_ text: @autoclosure () -> String) {
         if trace != nil { trace?.append("\(Instant(nanoseconds: now).text) \(text())") }
     }
