@@ -33,8 +33,7 @@ enum LockRemoval {
     /// The script also stores a marker that keeps the holder from restoring the lock, and raises the fencing counters
     /// to at least `fence`, if that is given.
     ///
-    /// - Parameter wasAsked: whether the operator has confirmed. Without a question, the readers are taken from the last
-    ///   read of each node, or a lock whose readers change often could hardly be released.
+    /// - Parameter wasAsked: whether the operator has confirmed, which spares the readers that have begun since.
     static func forceRelease(
         _ key: LockKey, shown lock: LockReading, wasAsked: Bool, raising fence: UInt64?, _ deployment: Deployment
     ) async -> [Outcome] {
@@ -51,10 +50,10 @@ enum LockRemoval {
         // The marker must outlast the cooldown, or the lease, which ends within maxTTL once it cannot be extended.
         let cooldownLeftMs = holders.isEmpty ? before.compactMap(\.ttl).max()?.milliseconds : nil
         let markerTTL = Array("\((deployment.maxTTL * 2).wholeMilliseconds + (cooldownLeftMs ?? 0))".utf8)
-        return await remove(key, deployment) { index, seen in
+        return await remove(key, deployment) { index, _ in
             let arguments = keys.asBytes + [before[index].token ?? [], holder, markerTTL] + counter.asBytes
-            guard before[index].isShared else { return ["EVAL", LockScripts.forceReleaseSource].asBytes + arguments }
-            let shares = (wasAsked ? before[index] : seen).shares ?? []
+            guard wasAsked, before[index].isShared else { return ["EVAL", LockScripts.forceReleaseSource].asBytes + arguments }
+            let shares = before[index].shares ?? []
             let script = refusalOfNewReaders + "\n" + LockScripts.forceReleaseSource
             return ["EVAL", script].asBytes + arguments + shownReaders + shares.map(\.value)
         }
