@@ -112,12 +112,12 @@ extension LockSnapshot {
             let batch = keys[snapshots.count..<min(snapshots.count + batchSize, keys.count)]
             let commandsByLock = batch.map { commands(about: $0, detail) + (listsClients ? clientCommands(about: $0) : []) }
             let replies = try await node.replies(to: [["TIME"].asBytes] + commandsByLock.joined())
-            let now = replies[0].serverTime ?? .zero
+            let now = replies[0].serverTime
             for (index, commands) in commandsByLock.enumerated() {
                 let start = 1 + index * commands.count
                 let own = Array(replies[start..<start + commands.count])
                 var snapshot = try LockSnapshot(own, detail, now: now, spelling: spelling)
-                if listsClients { snapshot.readClients(from: Array(own.suffix(3)), nowMs: now.wholeMilliseconds) }
+                if listsClients { snapshot.readClients(from: Array(own.suffix(3)), nowMs: now?.wholeMilliseconds) }
                 snapshots.append(snapshot)
             }
         }
@@ -160,8 +160,8 @@ extension LockSnapshot {
 
     /// Parses the replies to `commands(about:_:)`. If the lock may have waiters or readers, those stay nil.
     ///
-    /// - Parameter now: the node's clock.
-    init(_ replies: [RESPValue], _ detail: Detail, now: Nanoseconds, spelling: URLSpelling) throws(NodeFault) {
+    /// - Parameter now: the node's clock. Nil if this user may not read it.
+    init(_ replies: [RESPValue], _ detail: Detail, now: Nanoseconds?, spelling: URLSpelling) throws(NodeFault) {
         for case .error(let text) in replies.prefix(2) where !text.hasPrefix("WRONGTYPE") {
             throw NodeFault(errorReply: text, of: spelling)
         }
@@ -179,31 +179,32 @@ extension LockSnapshot {
         if detail >= .clients, replies[2].number != 0 { waiters = nil }
         guard detail >= .counter, let counter = replies[3].text.flatMap({ UInt64($0) }) else { return }
         fencing = counter
-        let age = now.duration - .microseconds(counter)
-        if age >= .zero - Self.fencingClockError { fencingAge = max(age, .zero) }
+        let age = now.map { $0.duration - .microseconds(counter) }
+        if let age, age >= .zero - Self.fencingClockError { fencingAge = max(age, .zero) }
     }
 
     /// How far a fencing token may be from its node's clock (`FencingParameters.hintClamp`).
     static let fencingClockError = Duration.seconds(1)
 
     /// Parses the replies to `clientCommands(about:)`.
-    mutating func readClients(from replies: [RESPValue], nowMs: Int64) {
+    mutating func readClients(from replies: [RESPValue], nowMs: Int64?) {
         waiters = Self.liveWaiters(in: replies[0], requests: replies[1], nowMs: nowMs)
-        guard isShared else { return }
-        // The score is the expiry of a share.
-        shares = replies[2].pairs?.map { Share(value: $0, left: .milliseconds(max($1.number ?? 0, 0) - nowMs)) }
+        guard isShared, let expiries = replies[2].pairs?.map({ (value: $0, ms: max($1.number ?? 0, 0)) }) else { return }
+        // The key expires with the last share, which tells the time to a user without TIME.
+        let now = nowMs.map { Duration.milliseconds($0) } ?? .milliseconds(expiries.last?.ms ?? 0) - (ttl ?? .zero)
+        shares = expiries.map { Share(value: $0.value, left: .milliseconds($0.ms) - now) }
     }
 
     /// The entries of a lock's wait queue whose clients are still waiting, or nil if the node refused to show the
-    /// queue.
+    /// queue or its time.
     ///
     /// Two kinds of entry are skipped. One is that of a dead client, which stays queued until it reaches the head.
     /// The other is that of a client which already holds the lock, but lacks the key on this node and has queued
     /// for it; such an entry is named after the holder's own lock value.
     ///
     /// - Parameter requests: the hash `redlock.turn:KEY`, whose fields `LockScripts+WaitQueue.swift` describes.
-    private static func liveWaiters(in queue: RESPValue, requests: RESPValue, nowMs: Int64) -> [Waiter]? {
-        guard let entries = queue.items, let requests = requests.pairs else { return nil }
+    private static func liveWaiters(in queue: RESPValue, requests: RESPValue, nowMs: Int64?) -> [Waiter]? {
+        guard let entries = queue.items, let requests = requests.pairs, let nowMs = entries.isEmpty ? 0 : nowMs else { return nil }
         var live: [[UInt8]: Waiter] = [:]
         for (member, request) in requests {
             let fields = request.text?.split(separator: " ", maxSplits: 6) ?? []

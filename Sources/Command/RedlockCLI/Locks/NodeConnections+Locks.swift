@@ -40,7 +40,8 @@ extension Connections where Client == NodeClient {
     {
         let responses = await query(skipping: faults) { node, status throws(NodeFault) -> [LockSnapshot] in
             var snapshots = try await LockSnapshot.read(keys, detail, from: node)
-            let continuity = detail == .everything ? status.continuity(at: try await node.send(["TIME"]).serverTime) : nil
+            let continuity =
+                detail == .everything ? status.continuity(at: try await node.replies(to: [["TIME"].asBytes])[0].serverTime) : nil
             for index in snapshots.indices {
                 snapshots[index].quarantine = status.quarantine
                 snapshots[index].isPaused = status.pause != nil
