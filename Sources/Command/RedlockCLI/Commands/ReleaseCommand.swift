@@ -92,13 +92,13 @@ struct ReleaseCommand: AsyncParsableCommand {
         let template = deployment.commandTemplate
         if let semaphore = await connections.semaphore(resource) {
             guard let token else {
-                return "no lock has this name, but others look like its permits; release one of those that "
-                    + "\(template.command("inspect", resource)) shows"
+                return "the lock \(Escaping.name(resource)) is free, but others are named like its permits; "
+                    + "only if it is a semaphore, release one of those that \(template.command("inspect", resource)) shows"
             }
             let own = semaphore.permits.first { $0.holders.contains { LockValue($0.value).token.elementsEqual(token) } }
             return own.map { "this is a semaphore; release the token's permit, \(Escaping.argument($0.resource))" }
         }
-        guard token == nil, ResourceName.looksLikePattern(resource) else { return nil }
+        guard token == nil, ResourceName.suggestsPattern(resource) else { return nil }
         var scan = LockScan(connections, pattern: resource)
         await scan.findNames()
         while let locks = await scan.next() {

@@ -16,9 +16,15 @@ struct InspectedLock {
 
     private var nodeRows: [NodeRow] { zip(nodes, lock.snapshots).map { $1.row(of: $0) } }
 
+    /// Under the name of a semaphore, the plain lock's verdict matters only if it shows a problem, such as an outage.
+    private var summary: String {
+        guard let semaphore else { return lock.summary }
+        return lock.verdict == .free ? semaphore.summary : "\(lock.summary); \(semaphore.summary)"
+    }
+
     var row: LockRow {
         var row = LockRow(lock)
-        row.detail = semaphore?.summary ?? lock.summary
+        row.detail = summary
         row.nodes = nodeRows
         row.job = job
         guard let semaphore else { return row }
@@ -29,18 +35,20 @@ struct InspectedLock {
     }
 
     func lines(width: Int) -> [String] {
-        if let semaphore { return semaphore.lines(width: width, remarks: job.map { [$0.sentence] } ?? []) }
+        if let semaphore {
+            let faults = nodeRows.filter { $0.reason != nil || $0.quarantineMs != nil }.remarks
+            return semaphore.lines(width: width, below: [summary] + faults + [quorumWarning, job?.sentence])
+        }
         let table = Table("NODE", "HOLDER", "TTL", "VOTE", "FENCING", nodes: nodeRows) { node in
             let ttl = node.holder == nil ? "-" : node.ttlMs.map { Duration.milliseconds($0).text } ?? "none"
             let left = node.quarantineMs.map { Duration.milliseconds($0) }
             let vote = left.map { $0 > LockVerdict.longestQuarantine ? "no" : "no, \($0.countdown)" } ?? "yes"
             return [node.holder ?? "free", ttl, vote, node.fencingToken.map { "\($0)" } ?? "-"]
         }
-        // Names have question marks and brackets more often than patterns do, but hardly ever an asterisk.
-        let summary = listCommand != nil && lock.resource.contains("*") ? "no lock has exactly this name" : lock.summary
+        let summary = listCommand != nil && ResourceName.suggestsPattern(lock.resource) ? "no lock has exactly this name" : lock.summary
         let remarks = [
             listCommand.map { "\($0) takes the name as a pattern" },
-            lock.hidesWaiters ? "who waits is unknown: this user may not read the queue" : nil,
+            lock.hidesWaiters ? "who waits is unknown: this user may not read the queue or the time" : nil,
             lock.fencingAge.map { "the last fencing token was given \($0.text) ago" }, quorumWarning, job?.sentence,
         ]
         let sentences = [summary] + tokenOwners + lock.clientSentences(mostReaders: .max) + remarks.compactMap(\.self)
@@ -72,14 +80,14 @@ extension SemaphoreReading {
     fileprivate var waitersSentence: String? { waiterTally.sentence("waiting for \(Escaping.name(name))") }
 
     /// The semaphore's part of the output, with a row for each permit that is taken.
-    fileprivate func lines(width: Int, remarks: [String]) -> [String] {
+    fileprivate func lines(width: Int, below sentences: [String?]) -> [String] {
         var table = Table(ofNames: ["PERMIT", "STATE", "TTL", "LAST TOKEN", "HOLDER"])
         for permit in permits {
             let listed = ListedRow(permit)
             let age = permit.fencingAge.map { "\($0.text) ago" } ?? "-"
             table.add(Escaping.argument(permit.resource), listed.state, listed.ttl, age, listed.holder)
         }
-        return section(name, [summary] + remarks + [waitersSentence].compactMap(\.self), table, width: width)
+        return section(name, (sentences + [waitersSentence]).compactMap(\.self), table, width: width)
     }
 }
 
@@ -128,7 +136,7 @@ struct InspectReport: Report {
         guard let (limit, semaphores) = stated else { return [] }
         return semaphores.enumerated().map { index, semaphore in
             if semaphore.contradicts(limit: limit) {
-                return semaphore.lines(width: width, remarks: ["--permits \(limit) is not the limit of all its clients"])
+                return semaphore.lines(width: width, below: [semaphore.summary, "--permits \(limit) is not the limit of all its clients"])
             }
             let permits = locks.dropFirst(index * limit).prefix(limit).map(\.lock)
             let sentences = [Self.summary(of: permits, named: semaphore.name), semaphore.waitersSentence]

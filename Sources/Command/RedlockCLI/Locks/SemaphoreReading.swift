@@ -19,7 +19,8 @@ struct SemaphorePart: Sendable, Hashable {
     init?(_ resource: String, _ snapshots: [LockSnapshot]) {
         guard let mark = resource.utf8.lastIndex(of: UInt8(ascii: "#")) else { return nil }
         let digits = resource[mark...].drop { !$0.isWholeNumber }
-        guard let number = Int(digits) else { return nil }
+        let values = snapshots.compactMap(\.token)
+        guard let number = Int(digits), values.isEmpty || values.contains(where: Self.isWrittenBySemaphore) else { return nil }
         semaphore = String(decoding: resource.utf8[..<mark], as: UTF8.self)
         let isShortLived = snapshots.allSatisfy { $0.token == nil || $0.ttl ?? .seconds(Int32.max) <= Self.longestTurnstileTTL }
         if number < SemaphoreNames.permitCounts.upperBound, resource == SemaphoreNames.permit(number, of: semaphore) {
@@ -29,6 +30,11 @@ struct SemaphorePart: Sendable, Hashable {
         } else {
             return nil
         }
+    }
+
+    /// `LockValue.isOurs` alone would also accept a cached checksum, which begins like a token.
+    private static func isWrittenBySemaphore(_ value: [UInt8]) -> Bool {
+        LockValue.isOurs(value) && LockValue(value).token.count == LockToken.wireLength || Cooldown(value: value) != nil
     }
 }
 

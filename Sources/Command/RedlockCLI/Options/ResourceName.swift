@@ -52,6 +52,9 @@ enum ResourceName {
     /// Whether `redlock list` would take the name for a pattern.
     static func looksLikePattern(_ name: String) -> Bool { name.unicodeScalars.contains { "*?[".unicodeScalars.contains($0) } }
 
+    /// Whether a pattern was probably meant. Names often have question marks and brackets, but hardly ever an asterisk.
+    static func suggestsPattern(_ name: String) -> Bool { name.unicodeScalars.contains("*") }
+
     /// The advice for an empty listing whose pattern may be the name of a semaphore. Nil for a pattern with wildcards.
     static func semaphoreHint(forPattern pattern: String) -> String? {
         looksLikePattern(pattern) ? nil : "for a semaphore, write \(Escaping.argument(pattern + "#*"))"
