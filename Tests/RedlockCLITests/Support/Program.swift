@@ -11,6 +11,9 @@ struct Program {
         let output: String
         let errors: String
 
+        /// The standard output on one line, with single spaces.
+        var text: String { output.split(whereSeparator: \.isWhitespace).joined(separator: " ") }
+
         /// The value at `path` in the JSON object that `--json` printed.
         subscript<Value>(path: String) -> Value? { (try? JSONOutput(output))?[path] }
     }
@@ -89,6 +92,9 @@ extension Program {
 
     /// Turns the restart quarantine off, so that the votes of servers that have just started count.
     init(trusting nodes: [String]) { self.init(nodes: nodes, variables: ["REDLOCK_QUARANTINE": "false"]) }
+
+    /// Like ``init(trusting:)``, with a timeout that a busy machine does not reach.
+    init(patientWith nodes: [String]) { self.init(nodes: nodes, variables: ["REDLOCK_QUARANTINE": "false", "REDLOCK_TIMEOUT": "60s"]) }
 }
 
 /// Runs `body` with new servers and their URLs, after `redlock admit` has ended their quarantine.

@@ -13,6 +13,13 @@ struct WatchSampler {
         var currentPassSkipped = false
         /// Whether the previous pass did.
         var previousPassSkipped = false
+        /// How many samples' worth of scans or time the current pass has taken, and the previous one.
+        var effort = 0.0, previousEffort = 0.0
+
+        /// A pass that fits into one sample makes it complete, which is worth more load. The fencing counters that 150 new names a
+        /// second leave need a hundred scans.
+        var scansPerSample: Int { scan.hasBegun || previousEffort > 1 ? 20 : Self.mostScans }
+        static let mostScans = 100
 
         var isTruncated: Bool { currentPassSkipped || previousPassSkipped }
         var knowsAll: Bool { hasFinishedPass && !isTruncated }
@@ -24,6 +31,7 @@ struct WatchSampler {
         let votingStatus: NodeVotingStatus
         var scan: KeyScan
         var keys: [[UInt8]] = []
+        var effort = 0.0
         /// Whether a whole pass has fitted into this visit.
         var isWholePass = false
         /// The node's refusal, if its ACL denies the search.
@@ -44,9 +52,6 @@ struct WatchSampler {
     /// For each node, why the latest sample could not use it.
     private var faults: [NodeFault?] = []
     private let begunAt = BootClock.now()
-
-    /// At a thousand keys each, these are enough for the fencing counters that 150 new names a second leave.
-    private static let scansPerSample = 100
 
     /// Creates a sampler for the locks whose names match `pattern`.
     ///
@@ -114,21 +119,22 @@ struct WatchSampler {
 
     /// Checks each node, and continues its search for a limited time.
     private func visitNodes() async -> [NodeResponse<Visit>] {
-        let scans = searches.map(\.scan)
+        let searches = searches
         let span = min(interval / 2, .milliseconds(500))
         let deployment = nodes.deployment
         return await nodes.query { node, known throws(NodeFault) in
             let asked = BootClock.now()
             let status = try await NodeVotingStatus.read(again: node, after: known, deployment)
-            var visit = Visit(roundTrip: BootClock.now() - asked, votingStatus: status, scan: scans[node.id.index])
+            var visit = Visit(roundTrip: BootClock.now() - asked, votingStatus: status, scan: searches[node.id.index].scan)
             if let refusal = Preflight.refusal(of: status.identity) { throw refusal }
             if let reason = status.endlessQuarantineReason { throw NodeFault(.unfit, reason) }
             let isNewPass = !visit.scan.hasBegun
-            let deadline = BootClock.now() + span
+            let began = BootClock.now()
             do throws(NodeFault) {
-                for _ in 0..<Self.scansPerSample {
+                for scans in 1...searches[node.id.index].scansPerSample {
                     visit.keys += try await visit.scan.next(from: node) ?? []
-                    if visit.scan.isFinished || BootClock.now() >= deadline { break }
+                    visit.effort = max(Double(scans) / Double(Search.mostScans), (BootClock.now() - began).duration / span.duration)
+                    if visit.scan.isFinished || visit.effort >= 1 { break }
                 }
             } catch  where error.kind == .denied {
                 visit.denial = error
@@ -157,11 +163,12 @@ struct WatchSampler {
                     searches[index].currentPassSkipped = true
                 }
             }
-            searches[index].scan = visit.scan.isFinished ? newPass : visit.scan
+            searches[index].scan = visit.scan
+            searches[index].effort += visit.effort
             guard visit.scan.isFinished else { continue }
-            searches[index].hasFinishedPass = true
-            searches[index].previousPassSkipped = searches[index].currentPassSkipped
-            searches[index].currentPassSkipped = false
+            let pass = searches[index]
+            searches[index] = Search(
+                scan: newPass, hasFinishedPass: true, previousPassSkipped: pass.currentPassSkipped, previousEffort: pass.effort)
         }
         let excess = inUse.count + idle.count - limit
         guard excess > 0 else { return }
