@@ -173,6 +173,24 @@ struct WatchModelTests {
         }
     }
 
+    @Test(arguments: [40, 80, 90, 200])
+    func `the row of a shared lock has the number of its readers, also while the nodes are down`(width: Int) {
+        var model = WatchModel(nodes: ["a"])
+        for (second, node) in [LockSnapshot.sharing(["shop@web-1:4711", "shop@web-2:4712"]), .down].enumerated() {
+            model.take(WatchSample(at: .seconds(second), [LockReading("catalogue", [node])]))
+            let screen = WatchScreen(model: model, view: WatchViewState(), pattern: "*", width: width, height: 24).lines.map(\.text)
+            #expect(screen.contains { $0.hasPrefix("catalogue") && $0.contains("shared by 2") }, "\(screen)")
+        }
+    }
+
+    @Test func `a fencing token that does not fit leaves its columns to the holder`() {
+        let node = LockSnapshot.holding(lockValue("nightly@web-3:4711"), left: .seconds(90), counter: 1_763_711_111_000_004)
+        var model = WatchModel(nodes: ["a"])
+        for second in [0, 90] { model.take(WatchSample(at: .seconds(second), [LockReading("invoices/2027/1", [node])])) }
+        let screen = WatchScreen(model: model, view: WatchViewState(), pattern: "*", width: 80, height: 24).lines.map(\.text)
+        #expect(screen.contains { $0.hasPrefix("invoices") && $0.contains("nightly@web-3:4711") && !$0.contains("…") }, "\(screen)")
+    }
+
     @Test("keys change the view, and only q quits")
     func keys() {
         var view = WatchViewState()

@@ -1,5 +1,6 @@
 import CommandOutput
 import Foundation
+import RedlockCore
 
 /// Renders the full-screen view of `redlock watch` as lines of text. Pure: the same model, view state and size give the
 /// same lines.
@@ -84,13 +85,8 @@ struct WatchScreen {
     private func lockLines(rows: Int) -> [Line] {
         let locks = view.locks(of: model)
         let shown = locks.dropFirst(view.scroll).prefix(max(0, rows))
-        var table = Table("LOCK", "STATE", "HOLDER", "TTL", "NODES", "HELD", "WAIT", "FENCING")
-        var styles = [Terminal.Style.bold as Terminal.Style?]
-        for lock in shown {
-            styles.append(Self.style(of: lock.reading.verdict))
-            table.add(cells(of: lock))
-        }
-        var lines = zip(table.lines(), styles).map { Line($0, $1) }
+        let styles = [Terminal.Style.bold] + shown.map { Self.style(of: $0.reading.verdict) }
+        var lines = zip(lockTable(shown), styles).map { Line($0, $1) }
         if locks.isEmpty {
             lines.append(Line(emptyMessage, .faint))
         } else if locks.count > view.scroll + shown.count, lines.count > 1 {
@@ -99,29 +95,48 @@ struct WatchScreen {
         return Array(lines.prefix(max(0, rows + 1)))
     }
 
-    private func cells(of lock: WatchedLock) -> [String] {
+    /// A part of a fencing token is useless, so if that last column does not fit, the holders get its room.
+    private func lockTable(_ locks: ArraySlice<WatchedLock>) -> [String] {
+        func lines(holderWidth: Int, dropping dropped: Int) -> [String] {
+            var table = Table(["LOCK", "STATE", "HOLDER", "TTL", "NODES", "HELD", "WAIT", "FENCING"].dropLast(dropped))
+            for lock in locks { table.add(cells(of: lock, holderWidth: holderWidth).dropLast(dropped)) }
+            return table.lines()
+        }
+        func spareColumns(_ lines: [String]) -> Int { width - (lines.map(\.columns).max() ?? 0) }
+        let usual = min(max(width - 70, 10), 40)
+        let whole = lines(holderWidth: usual, dropping: 0)
+        guard spareColumns(whole) < 0 else { return whole }
+        return lines(holderWidth: usual + max(spareColumns(lines(holderWidth: usual, dropping: 1)), 0), dropping: 1)
+    }
+
+    /// A lock in an uncertain state shows its last known holders. The number of readers is never shortened.
+    private func holders(of lock: WatchedLock, width: Int) -> String {
+        if lock.reading.kind == .cooldown { return Escaping.cooldown }
+        guard lock.reading.verdict.name != .split, !lock.tenures.isEmpty else { return "-" }
+        let names = lock.tenures.map { Escaping.holder($0.value) }.joined(separator: ", ")
+        guard lock.tenures.allSatisfy({ $0.isShare && $0.value != LockValue.shared }) else { return names.shortened(to: width) }
+        let count = "shared by \(lock.tenures.count)"
+        let room = width - "\(count): ".columns
+        return room < 8 ? count : "\(count): \(names.shortened(to: room))"
+    }
+
+    private func cells(of lock: WatchedLock, holderWidth: Int) -> [String] {
         let reading = lock.reading
         // The rest of the row needs about 65 terminal columns.
         let name = Escaping.name(reading.title).shortened(to: max(width - 65, 12))
         let waiting = "\(reading.waiters.count)"
         if reading.isTurnstile { return [name, reading.label, "-", "-", "-", "-", waiting, "-"] }
-        // A lock in an uncertain state shows its last known holders.
-        var holder = lock.tenures.map { Escaping.holder($0.value) }.joined(separator: ", ")
         var nodes = "-"
         var ttl = "-"
-        if case .held(let value, let count, let atLeast) = reading.verdict {
+        if case .held(_, let count, let atLeast) = reading.verdict {
             nodes = "\(count)/\(model.nodes.count)"
             ttl = atLeast?.text ?? "never"
-            if reading.kind == .cooldown { holder = Escaping.holder(value) }
-            if !reading.readers.isEmpty { holder = "shared by \(reading.readers.count): \(holder)" }
-        } else if reading.verdict.name == .split || holder.isEmpty {
-            holder = "-"
         }
         let isChanging = reading.verdict.name == .split && !lock.isSplit
         // The lock was granted before the look that first found it.
         let held = lock.heldSince.map { "≥\(max(model.elapsed - $0, .zero).text)" }
         return [
-            name, isChanging ? "changing" : reading.label, holder.shortened(to: min(max(width - 70, 10), 40)), ttl, nodes, held ?? "-",
+            name, isChanging ? "changing" : reading.label, holders(of: lock, width: holderWidth), ttl, nodes, held ?? "-",
             waiting, reading.fencingToken.map { "\($0)" } ?? "-",
         ]
     }
