@@ -97,8 +97,8 @@ struct StatusReport: Report {
     let counts: Counts
     private(set) var nodes: [NodeRow]
     private(set) var oddClients: [ClientSettingsComparison.Outliers]?
-    /// How many nodes do not vote only because this user lacks a permission.
-    private let denying: Int
+    /// The indices of the nodes that do not vote only because this user lacks a permission.
+    private let denying: [Int]
 
     enum CodingKeys: CodingKey { case verdict, quorum, counts, nodes, oddClients }
 
@@ -118,11 +118,11 @@ struct StatusReport: Report {
     }
 
     init(_ names: [String], _ responses: [NodeResponse<Health>], inOneCluster: Bool = false) {
-        nodes = zip(names, responses).map { name, response in
-            let health = try? response.answer.get()
-            var row = NodeRow(name, response.votingStatus, response.fault ?? health?.fault)
+        let faults = responses.map { $0.fault ?? (try? $0.answer.get())?.fault }
+        nodes = responses.enumerated().map { index, response in
+            var row = NodeRow(names[index], response.votingStatus, faults[index])
             if let failover = response.votingStatus?.failover { row.addPrimary(failover) }
-            guard let health, let server = response.votingStatus?.identity else { return row }
+            guard let health = try? response.answer.get(), let server = response.votingStatus?.identity else { return row }
             row.roundTripUs = health.roundTripUs
             row.addServerDetails(server, serverWarnings: health.warnings)
             return row
@@ -135,7 +135,7 @@ struct StatusReport: Report {
         counts = Counts(
             nodes: nodes.count, answering: answering.count - secondNames,
             voting: nodes.count { $0.state == .votes })
-        denying = responses.count { ($0.fault ?? (try? $0.answer.get())?.fault)?.deniesOnlyThisUser == true }
+        denying = faults.indices.filter { faults[$0]?.deniesOnlyThisUser == true }
         verdict = counts.voting >= quorum ? .available : .unavailable
     }
 
@@ -176,10 +176,16 @@ struct StatusReport: Report {
 
     var isAvailable: Bool { verdict == .available }
 
+    /// The nodes whose vote is unknown. A user for which no node votes may be read-only, and says nothing about the clients.
+    private var untested: [Int] { counts.voting == 0 ? denying : [] }
+
     func lines(width: Int) -> [String] {
-        let table = Table("NODE", "STATE", "RTT", "SERVER", "UPTIME", nodes: nodes) { node in
+        var rows = nodes
+        for index in untested { rows[index].state = rows[index].roundTripUs == nil ? .unseen : .votes }
+        let denial = rows.filter { $0.state == .votes }.compactMap { row in row.reason.map { "\(row.node) \($0)" } }.prefix(1)
+        let table = Table("NODE", "STATE", "RTT", "SERVER", "UPTIME", nodes: rows) { node in
             [
-                node.vote, Duration.microseconds(node.roundTripUs ?? 0).latency,
+                node.reason == nil ? node.vote : "answers", Duration.microseconds(node.roundTripUs ?? 0).latency,
                 "\(node.flavour ?? "") \(node.version ?? "")",
                 node.uptimeMs.map { Duration.milliseconds($0).text } ?? "unknown",
             ]
@@ -196,12 +202,12 @@ struct StatusReport: Report {
             let texts = [node.evictionWarning].compactMap(\.self) + (node.warnings ?? [])
             return texts.map { "warning: \(node.node) \($0)" }
         }
-        let sentences = warnings + outliers + [summary]
+        let sentences = warnings + outliers + Array(denial) + [summary]
         return table.lines(width: width) + primaries + sentences.flatMap { wrapped($0, width: width) }
     }
 
     var summary: String {
-        guard !isAvailable, counts.voting + denying >= quorum else {
+        guard !isAvailable, counts.voting + denying.count >= quorum else {
             return "\(votes): \(isAvailable ? "locks can be taken" : "no lock can be taken")"
         }
         let answering = NodeShare(counts.answering, of: counts.nodes).subject(of: "answer", "answers")
@@ -213,7 +219,8 @@ struct StatusReport: Report {
             if counts.answering == 0 { return "the node is unreachable" }
             return counts.voting == 1 ? "the node answers and votes" : "the node answers, but does not vote"
         }
-        return "\(counts.answering) of \(counts.nodes) nodes answer, \(counts.voting) \(counts.voting == 1 ? "votes" : "vote"), "
-            + "the quorum is \(quorum)"
+        let most = counts.voting + untested.count
+        let voting = "\(untested.isEmpty ? "" : "at most ")\(most) \(most == 1 ? "votes" : "vote")"
+        return "\(counts.answering) of \(counts.nodes) nodes answer, \(voting), the quorum is \(quorum)"
     }
 }

@@ -149,6 +149,15 @@ struct ACLProbe: Sendable {
         if usesScripts { attempt(.locks, ["DEL", name], ["DEL", fence]) }
     }
 
+    /// Whether the user may read a lock, but neither write nor delete one.
+    func showsReadOnlyUser(_ replies: [RESPValue]) -> Bool {
+        func isDenied(_ grant: String) -> Bool? {
+            let reply = zip(attempts, replies).first { $0.0.grant == grant }?.1
+            return reply.map { if case .error(let text) = $0 { text.hasPrefix("NOPERM") } else { false } }
+        }
+        return isDenied("+get") == false && isDenied("+set") == true && isDenied("+del") != false
+    }
+
     /// Interprets the replies to ``attempts``: the missing permissions, and any other reason why a write was refused.
     func read(_ replies: [RESPValue], of spelling: URLSpelling) -> (missing: [ACLPermission], writeFault: NodeFault?) {
         var missing: [ACLPermission] = []

@@ -15,7 +15,7 @@ extension Diagnosis {
             return Finding(.persistence, .warning, "is a throwaway server, and \(warning.risk)", warning.remedy)
         }
         guard risks.isEmpty else { return risks }
-        guard isQuarantineOn else { return [.unknown(.persistence, "not known: no node answers")] }
+        guard isQuarantineOn else { return ok(.persistence, "not known", isKnown: false) }
         return [Finding(.persistence, .ok, "restarted nodes wait before they vote, so they need not save locks")]
     }
 

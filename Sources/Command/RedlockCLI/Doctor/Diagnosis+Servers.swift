@@ -134,6 +134,10 @@ extension Diagnosis {
             let user = Quoting.redisWord((node.user ?? "default").utf8)
             let grants = missing.map(\.grant)
             let rules = grants.map { Quoting.redisWord($0.utf8) }.joined(separator: " ")
+            if node.isUserReadOnly {
+                let remedy = "nothing, if this user is meant to be read-only; grant it these rights only if clients log in as this user"
+                return Finding(.rights, .error, "user \(user) lacks \(rules)", remedy)
+            }
             // Redis splits a line of its ACL file at spaces, and takes quotes and backslashes there literally.
             let isQuoted = "\(user) \(rules)".utf8.contains(UInt8(ascii: "\""))
             let aclFile = isQuoted ? "the ACL file (there without the quoting)" : "the ACL file"

@@ -41,7 +41,7 @@ extension Diagnosis {
         return checkEachNode(.reachable, otherwise: summary) { node in
             if let fault = node.fault { return Finding(.reachable, .error, fault.detail, Self.remedy(of: fault, on: node)) }
             // Missing ACL permissions and unfit servers are reported by checks of their own.
-            guard let fault = node.libraryFault, node.mayLock, node.refusal == nil else { return nil }
+            guard let fault = node.libraryFault, node.mayLock || !fault.deniesOnlyThisUser, node.refusal == nil else { return nil }
             return Finding(
                 .reachable, .error, "answers, but clients cannot use it: \(fault.detail)", Self.remedy(of: fault, on: node))
         }
@@ -91,8 +91,9 @@ extension Diagnosis {
         }
         let votes = countVotes(of: statuses.filter { $0.quarantine == nil })
         let eventualVotes = countVotes(of: statuses.filter { $0.endlessQuarantineReason == nil })
-        let count = "\(NodeShare(votes, of: facts.count)) can vote" + (facts.count == 1 ? "" : ", the quorum is \(needed)")
-        let denying = facts.count { $0.voteFault?.deniesOnlyThisUser == true }
+        let denying = facts.count(where: \.deniesOnlyThisUser)
+        let voters = votes == 0 && denying > 0 ? "at most \(NodeShare(denying, of: facts.count))" : "\(NodeShare(votes, of: facts.count))"
+        let count = "\(voters) can vote" + (facts.count == 1 ? "" : ", the quorum is \(needed)")
         if votes < needed, eventualVotes + denying >= needed, denying > 0 {
             let detail = "this user may not take locks; whether other users can was not tried"
             return [Finding(.quorum, .error, detail, "run doctor as the clients' user; if this is that user, see rights")]

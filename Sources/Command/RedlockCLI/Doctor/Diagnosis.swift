@@ -73,8 +73,10 @@ struct Diagnosis: Sendable {
     func ok(_ check: Finding.Check, _ detail: String, isKnown: Bool = true, unless findings: [Finding] = []) -> [Finding] {
         guard findings.isEmpty else { return findings }
         guard known.count >= needed || [.nodes, .reachable].contains(check) else {
-            let answering = known.isEmpty ? "no node answers" : "only \(known.count) of \(facts.count) nodes answer"
-            return [.unknown(check, "not known: \(answering)")]
+            let answering = facts.count { $0.server != nil || $0.fault == nil }
+            let outage = answering == 0 ? "no node answers" : "only \(answering) of \(facts.count) nodes answer"
+            let refusal = facts.allSatisfy(\.mayLock) ? "too few nodes answer INFO" : "this user may not run the checks"
+            return [.unknown(check, "not known: \(answering < needed ? outage : refusal)")]
         }
         return [isKnown ? Finding(check, .ok, detail) : .unknown(check, detail)]
     }

@@ -28,6 +28,7 @@ struct NodeFacts: Sendable {
     var user: String?
     /// The ACL permissions that the user lacks.
     var missing: [ACLPermission] = []
+    var isUserReadOnly = false
     /// Why the server refused the test write, for reasons other than ACL permissions.
     var writeFault: NodeFault?
     /// When the server's TLS certificate expires, in seconds since 1970.
@@ -81,6 +82,11 @@ struct NodeFacts: Sendable {
     var voteFault: NodeFault? {
         let rights = mayLock ? nil : NodeFault(.denied, "does not allow this user what locks need")
         return fault ?? refusal ?? rights ?? libraryFault ?? writeFault
+    }
+
+    /// Whether only this user's permissions keep the node from voting.
+    var deniesOnlyThisUser: Bool {
+        voteFault != nil && [fault, refusal, libraryFault, writeFault].allSatisfy { $0?.deniesOnlyThisUser ?? true }
     }
 
     /// The number of measured round trips, with their median and 99th percentile.
@@ -225,6 +231,7 @@ struct NodeFactCollector: Sendable {
                 discovery: endpoint.failover?.discovery, voter: endpoint.voter)
             let replies = try await node.replies(to: probe.attempts.map(\.arguments))
             (facts.missing, facts.writeFault) = probe.read(replies, of: node.spelling)
+            facts.isUserReadOnly = probe.showsReadOnlyUser(replies)
             try await readAppendOnlyFile(node, &facts)
             if facts.isNearlyFull {
                 facts.counterBytes = try await CounterSample.all(on: node, of: deployment).map(\.counterBytes).reduce(0, +)
