@@ -89,7 +89,7 @@ struct OutputTests {
         ])
         func waiting(_ snapshot: LockSnapshot, _ members: String...) -> LockSnapshot {
             var snapshot = snapshot
-            snapshot.waiters = members.map { LockSnapshot.Waiter(member: Array($0.utf8)) }
+            snapshot.waiters = members.map { QueuedWaiter(member: Array($0.utf8)) }
             return snapshot
         }
         let ids = (0..<3).map { String(repeating: "\($0)", count: 32) }

@@ -1,4 +1,4 @@
-import RedlockCore
+package import RedlockCore
 import RedlockNode
 
 /// Decides whether a waiting lease asks for a reservation, or for a direct handover (Protocol.md#reservations).
@@ -6,9 +6,9 @@ import RedlockNode
 /// A reservation limits what a frozen waiter costs the others, but its claim takes a round trip. A lock that is held for only
 /// a few round trips would lose up to half of its rate. So a client whose last hold of a lock was *brief* asks for the full
 /// ttl at once.
-struct HandoverPolicy {
+package struct HandoverPolicy {
     /// A frozen waiter delays the others for this long, and for the 1.5 s in which the next one renews its queue entry.
-    static let reservationTTL = Nanoseconds.seconds(2)
+    package static let reservationTTL = Nanoseconds.seconds(2)
     private static let roundTripsOfBriefHold: Int64 = 10
     /// What a round trip may usually take under load, however near the nodes are.
     private static let busyRoundTrip = Nanoseconds.milliseconds(1)

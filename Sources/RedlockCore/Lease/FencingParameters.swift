@@ -3,6 +3,7 @@ package struct FencingParameters: Hashable, Sendable {
     /// After how long a lease's extensions also restore its fencing counter. Counters expire or are lost in a restart,
     /// and a lease that has been held for this long may be held for weeks.
     package static let counterRefreshAge = Nanoseconds.seconds(60)
+    package static let greatestHintClamp = Nanoseconds.seconds(1)
 
     /// How far a fencing token that a node proposes may be from that node's own clock. Protocol.md calls this S. It
     /// is one second, or a quarter of the restart quarantine Q if that is less.
@@ -26,7 +27,7 @@ package struct FencingParameters: Hashable, Sendable {
 
     /// Derives the constants from `quarantine`, the time for which a restarted node's votes are ignored.
     package init(quarantine: Nanoseconds) {
-        hintClamp = min(.seconds(1), quarantine / 4)
+        hintClamp = min(Self.greatestHintClamp, quarantine / 4)
         clockTolerance = quarantine - hintClamp * 2
         timeToLive = max(.seconds(600), Self.counterRefreshAge + quarantine * 2)
     }

@@ -14,6 +14,9 @@ package struct DriftBound: Hashable, Sendable {
     /// units; no client can turn it off.
     package var allowsForSlew: Bool
 
+    /// The part of the allowance that every client subtracts, whatever its drift factor.
+    package static let slewOnly = DriftBound(partsPerMillion: 0, constant: .zero)
+
     package init(partsPerMillion: Int64 = 10_000, constant: Nanoseconds = .milliseconds(2), allowsForSlew: Bool = true) {
         self.partsPerMillion = partsPerMillion
         self.constant = constant

@@ -134,7 +134,7 @@ package struct CommandBatch {
                 out.bulk(position.member, suffix)
                 out.bulk(position.since)
                 if let oldToken { out.bulk(oldToken, suffix) } else { out.emptyBulk() }
-                out.bulk(position.entryKind(isShared: isShared))
+                out.bulk(position.entryKind(isShared: isShared).rawValue)
                 // A hint of 0 turns fencing off.
                 out.bulk(fencing ? max(hint, 1) : 0)
                 out.bulk(fences.hintClamp.count / 1_000)

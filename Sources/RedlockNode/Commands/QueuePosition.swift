@@ -16,12 +16,14 @@ package struct QueuePosition: Hashable, Sendable {
     }
 
     /// The `KIND` argument of the enqueue script, which `LockScripts+WaitQueue.swift` describes.
-    func entryKind(isShared: Bool) -> Int64 {
+    enum EntryKind: Int64 { case pollingWriter = 0, pollingReader = 2, subscribedReader = 3, subscribedWriter = 5 }
+
+    func entryKind(isShared: Bool) -> EntryKind {
         switch (isShared: isShared, isSubscribed: listens) {
-        case (isShared: false, isSubscribed: false): 0
-        case (isShared: true, isSubscribed: false): 2
-        case (isShared: true, isSubscribed: true): 3
-        case (isShared: false, isSubscribed: true): 5
+        case (isShared: false, isSubscribed: false): .pollingWriter
+        case (isShared: true, isSubscribed: false): .pollingReader
+        case (isShared: true, isSubscribed: true): .subscribedReader
+        case (isShared: false, isSubscribed: true): .subscribedWriter
         }
     }
 }

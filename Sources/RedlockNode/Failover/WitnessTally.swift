@@ -153,7 +153,7 @@ struct WitnessTally {
 
 extension RESPValue {
     /// Whether this is the error for a command that the user's ACL does not allow.
-    var isDenial: Bool {
+    package var isDenial: Bool {
         if case .error(let text) = self { text.hasPrefix("NOPERM") } else { false }
     }
 }

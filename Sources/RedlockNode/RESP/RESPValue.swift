@@ -17,6 +17,18 @@ package enum RESPValue: Hashable, Sendable {
         }
     }
 
+    package var items: [RESPValue]? { if case .array(let items) = self { items } else { nil } }
+
+    package var number: Int64? { if case .integer(let number) = self { number } else { text.flatMap { Int64($0) } } }
+
+    /// A flat array reply as pairs: members with their scores, or fields with their values.
+    package var pairs: [([UInt8], RESPValue)]? {
+        guard let items else { return nil }
+        return stride(from: 0, to: items.count - 1, by: 2).compactMap { index in
+            if case .bulk(let first) = items[index] { (first, items[index + 1]) } else { nil }
+        }
+    }
+
     /// The length of the longest bulk string that can be read. Its framing counts towards the limit of a reply.
     package static let longestBulk = ReplyTape.byteLimit - "$\(ReplyTape.byteLimit)\r\n\r\n".utf8.count
 }

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("The reading of a lock", .takesTurns)
 struct LockReadingTests {
-    private typealias Waiter = LockSnapshot.Waiter
+    private typealias Waiter = QueuedWaiter
 
     private static func queue(_ waiters: Waiter...) -> LockSnapshot { .holding(lockValue("holder"), waiters: waiters) }
 

@@ -1,6 +1,7 @@
 import CommandOutput
 import Redlock
 import RedlockCore
+import RedlockNode
 import TestSupport
 import Testing
 
@@ -35,7 +36,7 @@ struct LockStoryTests {
             let isOver = time >= goesAt
             let isInCooldown = isOver && story.leavesCooldown && [.released, .handedOver].contains(story.ending)
             let isWaiting = story.hasHeir && (!isOver || isInCooldown) && (story.ending != .waiterKilled || time < Self.endingAt)
-            let waiters = isWaiting ? [LockSnapshot.Waiter("heir")] : []
+            let waiters = isWaiting ? [QueuedWaiter("heir")] : []
             let value = story.kind == .foreign ? "another-library's-token" : lockValue("old")
             let counter: UInt64? = story.kind == .unfenced || story.kind == .foreign ? nil : 7
             var node = LockSnapshot(state: .free, fencing: counter)

@@ -1,4 +1,5 @@
 import RedlockCore
+import RedlockNode
 import TestSupport
 import Testing
 

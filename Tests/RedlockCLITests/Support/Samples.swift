@@ -14,20 +14,22 @@ extension LockSnapshot {
     static let down = LockSnapshot(state: .unavailable(NodeFault(.notConnected, "is down")))
 
     /// A node that stores this value, and has run for an hour. Its counter is a minute old.
-    static func holding(_ value: String, left: Duration? = .seconds(20), counter: UInt64? = nil, waiters: [Waiter] = []) -> LockSnapshot {
+    static func holding(_ value: String, left: Duration? = .seconds(20), counter: UInt64? = nil, waiters: [QueuedWaiter] = [])
+        -> LockSnapshot
+    {
         LockSnapshot(
             state: .held(token: Array(value.utf8), ttl: left), fencing: counter, fencingAge: counter == nil ? nil : .seconds(60),
             waiters: waiters, continuity: .seconds(3600))
     }
 
     /// A node on which the clients of these names share the lock.
-    static func sharing(_ names: [String], left: Duration = .seconds(20), waiters: [Waiter] = []) -> LockSnapshot {
-        let shares = names.map { Share(value: Array(lockValue($0).utf8), left: left) }
+    static func sharing(_ names: [String], left: Duration = .seconds(20), waiters: [QueuedWaiter] = []) -> LockSnapshot {
+        let shares = names.map { ReaderShare(value: Array(lockValue($0).utf8), left: left) }
         return LockSnapshot(state: .held(token: LockValue.shared, ttl: left), waiters: waiters, shares: shares)
     }
 }
 
-extension LockSnapshot.Waiter {
+extension QueuedWaiter {
     init(_ name: String?, call: UInt64 = 1, wantsToRead: Bool = false) {
         self.init(member: Array(lockValue(name, number: call).utf8), value: Array(lockValue(name).utf8), wantsToRead: wantsToRead)
     }

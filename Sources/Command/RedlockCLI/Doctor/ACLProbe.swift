@@ -151,10 +151,7 @@ struct ACLProbe: Sendable {
 
     /// Whether the user may read a lock, but neither write nor delete one.
     func showsReadOnlyUser(_ replies: [RESPValue]) -> Bool {
-        func isDenied(_ grant: String) -> Bool? {
-            let reply = zip(attempts, replies).first { $0.0.grant == grant }?.1
-            return reply.map { if case .error(let text) = $0 { text.hasPrefix("NOPERM") } else { false } }
-        }
+        func isDenied(_ grant: String) -> Bool? { zip(attempts, replies).first { $0.0.grant == grant }?.1.isDenial }
         return isDenied("+get") == false && isDenied("+set") == true && isDenied("+del") != false
     }
 

@@ -99,9 +99,9 @@ extension Diagnosis {
             let isHopeless = left <= .zero || trips[needed - 1] > deadline
             return [Finding(.budget, isHopeless ? .error : .warning, detail, remedy)]
         }
-        // Warn if less than 80 % remains. The slewing allowance (ttl / 13) is not counted: it is the same share of
+        // Warn if less than 80 % remains. The slewing allowance is not counted: it is the same share of
         // every ttl, so a longer ttl would not help.
-        guard left + ttl / 13 < ttl / 10 * 8 else { return ok(.budget, sum) }
+        guard left + DriftBound.slewOnly.allowance(for: ttl) < ttl / 10 * 8 else { return ok(.budget, sum) }
         return [Finding(.budget, .warning, sum, "use a longer ttl: --ttl \((ttl * 4).duration.argument)")]
     }
 }

@@ -29,7 +29,7 @@ struct JobSnapshot: Sendable {
         // Several processes may have one name. But a run gets its fencing token before it begins.
         guard let tokenAge = lock.fencingAge else { return true }
         let runAge = Duration.milliseconds(timeMs - beganAtMs)
-        return tokenAge + clockSpread + LockSnapshot.fencingClockError * 2 >= runAge
+        return tokenAge + clockSpread + FencingParameters.greatestHintClamp.duration * 2 >= runAge
     }
 
     /// Whether the cooldown is that of a later run than cron's record describes, as an older command or `--at-least` leaves it.

@@ -1,6 +1,7 @@
 import CommandOutput
 import Redlock
 import RedlockCore
+import RedlockNode
 
 /// What the keys of all nodes say about one lock: its kind, who holds it, and who still waits for it. Pure.
 ///
@@ -110,10 +111,10 @@ struct LockReading: Sendable, Hashable {
     // MARK: Waiters
 
     /// The clients that still wait, in the order of the longest queue. A client that is queued on several nodes counts once.
-    var waiters: [LockSnapshot.Waiter] {
+    var waiters: [QueuedWaiter] {
         let queues = snapshots.compactMap(\.waiters).filter { !$0.isEmpty }
-        var first: [LockSnapshot.Waiter] = []
-        if isTurnstile, case .held(let value, _, _) = verdict { first = [LockSnapshot.Waiter(member: value)] }
+        var first: [QueuedWaiter] = []
+        if isTurnstile, case .held(let value, _, _) = verdict { first = [QueuedWaiter(member: value)] }
         guard !queues.isEmpty else { return first }
         // A client that a quorum has served is still queued on the other nodes.
         let served = Set(holders.map(\.value) + first.map(\.member))
@@ -151,7 +152,7 @@ struct LockReading: Sendable, Hashable {
     /// - Parameter clockTolerance: how far the nodes' clocks may be apart. A token may come from another node's clock.
     func knowsHighestToken(clockTolerance: Duration) -> Bool {
         // A server counts its uptime in whole seconds.
-        let ageError = clockTolerance + LockSnapshot.fencingClockError + .seconds(1)
+        let ageError = clockTolerance + FencingParameters.greatestHintClamp.duration + .seconds(1)
         let witnesses = snapshots.count { snapshot in
             guard let age = snapshot.fencingAge, let continuity = snapshot.continuity else { return false }
             return age + ageError <= continuity

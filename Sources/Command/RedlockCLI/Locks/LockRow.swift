@@ -1,6 +1,7 @@
 import CommandOutput
 import Foundation
 import RedlockCore
+import RedlockNode
 
 /// One lock in the JSON of `redlock inspect` and `redlock list`. The property names are JSON keys, and nil properties are omitted.
 struct LockRow: Encodable {
@@ -56,7 +57,7 @@ struct LockRow: Encodable {
         setWaiters(lock.waiters)
     }
 
-    mutating func setWaiters(_ queue: [LockSnapshot.Waiter]) {
+    mutating func setWaiters(_ queue: [QueuedWaiter]) {
         let tally = ClientTally(queue.map(\.name))
         waiting = tally.countIfAny
         waitingNames = tally.namesIfAny

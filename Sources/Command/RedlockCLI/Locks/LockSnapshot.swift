@@ -10,9 +10,9 @@ struct LockSnapshot: Sendable, Hashable {
     /// ahead of the node's clock.
     var fencingAge: Duration?
     /// The clients that still wait, head first. Nil if the node does not show them to this user.
-    var waiters: [Waiter]? = []
+    var waiters: [QueuedWaiter]? = []
     /// The readers' shares, with those that have expired but are still stored. Nil if the node does not show them to this user.
-    var shares: [Share]? = []
+    var shares: [ReaderShare]? = []
     /// The node's remaining quarantine or pause, during which it may have forgotten the lock. Nil if its vote counts.
     var quarantine: Duration?
     /// Whether that quarantine is the pause of a node that fails over.
@@ -34,25 +34,6 @@ struct LockSnapshot: Sendable, Hashable {
 
         /// The stored value, if it is that of a lock in its cooldown.
         var cooldown: Cooldown? { if case .held(let value, _) = self { Cooldown(value: value) } else { nil } }
-    }
-
-    /// An entry of a lock's wait queue.
-    struct Waiter: Sendable, Hashable {
-        /// What stands for the client's call on every node: an id for the client, one for the call, and the client's name.
-        let member: [UInt8]
-        /// The value that the client would hold the lock with.
-        var value: [UInt8] = []
-        var wantsToRead = false
-
-        var name: String? { LockValue(member).name }
-        var clientID: ArraySlice<UInt8> { member.prefix(LockToken.wireLength / 2) }
-    }
-
-    /// One reader's part of a shared lock.
-    struct Share: Sendable, Hashable {
-        let value: [UInt8]
-        /// Negative for a share that has expired. It stays until the next reader comes or goes.
-        let left: Duration
     }
 
     var token: [UInt8]? { if case .held(let token, _) = state { token } else { nil } }
@@ -180,54 +161,12 @@ extension LockSnapshot {
         guard detail >= .counter, let counter = replies[3].text.flatMap({ UInt64($0) }) else { return }
         fencing = counter
         let age = now.map { $0.duration - .microseconds(counter) }
-        if let age, age >= .zero - Self.fencingClockError { fencingAge = max(age, .zero) }
+        if let age, age >= .zero - FencingParameters.greatestHintClamp.duration { fencingAge = max(age, .zero) }
     }
-
-    /// How far a fencing token may be from its node's clock (`FencingParameters.hintClamp`).
-    static let fencingClockError = Duration.seconds(1)
 
     /// Parses the replies to `clientCommands(about:)`.
     mutating func readClients(from replies: [RESPValue], nowMs: Int64?) {
-        waiters = Self.liveWaiters(in: replies[0], requests: replies[1], nowMs: nowMs)
-        guard isShared, let expiries = replies[2].pairs?.map({ (value: $0, ms: max($1.number ?? 0, 0)) }) else { return }
-        // The key expires with the last share, which tells the time to a user without TIME.
-        let now = nowMs.map { Duration.milliseconds($0) } ?? .milliseconds(expiries.last?.ms ?? 0) - (ttl ?? .zero)
-        shares = expiries.map { Share(value: $0.value, left: .milliseconds($0.ms) - now) }
-    }
-
-    /// The entries of a lock's wait queue whose clients are still waiting, or nil if the node refused to show the
-    /// queue or its time.
-    ///
-    /// Two kinds of entry are skipped. One is that of a dead client, which stays queued until it reaches the head.
-    /// The other is that of a client which already holds the lock, but lacks the key on this node and has queued
-    /// for it; such an entry is named after the holder's own lock value.
-    ///
-    /// - Parameter requests: the hash `redlock.turn:KEY`, whose fields `LockScripts+WaitQueue.swift` describes.
-    private static func liveWaiters(in queue: RESPValue, requests: RESPValue, nowMs: Int64?) -> [Waiter]? {
-        guard let entries = queue.items, let requests = requests.pairs, let nowMs = entries.isEmpty ? 0 : nowMs else { return nil }
-        var live: [[UInt8]: Waiter] = [:]
-        for (member, request) in requests {
-            let fields = request.text?.split(separator: " ", maxSplits: 6) ?? []
-            guard fields.count == 7 else { continue }
-            let expiry = Int64(fields[1]) ?? 0
-            let value = Array(fields[6].utf8)
-            guard expiry >= nowMs, value != member else { continue }
-            live[member] = Waiter(member: member, value: value, wantsToRead: ["2", "3"].contains(fields[0]))
-        }
-        return entries.compactMap { if case .bulk(let member) = $0 { live[member] } else { nil } }
-    }
-}
-
-extension RESPValue {
-    var items: [RESPValue]? { if case .array(let items) = self { items } else { nil } }
-
-    var number: Int64? { if case .integer(let number) = self { number } else { text.flatMap { Int64($0) } } }
-
-    /// A flat array reply as pairs: members with their scores, or fields with their values.
-    fileprivate var pairs: [([UInt8], RESPValue)]? {
-        guard let items else { return nil }
-        return stride(from: 0, to: items.count - 1, by: 2).compactMap { index in
-            if case .bulk(let first) = items[index] { (first, items[index + 1]) } else { nil }
-        }
+        waiters = QueuedWaiter.all(in: replies[0], requests: replies[1], nowMs: nowMs)
+        if isShared { shares = ReaderShare.all(in: replies[2], nowMs: nowMs, lockTTL: ttl ?? .zero) }
     }
 }

@@ -1,6 +1,7 @@
 import CommandOutput
 import Redlock
 import RedlockCore
+import RedlockNode
 
 /// The role that a key would have in a semaphore (Protocol.md#permits). Only its name tells, so a plain lock such as `issue#12`
 /// looks like a permit too.
@@ -13,8 +14,8 @@ struct SemaphorePart: Sendable, Hashable {
     let semaphore: String
     let role: Role
 
-    /// A turnstile has a ttl of 2 s. A key that lasts much longer is a lock whose name only looks like a turnstile's.
-    private static let longestTurnstileTTL = Duration.seconds(3)
+    /// A turnstile has the ttl of a reservation. A key that lasts much longer is a lock whose name only looks like a turnstile's.
+    private static let longestTurnstileTTL = (HandoverPolicy.reservationTTL * 3 / 2).duration
 
     init?(_ resource: String, _ snapshots: [LockSnapshot]) {
         guard let mark = resource.utf8.lastIndex(of: UInt8(ascii: "#")) else { return nil }
@@ -49,13 +50,13 @@ struct SemaphoreReading: Sendable {
     /// The limits of the clients that wait, in ascending order. There are several only if the clients disagree.
     private(set) var limits: [Int] = []
     /// The clients that wait for any permit, in the order in which they will be served.
-    private(set) var waiters: [LockSnapshot.Waiter] = []
+    private(set) var waiters: [QueuedWaiter] = []
     private var highestSlot = -1
 
     /// - Parameter locks: any of the semaphore's permits and turnstiles.
     init(_ name: String, _ locks: [LockReading]) {
         self.name = name
-        var atPermits: [LockSnapshot.Waiter] = []
+        var atPermits: [QueuedWaiter] = []
         var slots: [Int: LockReading] = [:]
         var turnHolders: Set<String?> = []
         for lock in locks {

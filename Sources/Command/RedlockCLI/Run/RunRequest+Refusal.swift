@@ -1,5 +1,6 @@
 import CommandOutput
 import Redlock
+import RedlockNode
 
 /// What `redlock run` says when it does not get its lock, or still waits for it.
 extension RunRequest {

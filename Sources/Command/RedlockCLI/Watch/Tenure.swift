@@ -1,3 +1,7 @@
+import Redlock
+import RedlockCore
+import RedlockNode
+
 /// One client's hold on a lock, as far as `redlock watch` has seen it, and the evidence of how it has ended. Pure.
 ///
 /// **Problem.** A key that has been released and one that has expired are both just gone. With a look each second, a
@@ -57,14 +61,14 @@ struct Tenure: Sendable {
     /// The latest time at which the holder's keys on a minority expire, as of the first look that found no quorum.
     private var remnantEnd: Duration?
 
-    /// The ttl of a reservation (Protocol.md#reservations), with the allowance of a node that fails over.
-    private static let longestReservation = Duration.milliseconds(2100)
+    /// The ttl of a reservation (Protocol.md#reservations), with twice the margin that a node that fails over adds.
+    private static let longestReservation = (HandoverPolicy.reservationTTL + FailoverTiming.greatestLead * 2).duration
     /// How close to the expiry a last look needs to get. A client of another library, which has no margin, hardly releases later.
     private static let closestLook = Duration.milliseconds(100)
     /// How much earlier than its ttl has said a key may expire, by rounding and by the drift of its node's clock.
     private static let ttlError = Duration.milliseconds(5)
 
-    private var margin: Duration { longest / 13 }
+    private var margin: Duration { DriftBound.slewOnly.allowance(for: Nanoseconds(longest)).duration }
     /// The least movement of an expiry that is no error of measurement. An extension moves it by about a third of the ttl.
     private var leastMovement: Duration { longest / 10 }
 
