@@ -1,3 +1,5 @@
+package import RedlockCore
+
 /// A Lua script that runs atomically on one node, with the SHA-1 digest by which EVALSHA names it.
 ///
 /// The digest is a literal and is not computed. SCRIPT LOAD returns the node's own digest, and the handshake fails if
@@ -246,6 +248,35 @@ package enum LockScripts {
         end
         return holder and 1 or 0
         """
+
+    /// A Lua fragment that precedes `forceReleaseSource`, and replies −1 if the lock has a reader that is not among the further
+    /// arguments. That script compares only the key's value, which is the same for all readers.
+    private static let refusalOfNewReaders = """
+        local FIRST_READER = 6
+        local isKnown = {}
+        for index = FIRST_READER, #ARGV do isKnown[ARGV[index]] = true end
+        -- A user that may not list the readers was shown none, and has confirmed for all of them.
+        for _, reader in ipairs(redis.pcall('ZRANGE', 'redlock.readers:' .. KEYS[1], 0, -1)) do
+          if not isKnown[reader] then return -1 end
+        end
+        """
+
+    /// The command that runs `forceReleaseSource` on one node.
+    ///
+    /// - Parameter readers: if given, a lock that has any other reader is left alone.
+    package static func forceRelease(
+        _ key: LockKey, seenValue: [UInt8]?, holderToken: [UInt8], markerTtlMs: Int64, fence: UInt64?, counterTTL: Nanoseconds,
+        onlyAmong readers: [[UInt8]]?
+    ) -> [[UInt8]] {
+        func bytes(_ words: [String]) -> [[UInt8]] { words.map { Array($0.utf8) } }
+        let source = readers == nil ? forceReleaseSource : refusalOfNewReaders + "\n" + forceReleaseSource
+        let keys = fence == nil ? ["1", key.name] : ["2", key.name, key.fenceName]
+        let counter = fence.map { ["\($0)", "\(counterTTL.wholeMilliseconds)"] } ?? ["", ""]
+        var command = bytes(["EVAL", source] + keys)
+        command += [seenValue ?? [], holderToken]
+        command += bytes(["\(markerTtlMs)"] + counter)
+        return command + (readers ?? [])
+    }
 
     /// A Lua fragment that defines `holder`: the value of `lockKey`, or `false` if the lock is free.
     ///

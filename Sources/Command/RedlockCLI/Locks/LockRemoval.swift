@@ -38,38 +38,22 @@ enum LockRemoval {
         _ key: LockKey, shown lock: LockReading, wasAsked: Bool, raising fence: UInt64?, _ deployment: Deployment
     ) async -> [Outcome] {
         let before = lock.snapshots
-        let shownReaders = lock.readers.map(\.value)
         // The marker names the most common value on every node, including nodes that have lost the key. A holder needs it
         // most. That of a cooldown only keeps `redlock jobs --import` from bringing it back.
         let holders = before.filter { $0.state.cooldown == nil }.compactMap(\.token)
         let values = holders.isEmpty ? before.compactMap(\.token) : holders
         let nodesByValue = Dictionary(grouping: values, by: \.self)
         let holder = nodesByValue.max { $0.value.count < $1.value.count }?.key ?? []
-        let keys = fence == nil ? ["1", key.name] : ["2", key.name, key.fenceName]
-        let counter = fence.map { ["\($0)", "\(deployment.fences.timeToLive.wholeMilliseconds)"] } ?? ["", ""]
         // The marker must outlast the cooldown, or the lease, which ends within maxTTL once it cannot be extended.
         let cooldownLeftMs = holders.isEmpty ? before.compactMap(\.ttl).max()?.milliseconds : nil
-        let markerTTL = Array("\((deployment.maxTTL * 2).wholeMilliseconds + (cooldownLeftMs ?? 0))".utf8)
+        let markerTtlMs = (deployment.maxTTL * 2).wholeMilliseconds + (cooldownLeftMs ?? 0)
         return await remove(key, deployment) { index, _ in
-            let arguments = keys.asBytes + [before[index].token ?? [], holder, markerTTL] + counter.asBytes
-            guard wasAsked, before[index].isShared else { return ["EVAL", LockScripts.forceReleaseSource].asBytes + arguments }
-            let shares = before[index].shares ?? []
-            let script = refusalOfNewReaders + "\n" + LockScripts.forceReleaseSource
-            return ["EVAL", script].asBytes + arguments + shownReaders + shares.map(\.value)
+            let shownReaders = lock.readers.map(\.value) + (before[index].shares ?? []).map(\.value)
+            return LockScripts.forceRelease(
+                key, seenValue: before[index].token, holderToken: holder, markerTtlMs: markerTtlMs, fence: fence,
+                counterTTL: deployment.fences.timeToLive, onlyAmong: wasAsked && before[index].isShared ? shownReaders : nil)
         }
     }
-
-    /// A Lua fragment that precedes `LockScripts.forceReleaseSource`, and ends it as for another holder if the lock has a reader that
-    /// is not among the further arguments. That script compares only the key's value, which is the same for all readers.
-    private static let refusalOfNewReaders = """
-        local FIRST_READER = 6
-        local isKnown = {}
-        for index = FIRST_READER, #ARGV do isKnown[ARGV[index]] = true end
-        -- A user that may not list the readers was shown none, and has confirmed for all of them.
-        for _, reader in ipairs(redis.pcall('ZRANGE', 'redlock.readers:' .. KEYS[1], 0, -1)) do
-          if not isKnown[reader] then return -1 end
-        end
-        """
 
     /// Tries to delete a lock on every node: reads the lock, sends the deletion command that `command` builds from
     /// what was read, and, if nothing was deleted, reads the lock again to report what remains.

@@ -2,16 +2,6 @@ import Redlock
 import RedlockCore
 import RedlockNode
 
-/// The marker that a forced release leaves for the value that it has removed.
-struct ForcedRelease: Sendable, Hashable {
-    let key: [UInt8]
-    /// For readers this is `LockValue.shared`, because they all have one marker.
-    let value: [UInt8]
-
-    /// `LockKey.forcedReleaseName` in bytes, because the keys and values of other libraries need not be UTF-8.
-    var markerKey: [UInt8] { Array("\(LockKey.forcedReleasePrefix)".utf8) + key + [UInt8(ascii: ":")] + value }
-}
-
 /// The queries behind every ``LockReading``. None of them writes.
 extension Connections where Client == NodeClient {
     /// Reads the locks of these resources.

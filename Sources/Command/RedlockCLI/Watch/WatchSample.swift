@@ -1,4 +1,5 @@
 import Foundation
+import RedlockCore
 
 /// One read of some locks by `redlock watch`.
 struct WatchLook: Sendable {
