@@ -31,6 +31,20 @@ extension EndToEnd {
             }
         }
 
+        @Test func `of values on equally many nodes, release reports and marks that of the first node`() async throws {
+            try await withRedisFleet(3) { fleet in
+                let program = Program(patientWith: fleet.urls)
+                for lock in ["a", "b", "c", "d"] {
+                    for (index, server) in fleet.servers.enumerated() {
+                        try await server.perform("SET", lock, lockValue("client\(index)"), "PX", "600000")
+                    }
+                    #expect(try await program("release", lock, "--token", "other").text.contains("(client0), which was not changed"))
+                    #expect(try await program("release", lock, "--force", "--yes").status == 0)
+                    #expect(try await fleet[2].cli("EXISTS", "redlock.broken:\(lock):\(lockValue("client0"))") == "1")
+                }
+            }
+        }
+
         @Test func `watch scans slowly while a pass cannot fit into an interval`() async throws {
             try await withRedisServer { server in
                 let program = Program(patientWith: [server.url])

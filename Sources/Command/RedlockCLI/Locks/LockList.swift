@@ -1,4 +1,5 @@
 import CommandOutput
+import Redlock
 import RedlockCore
 import RedlockNode
 
@@ -50,8 +51,7 @@ struct ListedRow {
             self.left = left
         } else {
             let stored = lock.snapshots.filter { $0.token != nil }
-            let values = stored.compactMap(\.token)
-            value = values.max { first, second in values.count { $0 == first } < values.count { $0 == second } } ?? []
+            value = LockTally.mostCommon(stored.compactMap(\.token))?.value ?? []
             nodes = stored.count
             // After the longest ttl, no key blocks the lock.
             left = stored.contains { $0.ttl == nil } ? nil : stored.compactMap(\.ttl).max()

@@ -1,4 +1,5 @@
 import CommandOutput
+import Redlock
 import RedlockCore
 import RedlockNode
 
@@ -41,9 +42,7 @@ enum LockRemoval {
         // The marker names the most common value on every node, including nodes that have lost the key. A holder needs it
         // most. That of a cooldown only keeps `redlock jobs --import` from bringing it back.
         let holders = before.filter { $0.state.cooldown == nil }.compactMap(\.token)
-        let values = holders.isEmpty ? before.compactMap(\.token) : holders
-        let nodesByValue = Dictionary(grouping: values, by: \.self)
-        let holder = nodesByValue.max { $0.value.count < $1.value.count }?.key ?? []
+        let holder = LockTally.mostCommon(holders.isEmpty ? before.compactMap(\.token) : holders)?.value ?? []
         // The marker must outlast the cooldown, or the lease, which ends within maxTTL once it cannot be extended.
         let cooldownLeftMs = holders.isEmpty ? before.compactMap(\.ttl).max()?.milliseconds : nil
         let markerTtlMs = (deployment.maxTTL * 2).wholeMilliseconds + (cooldownLeftMs ?? 0)

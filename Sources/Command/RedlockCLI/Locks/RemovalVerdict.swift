@@ -1,4 +1,5 @@
 import CommandOutput
+import Redlock
 import RedlockCore
 import RedlockNode
 
@@ -35,29 +36,28 @@ extension RemovalVerdict {
         let quorum = Quorum(nodes: count).needed
         let released = outcomes.count(where: \.isReleased)
         var unavailable = 0
-        var others: [[UInt8]: Int] = [:]
+        var others: [[UInt8]] = []
         var foreign: String?
         for outcome in outcomes where !outcome.isReleased {
             switch outcome.state {
             case .free: break
-            case .held(let token, _): others[token, default: 0] += 1
+            case .held(let token, _): others.append(token)
             case .wrongType(let type): foreign = type
             case .unavailable: unavailable += 1
             }
         }
-        // The other holder with the most nodes.
-        let other = others.max { ($0.value, $1.key.count) < ($1.value, $0.key.count) }
+        let other = LockTally.mostCommon(others)
         // A release by token has succeeded if it deleted its own value, whatever else the nodes store.
         let releasedOwnValue = released > 0 && !anyHolder
         // After the release, a waiting client may already have a minority of the nodes. That is not yet a held lock.
-        if let other, !releasedOwnValue, released == 0 || other.value + unavailable >= quorum {
+        if let other, !releasedOwnValue, released == 0 || other.count + unavailable >= quorum {
             name = .notReleased
-            if let cooldown = Cooldown(value: other.key) {
+            if let cooldown = Cooldown(value: other.value) {
                 sentence =
-                    "not released: the run at \(cooldown.grantedAtText) left a cooldown on \(NodeShare(other.value, of: count)); "
+                    "not released: the run at \(cooldown.grantedAtText) left a cooldown on \(NodeShare(other.count, of: count)); "
                     + "nobody holds it, and --force ends it"
             } else {
-                sentence = "not released: held by \(Escaping.holderInFull(other.key)), which was not changed"
+                sentence = "not released: held by \(Escaping.holderInFull(other.value)), which was not changed"
             }
         } else if let foreign, !releasedOwnValue {
             name = .notReleased

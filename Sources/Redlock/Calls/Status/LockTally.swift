@@ -29,11 +29,21 @@ package struct LockTally {
                 claims[index] = Cooldown(grantedAtMs: cooldown.grantedAtMs, holder: cooldown.holder).value
             }
         }
-        let groups = claims.compactMap(\.self).map { claim in claims.indices.filter { claims[$0] == claim } }
-        let supporters = groups.max { $0.count < $1.count } ?? []
+        let supporters = Self.largestGroup(in: claims)
         let shownNode = supporters.first { cooldowns[$0] != nil } ?? supporters.first
         self.supporters = supporters
         value = shownNode.flatMap { values[$0] }
         outcome = QuorumValue(claims, in: quorum)
+    }
+
+    /// The most common of these values, and how often it occurs. The first one wins a tie.
+    package static func mostCommon(_ values: [[UInt8]]) -> (value: [UInt8], count: Int)? {
+        let group = largestGroup(in: values)
+        return group.first.map { (values[$0], group.count) }
+    }
+
+    private static func largestGroup(in values: [[UInt8]?]) -> [Int] {
+        let groups = values.compactMap(\.self).map { value in values.indices.filter { values[$0] == value } }
+        return groups.max { $0.count < $1.count } ?? []
     }
 }
