@@ -15,12 +15,16 @@ enum LockVerdict: Sendable, Hashable {
     /// stores if those nodes are counted, as when a holder has kept its lock through a restart.
     case quarantined(nodes: Int, left: Duration, isPause: Bool = false, claim: [UInt8]? = nil)
     /// Nobody holds the lock, but its key exists on some nodes: no value has a quorum, even if the unavailable
-    /// nodes stored it too. Several clients tried at the same time or left keys behind, or a key of another Redis
-    /// type (`isForeign`) blocks the lock.
-    case split(String, isForeign: Bool = false)
+    /// nodes stored it too.
+    case split(Split)
     /// Whether the lock is held is unknown, because a holder could have a quorum with the nodes that could not
     /// be read.
     case unknown(answering: Int)
+
+    /// What the nodes of a split lock store.
+    enum Split: Sendable, Hashable {
+        case jobRecord, otherType(nodes: Int), cooldown(nodes: Int), severalClients(Int), oneClient(nodes: Int)
+    }
 
     /// A remaining quarantine longer than this is treated as endless: it means that the node was a replica, and
     /// must be restarted.
@@ -65,26 +69,15 @@ enum LockVerdict: Sendable, Hashable {
                 nodes: quarantined.count, left: quarantined.sorted()[possible + quarantined.count - quorum],
                 isPause: snapshots.contains(where: \.isPaused), claim: claim)
         } else if snapshots.contains(where: { $0.state == .jobRecord }) {
-            self = .split("the key is the record of a periodic job, and not a lock", isForeign: true)
+            self = .split(.jobRecord)
         } else if foreign > 0 {
-            self = .split(
-                "a key of another type is in the way on \(NodeShare(foreign, of: count)); nobody holds the lock",
-                isForeign: true)
+            self = .split(.otherType(nodes: foreign))
         } else if !holders.isEmpty, holders.allSatisfy({ Cooldown(value: $0) != nil }) {
-            let nodes = holders.count
-            let isFree = count - nodes >= quorum
-            self = .split(
-                "a cooldown remains on \(NodeShare(nodes, of: count)); nobody holds the lock, "
-                    + "and \(isFree ? "clients can take it" : "nobody can take it until these keys expire")")
+            self = .split(.cooldown(nodes: holders.count))
         } else if Set(holders).count > 1 {
-            self = .split(
-                "\(Set(holders).count) clients hold some nodes, none has the \(quorum) it needs; nobody holds the lock")
+            self = .split(.severalClients(Set(holders).count))
         } else if !holders.isEmpty {
-            let nodes = holders.count
-            let isFree = count - nodes >= quorum
-            self = .split(
-                "one client holds \(NodeShare(nodes, of: count)) and needs \(quorum); nobody holds the lock, "
-                    + "and \(isFree ? "other clients can take it" : "nobody can take it until these keys expire")")
+            self = .split(.oneClient(nodes: holders.count))
         } else {
             self = .free
         }
@@ -99,7 +92,7 @@ enum LockVerdict: Sendable, Hashable {
     /// Whether another program's key blocks the lock for ever.
     var isForeign: Bool {
         switch self {
-        case .held(_, _, nil), .split(_, isForeign: true): true
+        case .held(_, _, nil), .split(.jobRecord), .split(.otherType): true
         default: false
         }
     }
@@ -134,6 +127,10 @@ enum LockVerdict: Sendable, Hashable {
         if let cooldown, case .held(_, let nodes, let left) = self {
             return "in its cooldown on \(NodeShare(nodes, of: count)): \(cooldown.summary(left: left))"
         }
+        let quorum = Quorum(nodes: count).needed
+        func outlook(for clients: String, _ blocked: Int) -> String {
+            count - blocked >= quorum ? "\(clients) can take it" : "nobody can take it until these keys expire"
+        }
         return switch self {
         case .held(let token, let nodes, let atLeast?):
             "held by \(Escaping.holderInFull(token)) on \(NodeShare(nodes, of: count)), for at least \(atLeast.text) unless released"
@@ -149,7 +146,16 @@ enum LockVerdict: Sendable, Hashable {
         case .quarantined(let nodes, let left, _, _):
             "paused: \(NodeShare(nodes, of: count)) restarted recently and may have forgotten a lock that is still held; "
                 + (left > Self.longestQuarantine ? "`redlock status` says what to do" : "wait \(left.countdown)")
-        case .split(let how, _): "split: \(how)"
+        case .split(.jobRecord): "split: the key is the record of a periodic job, and not a lock"
+        case .split(.otherType(let nodes)):
+            "split: a key of another type is in the way on \(NodeShare(nodes, of: count)); nobody holds the lock"
+        case .split(.cooldown(let nodes)):
+            "split: a cooldown remains on \(NodeShare(nodes, of: count)); nobody holds the lock, and \(outlook(for: "clients", nodes))"
+        case .split(.severalClients(let clients)):
+            "split: \(clients) clients hold some nodes, none has the \(quorum) it needs; nobody holds the lock"
+        case .split(.oneClient(let nodes)):
+            "split: one client holds \(NodeShare(nodes, of: count)) and needs \(quorum); nobody holds the lock, "
+                + "and \(outlook(for: "other clients", nodes))"
         case .unknown where count == 1: "unknown: the node could not be read, and may hold the lock"
         case .unknown(answering: 0): "unknown: no node could be read"
         case .unknown(let answering):
