@@ -88,8 +88,8 @@ struct LockListWriter {
     private(set) var table = Table(ofNames: ["RESOURCE", "STATE", "TTL", "HOLDER"])
     private(set) var hasWrittenLocks = false
 
+    /// The JSON object begins with its locks, and the summary's keys follow.
     private static let head = "{\n  \"locks\" : ["
-    private static let tail = "\n  ]\n}"
 
     /// Formats the next page of locks for `redlock list`, as table rows or as a piece of the JSON output.
     mutating func text(of locks: [LockReading]) -> String {
@@ -100,16 +100,16 @@ struct LockListWriter {
     }
 
     private mutating func json(of rows: [LockRow]) -> String {
-        guard !rows.isEmpty else { return "" }
-        defer { hasWrittenLocks = true }
-        // Encode the page inside an object and strip that again, to get the indentation of the final output.
-        let text = ["locks": rows].json(isPretty: true, snakeCase: true).dropFirst(Self.head.count).dropLast(Self.tail.count)
-        return (hasWrittenLocks ? "," : Self.head) + text
+        rows.map { row in
+            defer { hasWrittenLocks = true }
+            let lines = row.json(isPretty: true, snakeCase: true).utf8.split(separator: UInt8(ascii: "\n"))
+            return (hasWrittenLocks ? "," : Self.head) + lines.map { "\n    " + Substring($0) }.joined()
+        }.joined()
     }
 
     /// The text that ends the output, including the summary, which is known only after the last page of locks.
     func end(of list: LockList) -> String {
         if let width { return list.remarks(width: width).map { $0 + "\n" }.joined() }
-        return (hasWrittenLocks ? "" : Self.head) + "\n  ],\(list.json(isPretty: true, snakeCase: true).dropFirst())\n"
+        return (hasWrittenLocks ? "" : Self.head) + "\n  ],\(list.json(isPretty: true, snakeCase: true).trimmingPrefix("{"))\n"
     }
 }
