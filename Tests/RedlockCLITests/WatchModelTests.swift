@@ -31,10 +31,10 @@ struct WatchModelTests {
                 return LockSnapshot(state: .free, fencing: fencing)
             }
         }
-        var look = WatchLook(at: .seconds(second), snapshots.map { LockReading(key: $0, prefix: "", $1) })
-        look.date = Date(timeIntervalSince1970: 1_763_711_111 + Double(second))
+        var batch = ReadingBatch(at: .seconds(second), snapshots.map { LockReading(key: $0, prefix: "", $1) })
+        batch.date = Date(timeIntervalSince1970: 1_763_711_111 + Double(second))
         return WatchSample(
-            look: look,
+            batch: batch,
             nodes: nodes.enumerated().map { index, letter in
                 var row = NodeRow(names[index])
                 switch letter {

@@ -12,7 +12,7 @@ struct LockStoryTests {
     /// The keys of a story over time. The holder has got a ttl of 30 s just before the watch began, and extends it every 10 s.
     private struct Keys {
         let story: LockStory
-        /// The phase against the looks of `watch`, so that some stories need a last look.
+        /// The phase against the reads of `watch`, so that some stories need an expiry check.
         var grantedAt = Duration.milliseconds(-300)
 
         private static let ttl = Duration.seconds(30)
@@ -31,7 +31,7 @@ struct LockStoryTests {
             return story.kind == .readerAtLeast && story.ending != .forced ? (atLeastEnd, atLeastEnd) : (Self.endingAt, Self.endingAt)
         }
 
-        func look(at time: Duration) -> WatchLook {
+        func batch(at time: Duration) -> ReadingBatch {
             let (goesAt, expiresAt) = holderTimes(at: time)
             let isOver = time >= goesAt
             let isInCooldown = isOver && story.leavesCooldown && [.released, .handedOver].contains(story.ending)
@@ -49,30 +49,30 @@ struct LockStoryTests {
             } else if story.hasHeir {
                 node = .holding(lockValue("heir"), left: Self.ttl, counter: 8)
             }
-            var look = WatchLook(at: time, [LockReading(story.lock, onAll: node)])
+            var batch = ReadingBatch(at: time, [LockReading(story.lock, onAll: node)])
             if story.kind == .permit {
                 let turnstile = isWaiting ? LockSnapshot.holding(lockValue("heir"), left: .seconds(2)) : .free
-                look.locks.append(LockReading("\(story.resource)#turnstile-1", onAll: turnstile))
+                batch.locks.append(LockReading("\(story.resource)#turnstile-1", onAll: turnstile))
             }
             if story.ending == .forced, isOver {
                 let marker = ForcedRelease(key: Array(story.lock.utf8), value: story.isReader ? LockValue.shared : Array(value.utf8))
-                look.markers[marker] = .seconds(120) - time
+                batch.markers[marker] = .seconds(120) - time
             }
-            return look
+            return batch
         }
     }
 
     @Test(arguments: LockStory.Ending.allCases)
     func `inspect, list, watch and a refusal agree on who holds and who waits`(ending: LockStory.Ending) throws {
         for story in LockStory.all(ending) {
-            let look = Keys(story: story).look(at: .zero)
-            let semaphore = SemaphoreReading.all(among: look.locks).first
-            let lock = look.locks[0]
+            let batch = Keys(story: story).batch(at: .zero)
+            let semaphore = SemaphoreReading.all(among: batch.locks).first
+            let lock = batch.locks[0]
             let inspected = InspectedLock(lock: semaphore == nil ? lock : .free, nodes: ["a", "b", "c"], semaphore: semaphore)
             #expect(inspected.row.kind?.rawValue == story.shownKind && inspected.row.waitingNames ?? [] == story.waiters, "\(story)")
 
             var list = LockListWriter(width: .max)
-            let listed = list.text(of: look.locks.filter(\.hasValue))
+            let listed = list.text(of: batch.locks.filter(\.hasValue))
             for text in [inspected.lines(width: 200).joined(), listed] {
                 let words = text.split { !$0.isLetter }
                 #expect(["old", "heir"].filter { words.contains($0[...]) } == story.holders + story.waiters, "\(story): \(text)")
@@ -81,7 +81,7 @@ struct LockStoryTests {
             #expect(lock.obstacle(toReader: false)?.hasSuffix(story.holders.first ?? "another client") == true, "\(story)")
 
             var model = WatchModel(nodes: ["a"])
-            let events = model.take(WatchSample(at: .zero, look.locks))
+            let events = model.take(WatchSample(at: .zero, batch.locks))
             #expect(events.compactMap(\.holderName) == story.holders, "\(story)")
             #expect(model.summary.held == 1 && model.summary.waiting == story.waiters.count, "\(story)")
         }
@@ -94,7 +94,7 @@ struct LockStoryTests {
                 let keys = Keys(story: story, grantedAt: .milliseconds(phase))
                 var model = WatchModel(nodes: ["a"])
                 let length = ending == .waiterKilled ? 25 : story.kind == .foreign ? 35 : 45
-                let events = model.watch(for: .seconds(length), every: .seconds(interval), keys.look)
+                let events = model.watch(for: .seconds(length), every: .seconds(interval), keys.batch)
                 #expect(story.isTold(by: Array(events.stories.dropFirst())), "\(story), \(phase) ms: \(events.stories)")
                 #expect((model.summary.lossesPerS > 0) == (ending == .killed || ending == .frozen), "\(story), \(phase) ms")
                 if ending == .waiterKilled { #expect(model.summary.waiting == 0, "\(story)") }
@@ -107,7 +107,7 @@ struct LockStoryTests {
             let state = ending == .released || ending == .handedOver ? "completed" : "started"
             let cron = story.kind == .cronJob ? " cron=3600000" : ""
             let record = JobRecord(text: "redlock.job 0 1 \(state) 0 from=0 until=3600000 began=0\(cron) by=old")
-            let lock = Keys(story: story).look(at: .seconds(45)).locks[0]
+            let lock = Keys(story: story).batch(at: .seconds(45)).locks[0]
             let row = JobRow(JobSnapshot(name: story.resource, record: record, lock: lock, timeMs: 45_000), template: CommandTemplate())
             #expect(row.outcome.rawValue == story.outcomes[0], "\(story)")
         }

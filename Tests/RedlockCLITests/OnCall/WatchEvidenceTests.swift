@@ -14,7 +14,7 @@ struct WatchEvidenceTests {
     private func stories(for seconds: Int, every interval: Int = 1, _ nodes: (Double) -> [LockSnapshot]) -> [String] {
         var model = WatchModel(nodes: ["a"])
         return model.watch(for: .seconds(seconds), every: .seconds(interval)) { time in
-            WatchLook(at: time, [LockReading("x", nodes(time / .seconds(1)))])
+            ReadingBatch(at: time, [LockReading("x", nodes(time / .seconds(1)))])
         }.stories
     }
 
@@ -26,7 +26,7 @@ struct WatchEvidenceTests {
     @Test(arguments: [1, 5, 60], [(3.5, "released"), (9.5, "ended"), (9.85, "ended"), (.infinity, "expired")] as [(Double, String)])
     func `a lock that nobody extends is lost only if its key stays to the end`(interval: Int, ending: (at: Double, event: String)) {
         let found = stories(for: 60, every: interval) { [key(at: $0, expiring: 10, deleted: ending.at)] }
-        // With few looks, an early release cannot be told from a late one.
+        // With few reads, an early release cannot be told from a late one.
         #expect(found == ["held old", "\(ending.event == "released" && interval == 60 ? "ended" : ending.event) old"])
     }
 
@@ -51,9 +51,9 @@ struct WatchEvidenceTests {
     @Test func `nor was one that a restart between two looks has erased`() {
         var model = WatchModel(nodes: ["a"])
         let events = model.watch(for: .seconds(5)) { time in
-            var look = WatchLook(at: time, [LockReading("x", [key(at: time / .seconds(1), expiring: 30, deleted: 2.5)])])
-            look.runIDs = [time < .seconds(2.5) ? "first" : "second"]
-            return look
+            var batch = ReadingBatch(at: time, [LockReading("x", [key(at: time / .seconds(1), expiring: 30, deleted: 2.5)])])
+            batch.runIDs = [time < .seconds(2.5) ? "first" : "second"]
+            return batch
         }
         #expect(events.stories == ["held old", "ended old"])
     }
@@ -79,9 +79,9 @@ struct WatchEvidenceTests {
         var model = WatchModel(nodes: ["a"])
         let events = model.watch(for: .seconds(9)) { time in
             let readers = time < .seconds(2) ? ["first"] : (.seconds(4) ..< .seconds(7)).contains(time) ? ["second"] : []
-            var look = WatchLook(at: time, [LockReading("x", [readers.isEmpty ? .free : .sharing(readers)])])
-            if time >= .seconds(2) { look.markers[ForcedRelease(key: Array("x".utf8), value: LockValue.shared)] = .seconds(120) - time }
-            return look
+            var batch = ReadingBatch(at: time, [LockReading("x", [readers.isEmpty ? .free : .sharing(readers)])])
+            if time >= .seconds(2) { batch.markers[ForcedRelease(key: Array("x".utf8), value: LockValue.shared)] = .seconds(120) - time }
+            return batch
         }
         #expect(events.stories == ["held first", "lost first", "granted second", "released second"])
     }
@@ -97,7 +97,7 @@ struct WatchEvidenceTests {
         for second in [0, 8] {
             model.take(WatchSample(at: .seconds(second), [LockReading("q#turnstile-3", [key(at: Double(second), expiring: 10)])]))
         }
-        #expect(model.lastLookAt == nil)
+        #expect(model.expiryCheckAt == nil)
     }
 
     @Test(arguments: [0.999, 1, 60]) func `the rate of grants does not depend on the interval`(interval: Double) {

@@ -55,36 +55,36 @@ extension ForcedFence {
     }
 }
 
-extension WatchLook {
+extension ReadingBatch {
     init(at time: Duration, _ locks: [LockReading]) { self.init(moment: time...time, isFirst: time == .zero, locks: locks) }
 }
 
 extension WatchSample {
     /// A sample of one node that votes, and whose keys were all searched.
     init(at time: Duration, _ locks: [LockReading]) {
-        self.init(look: WatchLook(at: time, locks), nodes: [NodeRow("a", nil, nil)], coverage: .all)
+        self.init(batch: ReadingBatch(at: time, locks), nodes: [NodeRow("a", nil, nil)], coverage: .all)
     }
 }
 
 extension WatchModel {
-    /// Watches as the command does, with a sample in each `interval` and the last looks in between, and returns the events.
+    /// Watches as the command does, with a sample in each `interval` and the expiry checks in between, and returns the events.
     ///
     /// - Parameter nodes: what the nodes store at a time, and which markers of forced releases they have.
-    mutating func watch(for length: Duration, every interval: Duration = .seconds(1), _ nodes: (Duration) -> WatchLook) -> [WatchEvent] {
+    mutating func watch(for length: Duration, every interval: Duration = .seconds(1), _ nodes: (Duration) -> ReadingBatch) -> [WatchEvent] {
         var events: [WatchEvent] = []
-        func look(at time: Duration, keys: [[UInt8]]? = nil) -> WatchLook {
-            var look = nodes(time)
-            look.locks.removeAll { keys?.contains($0.key) == false }
-            let wanted = markers(before: look.locks)
-            look.markers = look.markers.filter { wanted.contains($0.key) }
-            return look
+        func batch(at time: Duration, keys: [[UInt8]]? = nil) -> ReadingBatch {
+            var batch = nodes(time)
+            batch.locks.removeAll { keys?.contains($0.key) == false }
+            let wanted = markers(before: batch.locks)
+            batch.markers = batch.markers.filter { wanted.contains($0.key) }
+            return batch
         }
         for number in 0...Int(length / interval) {
             var sample = WatchSample(at: .zero, [])
-            sample.look = look(at: interval * number)
+            sample.batch = batch(at: interval * number)
             events += take(sample)
-            while let dueAt = lastLookAt, dueAt < interval * (number + 1) {
-                events += take(look(at: dueAt, keys: keysDueForLastLook(at: dueAt)))
+            while let dueAt = expiryCheckAt, dueAt < interval * (number + 1) {
+                events += take(batch(at: dueAt, keys: keysDueForExpiryCheck(at: dueAt)))
             }
         }
         return events

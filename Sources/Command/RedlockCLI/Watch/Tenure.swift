@@ -4,15 +4,15 @@ import RedlockNode
 
 /// One client's hold on a lock, as far as `redlock watch` has seen it, and the evidence of how it has ended. Pure.
 ///
-/// **Problem.** A key that has been released and one that has expired are both just gone. With a look each second, a
+/// **Problem.** A key that has been released and one that has expired are both just gone. With a read each second, a
 /// client that releases late but in time cannot be told from one that has died.
 ///
 /// **Idea.** A lease ends at least a thirteenth of its ttl before its key does (`DriftBound`). A holder whose key is seen
 /// within that *margin* has lost its lease, so its key's end is a loss. A key that is gone before the margin was released.
-/// So that the margin does not fall between two looks, the holder gets a *last look* of its own just before its key expires.
+/// So that the margin does not fall between two reads, the holder gets an *expiry check* of its own just before its key expires.
 ///
-/// **Example.** A lock with a ttl of 13 s is seen with 3 s left, and the next look is 5 s away. If the last look finds its key
-/// with 0.5 s left, and the next one finds none, the lock has expired. If the last look finds none, it has only ended.
+/// **Example.** A lock with a ttl of 13 s is seen with 3 s left, and the next read is 5 s away. If the expiry check finds its key
+/// with 0.5 s left, and the next one finds none, the lock has expired. If the expiry check finds none, it has only ended.
 struct Tenure: Sendable {
     /// Why a client no longer holds its lock.
     enum Ending: Sendable, Hashable {
@@ -28,7 +28,7 @@ struct Tenure: Sendable {
     }
 
     enum Doubt: Sendable, Hashable {
-        /// The key has gone between two looks, near or after its expiry.
+        /// The key has gone between two reads, near or after its expiry.
         case late
         /// Too few nodes answered for a while, one has restarted or failed over, or the key has stayed on a minority.
         case nodes
@@ -46,8 +46,8 @@ struct Tenure: Sendable {
     let since: Duration
     private(set) var fencingToken: UInt64?
     private(set) var isShare: Bool
-    /// When the next look is due, unless a regular one comes first.
-    private(set) var lastLookAt: Duration?
+    /// When the expiry check is due, unless a sample comes first.
+    private(set) var expiryCheckAt: Duration?
     private(set) var seenAt: Moment
     /// The time that the key had left at `seenAt`. Nil if it never expires.
     private var left: Duration?
@@ -57,14 +57,14 @@ struct Tenure: Sendable {
     private var isExtended = false
     /// Whether clients waited for the lock before this one was first seen with it.
     private let hasWaited: Bool
-    private var hasUnseenSpell = false
-    /// The latest time at which the holder's keys on a minority expire, as of the first look that found no quorum.
+    private var mayHaveBeenErased = false
+    /// The latest time at which the holder's keys on a minority expire, as of the first read that found no quorum.
     private var remnantEnd: Duration?
 
     /// The ttl of a reservation (Protocol.md#reservations), with twice the margin that a node that fails over adds.
     private static let longestReservation = (HandoverPolicy.reservationTTL + FailoverTiming.greatestLead * 2).duration
-    /// How close to the expiry a last look needs to get. A client of another library, which has no margin, hardly releases later.
-    private static let closestLook = Duration.milliseconds(100)
+    /// How close to the expiry an expiry check needs to get. A client of another library, which has no margin, hardly releases later.
+    private static let closestCheck = Duration.milliseconds(100)
     /// How much earlier than its ttl has said a key may expire, by rounding and by the drift of its node's clock.
     private static let ttlError = Duration.milliseconds(5)
 
@@ -93,44 +93,50 @@ struct Tenure: Sendable {
         longest = max(longest, left ?? .zero)
         isShare = lock.kind == .shared
         fencingToken = lock.fencingToken
-        hasUnseenSpell = false
+        mayHaveBeenErased = false
         remnantEnd = nil
-        lastLookAt = nil
+        expiryCheckAt = nil
         guard let left else { return }
-        // The first of two last looks has time to spare, for a busy machine.
+        // The first of two expiry checks has time to spare, for a busy machine.
         if left > margin {
-            lastLookAt = moment.lowerBound + left - margin / 2
-        } else if left > Self.closestLook * 2 {
-            lastLookAt = moment.lowerBound + left - Self.closestLook
+            expiryCheckAt = moment.lowerBound + left - margin / 2
+        } else if left > Self.closestCheck * 2 {
+            expiryCheckAt = moment.lowerBound + left - Self.closestCheck
         }
     }
 
     /// Records that the nodes could have lost the key, so that its absence proves no release.
-    mutating func doubtNodes() { hasUnseenSpell = true }
+    mutating func doubtNodes() { mayHaveBeenErased = true }
 
-    /// Records a look that has not found the client among the holders, and returns how its hold has ended. Nil if that is still open.
+    /// Records a read that has not found the client among the holders, and returns how its hold has ended. Nil if that is still open.
     ///
-    /// - Parameter isSplitSettled: whether the votes were split in the previous look too, and not just changing.
+    /// - Parameter isSplitSettled: whether the votes were split in the previous read too, and not just changing.
     mutating func miss(in lock: LockReading, at moment: Moment, isForced: Bool, isSplitSettled: Bool) -> Ending? {
-        lastLookAt = nil
+        expiryCheckAt = nil
         if isForced { return .forced }
-        guard ![.unknown, .quarantined].contains(lock.verdict.name) else {
+        if [.unknown, .quarantined].contains(lock.verdict.name) {
             doubtNodes()
             return nil
         }
-        if let left, left <= margin, moment.upperBound + Self.ttlError >= seenAt.lowerBound + left { return endingByExpiry }
-        let remnant = lock.snapshots.filter { $0.token == value }.compactMap(\.ttl).max()
-        if lock.verdict.name == .split, let remnant {
+        if hasExpired(by: moment) { return endingByExpiry }
+        if lock.verdict.name == .split, let remnant = lock.snapshots.filter({ $0.token == value }).compactMap(\.ttl).max() {
             // A release that has missed a node leaves the same keys as a lost quorum, but nobody extends them.
-            if let remnantEnd, moment.lowerBound + remnant > remnantEnd + leastMovement { return .outvoted }
+            let isRemnantExtended = remnantEnd.map { moment.lowerBound + remnant > $0 + leastMovement } ?? false
+            if isRemnantExtended { return .outvoted }
             remnantEnd = remnantEnd ?? moment.upperBound + remnant
             if isSplitSettled { doubtNodes() }
             return nil
         }
-        if hasUnseenSpell { return .unknown(.nodes) }
-        guard let left else { return .released }
-        return moment.upperBound < seenAt.lowerBound + left - margin ? .released : .unknown(.late)
+        if mayHaveBeenErased { return .unknown(.nodes) }
+        return isBeforeMargin(moment) ? .released : .unknown(.late)
     }
+
+    /// Whether the key was last seen within its margin, and its ttl has passed since.
+    private func hasExpired(by moment: Moment) -> Bool {
+        left.map { $0 <= margin && moment.upperBound + Self.ttlError >= seenAt.lowerBound + $0 } ?? false
+    }
+
+    private func isBeforeMargin(_ moment: Moment) -> Bool { left.map { moment.upperBound < seenAt.lowerBound + $0 - margin } ?? true }
 
     /// What it means that the key has expired. Two kinds of key do that although nobody loses a lease, but neither is extended.
     private var endingByExpiry: Ending {

@@ -32,7 +32,7 @@ struct WatchModel: Sendable {
 
     var nodes: [NodeRow] { sample.nodes }
     /// The time from the start of `redlock watch` to the latest sample.
-    var elapsed: Duration { sample.look.moment.upperBound }
+    var elapsed: Duration { sample.batch.moment.upperBound }
 
     var summary: WatchSummary {
         let readings = locks.values.map(\.reading)
@@ -47,31 +47,31 @@ struct WatchModel: Sendable {
             return (Double(times.count) / span * 100).rounded() / 100
         }
         return WatchSummary(
-            at: sample.look.date, nodes: nodes.count, voting: nodes.count { $0.state == .votes || $0.state == .unseen },
+            at: sample.batch.date, nodes: nodes.count, voting: nodes.count { $0.state == .votes || $0.state == .unseen },
             quorum: Quorum(nodes: nodes.count).needed, held: plain.count { $0.verdict.name == .held },
             contended: locks.values.count(where: \.isSplit), unknown: plain.count { [.unknown, .quarantined].contains($0.verdict.name) },
             waiting: (waitingForPermits + waitingForLocks).reduce(0, +), cooldowns: plain.count { $0.kind == .cooldown },
             grantsPerS: rate(grants), lossesPerS: rate(losses), complete: sample.coverage == .all && !sample.isTruncated)
     }
 
-    // MARK: What the next look needs
+    // MARK: What the next read needs
 
-    /// When the next last look (``Tenure``) is due.
-    var lastLookAt: Duration? { locks.values.compactMap(\.lastLookAt).min() }
+    /// When the next expiry check (``Tenure``) is due.
+    var expiryCheckAt: Duration? { locks.values.compactMap(\.expiryCheckAt).min() }
 
-    func keysDueForLastLook(at time: Duration) -> [[UInt8]] { locks.filter { $1.lastLookAt.map { $0 <= time } ?? false }.map(\.key) }
+    func keysDueForExpiryCheck(at time: Duration) -> [[UInt8]] { locks.filter { $1.expiryCheckAt.map { $0 <= time } ?? false }.map(\.key) }
 
     /// The markers of forced releases that could explain these readings.
     func markers(before readings: [LockReading]) -> [ForcedRelease] {
         readings.flatMap { (locks[$0.key] ?? WatchedLock($0)).markers(before: $0) }
     }
 
-    // MARK: Taking looks
+    // MARK: Taking readings
 
-    /// Updates the state with a new sample, and returns the events that describe what has changed since the previous look.
+    /// Updates the state with a new sample, and returns the events that describe what has changed since the previous read.
     @discardableResult
     mutating func take(_ sample: WatchSample) -> [WatchEvent] {
-        let nodeEvents = zip(nodes, sample.nodes).compactMap { change(from: $0.state, to: $1, at: sample.look.date) }
+        let nodeEvents = zip(nodes, sample.nodes).compactMap { change(from: $0.state, to: $1, at: sample.batch.date) }
         events += nodeEvents
         self.sample = sample
         for node in nodes {
@@ -79,9 +79,9 @@ struct WatchModel: Sendable {
             roundTrips[node.node] = (roundTrips[node.node, default: []] + [trip]).suffix(Self.historyLength)
         }
         // Forget the locks that the sampler no longer reads.
-        let keys = Set(sample.look.locks.map(\.key))
+        let keys = Set(sample.batch.locks.map(\.key))
         locks = locks.filter { keys.contains($0.key) }
-        let lockEvents = take(sample.look)
+        let lockEvents = take(sample.batch)
         sampleTimes.append(elapsed)
         while sampleTimes.count > 1, sampleTimes[1] <= elapsed - Self.rateWindow { sampleTimes.removeFirst() }
         let windowStart = sampleTimes[0]
@@ -90,21 +90,21 @@ struct WatchModel: Sendable {
         return nodeEvents + lockEvents
     }
 
-    /// Updates the locks of one look, and returns their events.
+    /// Updates the locks of one read, and returns their events.
     @discardableResult
-    mutating func take(_ look: WatchLook) -> [WatchEvent] {
-        for case (let index, let runID?) in look.runIDs.enumerated() {
+    mutating func take(_ batch: ReadingBatch) -> [WatchEvent] {
+        for case (let index, let runID?) in batch.runIDs.enumerated() {
             guard let former = runIDs.updateValue(runID, forKey: index), former != runID else { continue }
             for key in locks.keys { locks[key]?.doubtNodes() }
         }
-        let mayBeOld = look.isFirst || !sample.knewAllLocks
+        let mayBeOld = batch.isFirst || !sample.knewAllLocks
         var newEvents: [WatchEvent] = []
-        for reading in look.locks.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
-            newEvents += locks[reading.key, default: WatchedLock(reading)].take(reading, in: look, mayBeOld: mayBeOld)
+        for reading in batch.locks.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            newEvents += locks[reading.key, default: WatchedLock(reading)].take(reading, in: batch, mayBeOld: mayBeOld)
         }
         for case .lock(let change) in newEvents.map(\.event) {
-            if change == .granted { grants.append(look.moment.upperBound) }
-            if change.isLoss { losses.append(look.moment.upperBound) }
+            if change == .granted { grants.append(batch.moment.upperBound) }
+            if change.isLoss { losses.append(batch.moment.upperBound) }
         }
         events = (events + newEvents).suffix(Self.eventLimit)
         return newEvents

@@ -1,8 +1,8 @@
 import Foundation
 import RedlockCore
 
-/// One read of some locks by `redlock watch`.
-struct WatchLook: Sendable {
+/// The locks that `redlock watch` has read together: all known ones for a sample, or those due for an expiry check (``Tenure``).
+struct ReadingBatch: Sendable {
     /// The wall-clock time, for display.
     var date = Date(timeIntervalSince1970: 0)
     var moment: Tenure.Moment = .zero ... .zero
@@ -14,7 +14,7 @@ struct WatchLook: Sendable {
     var runIDs: [String?] = []
 }
 
-/// What `redlock watch` finds in each interval: the state of the nodes, and a look at all locks that it knows.
+/// What `redlock watch` finds in each interval: the state of the nodes, and the readings of all locks that it knows.
 struct WatchSample: Sendable {
     /// How many of the existing locks the search for keys has found.
     enum Coverage: Sendable {
@@ -26,7 +26,7 @@ struct WatchSample: Sendable {
         case blind
     }
 
-    var look = WatchLook()
+    var batch = ReadingBatch()
     /// The state of each node. One that votes is `unseen` if its ACL denies the commands that find and read locks,
     /// which clients do not need.
     var nodes: [NodeRow] = []

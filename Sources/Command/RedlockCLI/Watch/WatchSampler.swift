@@ -25,14 +25,14 @@ struct WatchSampler {
         var knowsAll: Bool { hasFinishedPass && !isTruncated }
     }
 
-    /// One node's part of a sample, apart from its locks.
-    private struct Visit: Sendable {
+    /// How far one sample has advanced a node's search, and the node's state at that time.
+    private struct SearchStep: Sendable {
         let roundTrip: Nanoseconds
         let votingStatus: NodeVotingStatus
         var scan: KeyScan
         var keys: [[UInt8]] = []
         var effort = 0.0
-        /// Whether a whole pass has fitted into this visit.
+        /// Whether a whole pass has fitted into this step.
         var isWholePass = false
         /// The node's refusal, if its ACL denies the search.
         var denial: NodeFault?
@@ -75,20 +75,20 @@ struct WatchSampler {
     mutating func sample(after model: WatchModel) async -> WatchSample {
         let isFirst = faults.isEmpty
         let knewAllLocks = meetsEveryQuorum(searches.count(where: \.knowsAll))
-        let responses = await visitNodes()
-        let visits = responses.map { try? $0.vote.get() }
+        let responses = await continueSearches()
+        let steps = responses.map { try? $0.vote.get() }
         faults = responses.map(\.fault)
-        track(visits)
-        var (look, outcomes) = await read(Array(inUse) + idle.keys, after: model)
-        look.isFirst = isFirst
-        sort(&look)
+        track(steps)
+        var (batch, outcomes) = await read(Array(inUse) + idle.keys, after: model)
+        batch.isFirst = isFirst
+        sort(&batch)
 
-        let rows = visits.indices.map { index in
+        let rows = steps.indices.map { index in
             let denial =
-                visits[index] == nil ? nil : visits[index]?.denial ?? outcomes[index].fault.flatMap { $0.kind == .denied ? $0 : nil }
-            let status = visits[index]?.votingStatus ?? responses[index].votingStatus
+                steps[index] == nil ? nil : steps[index]?.denial ?? outcomes[index].fault.flatMap { $0.kind == .denied ? $0 : nil }
+            let status = steps[index]?.votingStatus ?? responses[index].votingStatus
             var row = NodeRow(nodes.deployment.nodes[index], status, faults[index] ?? (denial == nil ? outcomes[index].fault : nil))
-            row.roundTripUs = visits[index].map { $0.roundTrip.count / 1000 }
+            row.roundTripUs = steps[index].map { $0.roundTrip.count / 1000 }
             if row.state == .votes, let denial {
                 row.state = .unseen
                 row.reason = denial.detail
@@ -96,66 +96,68 @@ struct WatchSampler {
             return row
         }
         let seeing = rows.indices.filter { rows[$0].state == .votes }
-        let searched = seeing.count { visits[$0]?.isWholePass == true }
+        let searched = seeing.count { steps[$0]?.isWholePass == true }
         let coverage: WatchSample.Coverage = meetsEveryQuorum(searched) ? .all : meetsEveryQuorum(seeing.count) ? .part : .blind
         return WatchSample(
-            look: look, nodes: rows, denying: faults.count { $0?.deniesOnlyThisUser == true }, coverage: coverage,
+            batch: batch, nodes: rows, denying: faults.count { $0?.deniesOnlyThisUser == true }, coverage: coverage,
             isTruncated: searches.contains(where: \.isTruncated), knewAllLocks: knewAllLocks)
     }
 
-    /// Reads the locks that are due for a last look (``Tenure``).
-    func lastLook(after model: WatchModel) async -> WatchLook { await read(model.keysDueForLastLook(at: elapsed), after: model).look }
+    /// Reads the locks that are due for an expiry check (``Tenure``).
+    func checkExpiries(after model: WatchModel) async -> ReadingBatch {
+        await read(model.keysDueForExpiryCheck(at: elapsed), after: model).batch
+    }
 
-    private func read(_ keys: [[UInt8]], after model: WatchModel) async -> (look: WatchLook, outcomes: [NodeResponse<Void>]) {
+    private func read(_ keys: [[UInt8]], after model: WatchModel) async -> (batch: ReadingBatch, outcomes: [NodeResponse<Void>]) {
         let askedAt = elapsed
         let (locks, outcomes) = await nodes.locks(at: keys, .counter, skipping: faults)
-        var look = WatchLook(date: Date(), moment: askedAt...max(askedAt, elapsed), locks: locks)
-        look.runIDs = outcomes.map { $0.votingStatus?.identity.runID }
-        look.markers = await nodes.find(model.markers(before: locks), skipping: outcomes.map(\.fault))
-        return (look, outcomes)
+        var batch = ReadingBatch(date: Date(), moment: askedAt...max(askedAt, elapsed), locks: locks)
+        batch.runIDs = outcomes.map { $0.votingStatus?.identity.runID }
+        batch.markers = await nodes.find(model.markers(before: locks), skipping: outcomes.map(\.fault))
+        return (batch, outcomes)
     }
 
     // MARK: Searching
 
     /// Checks each node, and continues its search for a limited time.
-    private func visitNodes() async -> [NodeResponse<Visit>] {
+    private func continueSearches() async -> [NodeResponse<SearchStep>] {
         let searches = searches
         let span = min(interval / 2, .milliseconds(500))
         let deployment = nodes.deployment
         return await nodes.query { node, known throws(NodeFault) in
             let asked = BootClock.now()
             let status = try await NodeVotingStatus.read(again: node, after: known, deployment)
-            var visit = Visit(roundTrip: BootClock.now() - asked, votingStatus: status, scan: searches[node.id.index].scan)
+            var step = SearchStep(roundTrip: BootClock.now() - asked, votingStatus: status, scan: searches[node.id.index].scan)
             if let refusal = Preflight.refusal(of: status.identity) { throw refusal }
             if let reason = status.endlessQuarantineReason { throw NodeFault(.unfit, reason) }
-            let isNewPass = !visit.scan.hasBegun
+            let isNewPass = !step.scan.hasBegun
             let began = BootClock.now()
             do throws(NodeFault) {
                 for scans in 1...searches[node.id.index].scansPerSample {
-                    visit.keys += try await visit.scan.next(from: node) ?? []
-                    visit.effort = max(Double(scans) / Double(Search.mostScans), (BootClock.now() - began).duration / span.duration)
-                    if visit.scan.isFinished || visit.effort >= 1 { break }
+                    step.keys += try await step.scan.next(from: node) ?? []
+                    step.effort = max(Double(scans) / Double(Search.mostScans), (BootClock.now() - began).duration / span.duration)
+                    if step.scan.isFinished || step.effort >= 1 { break }
                 }
             } catch  where error.kind == .denied {
-                visit.denial = error
+                step.denial = error
             }
-            visit.isWholePass = isNewPass && visit.scan.isFinished
-            return visit
+            step.isWholePass = isNewPass && step.scan.isFinished
+            return step
         }
     }
 
     /// Adds the keys that the search has found to those that are read, as far as `--limit` allows.
-    private mutating func track(_ visits: [Visit?]) {
+    private mutating func track(_ steps: [SearchStep?]) {
         let oldest = elapsed - retention
         idle = idle.filter { $0.value > oldest }
-        for (index, visit) in visits.enumerated() {
+        for (index, step) in steps.enumerated() {
             let newPass = KeyScan(pattern: searches[index].scan.pattern)
-            guard let visit, visit.denial == nil else {
+            guard let step, step.denial == nil else {
                 // The node's keys may change while it is unavailable.
                 searches[index] = Search(scan: newPass)
                 continue
             }
-            for key in visit.keys where !inUse.contains(key) {
+            for key in step.keys where !inUse.contains(key) {
                 if inUse.count < limit {
                     inUse.insert(key)
                     idle[key] = nil
@@ -163,9 +165,9 @@ struct WatchSampler {
                     searches[index].currentPassSkipped = true
                 }
             }
-            searches[index].scan = visit.scan
-            searches[index].effort += visit.effort
-            guard visit.scan.isFinished else { continue }
+            searches[index].scan = step.scan
+            searches[index].effort += step.effort
+            guard step.scan.isFinished else { continue }
             let pass = searches[index]
             searches[index] = Search(
                 scan: newPass, hasFinishedPass: true, previousPassSkipped: pass.currentPassSkipped, previousEffort: pass.effort)
@@ -176,21 +178,21 @@ struct WatchSampler {
     }
 
     /// Sorts the keys that were read into those in use and the idle ones, and drops those that are no locks.
-    private mutating func sort(_ look: inout WatchLook) {
+    private mutating func sort(_ batch: inout ReadingBatch) {
         // As for `list`, every string is a lock.
-        look.locks.removeAll { lock in
+        batch.locks.removeAll { lock in
             !lock.hasValue && lock.snapshots.contains { if case .wrongType = $0.state { true } else { false } }
         }
         let wasIdle = idle
         inUse = []
         idle = [:]
-        for lock in look.locks {
+        for lock in batch.locks {
             // While the nodes cannot tell, a lock may still have the holder that it had.
             let mayStillBeHeld = lock.verdict != .free && wasIdle[lock.key] == nil
             if lock.hasValue || mayStillBeHeld || !lock.waiters.isEmpty {
                 inUse.insert(lock.key)
             } else {
-                idle[lock.key] = wasIdle[lock.key] ?? look.moment.upperBound
+                idle[lock.key] = wasIdle[lock.key] ?? batch.moment.upperBound
             }
         }
     }

@@ -62,7 +62,7 @@ struct WatchScreen {
     private var title: Line {
         let left =
             "redlock watch" + (pattern == "*" ? "" : " \(Escaping.name(pattern))") + (view.isPaused ? " (paused)" : "")
-        let time = clockTime(model.sample.look.date, zone)
+        let time = clockTime(model.sample.batch.date, zone)
         return Line(
             left.columns + time.columns < width ? left + time.padded(left: width - left.columns) : left, .reversed)
     }
@@ -133,7 +133,7 @@ struct WatchScreen {
             ttl = atLeast?.text ?? "never"
         }
         let isChanging = reading.verdict.name == .split && !lock.isSplit
-        // The lock was granted before the look that first found it.
+        // The lock was granted before the read that first found it.
         let held = lock.heldSince.map { "≥\(max(model.elapsed - $0, .zero).text)" }
         return [
             name, isChanging ? "changing" : reading.label, holders(of: lock, width: holderWidth), ttl, nodes, held ?? "-",

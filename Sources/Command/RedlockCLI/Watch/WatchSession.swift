@@ -13,12 +13,12 @@ extension WatchCommand {
     private static let terminatingSignals = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
     /// The text output prints a summary line once in this many samples.
     private static let samplesPerSummary = 10
-    /// The least time between two last looks, so that locks with a very short ttl are read together.
-    private static let lastLookSpacing = Duration.milliseconds(10)
+    /// The least time between two expiry checks, so that locks with a very short ttl are read together.
+    private static let expiryCheckSpacing = Duration.milliseconds(10)
 
-    /// Takes a sample at each interval until `--count` is reached, and the last looks (``Tenure``) that are due in between.
+    /// Takes a sample at each interval until `--count` is reached, and the expiry checks (``Tenure``) that are due in between.
     ///
-    /// - Parameter show: gets the new state and its events, and the number of the sample unless it was only a last look.
+    /// - Parameter show: gets the new state and its events, and the number of the sample unless it was only an expiry check.
     private func watch(_ deployment: Deployment, _ show: (WatchModel, [WatchEvent], _ number: Int?) throws -> Void) async throws {
         var sampler = WatchSampler(NodeConnections(deployment), pattern: pattern, interval: period, limit: limit)
         var model = WatchModel(nodes: deployment.nodes)
@@ -29,11 +29,11 @@ extension WatchCommand {
             try show(model, events, number)
             guard number != count else { return }
             nextSampleAt = max(nextSampleAt + period, sampler.elapsed)
-            // A last look that would fall into the next sample comes first, because that sample would read the lock too late.
+            // An expiry check that would fall into the next sample comes first, because that sample would read the lock too late.
             let horizon = nextSampleAt + min(sampler.elapsed - begunAt, period)
-            while let dueAt = model.lastLookAt, max(dueAt, sampler.elapsed) < horizon {
-                try await Task.sleep(for: max(dueAt - sampler.elapsed, Self.lastLookSpacing))
-                let events = model.take(await sampler.lastLook(after: model))
+            while let dueAt = model.expiryCheckAt, max(dueAt, sampler.elapsed) < horizon {
+                try await Task.sleep(for: max(dueAt - sampler.elapsed, Self.expiryCheckSpacing))
+                let events = model.take(await sampler.checkExpiries(after: model))
                 if !events.isEmpty { try show(model, events, nil) }
             }
             try await Task.sleep(for: max(nextSampleAt - sampler.elapsed, .zero))
@@ -46,7 +46,7 @@ extension WatchCommand {
             if number != nil, json {
                 lines.append(model.summary.json(snakeCase: true))
             } else if let number, number == 1 || number == count || number % Self.samplesPerSummary == 0 {
-                lines.append("\(clockTime(model.sample.look.date))  \(model.headline)")
+                lines.append("\(clockTime(model.sample.batch.date))  \(model.headline)")
             }
             try StandardOutput.write(lines)
         }

@@ -10,20 +10,20 @@ struct WatchedLock: Sendable {
     private(set) var tenures: [Tenure] = []
     private(set) var grants = 0
     /// Whether the votes are split, and not just changing. The nodes are not read at the same instant, so a lock that changes hands
-    /// can seem split in one look.
+    /// can seem split in one read.
     private(set) var isSplit = false
     /// The lock's cooldown, and the earliest time at which it expires.
     private var cooldown: (value: Cooldown, endsAt: Duration)?
-    /// The ttl that the marker of a forced release of readers had in the previous look. Later readers find that marker too.
+    /// The ttl that the marker of a forced release of readers had in the previous read. Later readers find that marker too.
     private var readersMarker: Duration?
-    /// The look in which that marker was new.
+    /// The read in which that marker was new.
     private var readersForcedAt: Duration?
     private var isNew = true
 
     init(_ reading: LockReading) { self.reading = reading }
 
     var heldSince: Duration? { tenures.first?.since }
-    var lastLookAt: Duration? { tenures.compactMap(\.lastLookAt).min() }
+    var expiryCheckAt: Duration? { tenures.compactMap(\.expiryCheckAt).min() }
 
     /// The markers that would show a forced release of the holders that `next` lacks.
     func markers(before next: LockReading) -> [ForcedRelease] {
@@ -40,12 +40,12 @@ struct WatchedLock: Sendable {
     /// Takes the next reading, and returns what has happened since the previous one: endings first, and then grants.
     ///
     /// - Parameter mayBeOld: whether a lock that has not been read before may have been held all along.
-    mutating func take(_ next: LockReading, in look: WatchLook, mayBeOld: Bool) -> [WatchEvent] {
+    mutating func take(_ next: LockReading, in batch: ReadingBatch, mayBeOld: Bool) -> [WatchEvent] {
         let previous = reading
         let wasSplit = isSplit
         let isDiscovered = isNew && mayBeOld
         reading = next
-        isSplit = next.verdict.name == .split && !next.isTurnstile && (isNew ? look.isFirst : next.hasSameValue(as: previous))
+        isSplit = next.verdict.name == .split && !next.isTurnstile && (isNew ? batch.isFirst : next.hasSameValue(as: previous))
         defer { isNew = false }
         guard !next.isTurnstile else {
             // A lock with such a name is taken for a turnstile once its ttl is as short.
@@ -54,14 +54,14 @@ struct WatchedLock: Sendable {
         }
 
         let hadCooldown = cooldown != nil
-        var endings = endTenures(in: look)
-        var events = follow(cooldownIn: look, endings: &endings, isDiscovered: isDiscovered)
-        events.insert(contentsOf: endings.map { event(for: $0.ending, of: $0.tenure, at: look.date) }, at: 0)
-        events += beginTenures(in: look, hasWaited: !isNew && !previous.waiters.isEmpty, isDiscovered: isDiscovered)
-        if isSplit, !wasSplit { events.append(event(.contended, next.summary, at: look.date)) }
+        var endings = endTenures(in: batch)
+        var events = follow(cooldownIn: batch, endings: &endings, isDiscovered: isDiscovered)
+        events.insert(contentsOf: endings.map { event(for: $0.ending, of: $0.tenure, at: batch.date) }, at: 0)
+        events += beginTenures(in: batch, hasWaited: !isNew && !previous.waiters.isEmpty, isDiscovered: isDiscovered)
+        if isSplit, !wasSplit { events.append(event(.contended, next.summary, at: batch.date)) }
         let hasRisen = previous.fencingToken.map { next.fencingToken ?? 0 > $0 } ?? false
         if next.verdict == .free, previous.verdict == .free, !hadCooldown, hasRisen {
-            events.append(grant("granted and released between two looks", isDiscovered: false, at: look.date))
+            events.append(grant("granted and released between two looks", isDiscovered: false, at: batch.date))
         }
         return events
     }
@@ -70,9 +70,9 @@ struct WatchedLock: Sendable {
 
     private typealias Ended = (tenure: Tenure, ending: Tenure.Ending)
 
-    private mutating func endTenures(in look: WatchLook) -> [Ended] {
-        let marker = look.markers[ForcedRelease(key: reading.key, value: LockValue.shared)]
-        if let marker, marker > readersMarker ?? .zero { readersForcedAt = look.moment.upperBound }
+    private mutating func endTenures(in batch: ReadingBatch) -> [Ended] {
+        let marker = batch.markers[ForcedRelease(key: reading.key, value: LockValue.shared)]
+        if let marker, marker > readersMarker ?? .zero { readersForcedAt = batch.moment.upperBound }
         readersMarker = marker
 
         let holders = Dictionary(reading.holders.map { ($0.value, $0) }) { first, _ in first }
@@ -80,8 +80,9 @@ struct WatchedLock: Sendable {
         var endings: [Ended] = []
         for var tenure in tenures {
             if let holder = holders[tenure.value] {
-                tenure.see(holder, of: reading, at: look.moment)
-            } else if let ending = tenure.miss(in: reading, at: look.moment, isForced: isForced(tenure, in: look), isSplitSettled: isSplit)
+                tenure.see(holder, of: reading, at: batch.moment)
+            } else if let ending = tenure.miss(
+                in: reading, at: batch.moment, isForced: isForced(tenure, in: batch), isSplitSettled: isSplit)
             {
                 endings.append((tenure, ending))
                 continue
@@ -92,19 +93,19 @@ struct WatchedLock: Sendable {
         return endings
     }
 
-    private func isForced(_ tenure: Tenure, in look: WatchLook) -> Bool {
-        guard tenure.isShare else { return look.markers[ForcedRelease(key: reading.key, value: tenure.value)] != nil }
-        // Markers are read after the locks, so a marker can show one look before the readers are gone.
+    private func isForced(_ tenure: Tenure, in batch: ReadingBatch) -> Bool {
+        guard tenure.isShare else { return batch.markers[ForcedRelease(key: reading.key, value: tenure.value)] != nil }
+        // Markers are read after the locks, so a marker can show one read before the readers are gone.
         return readersForcedAt.map { $0 > tenure.since && $0 >= tenure.seenAt.upperBound } ?? false
     }
 
-    private mutating func beginTenures(in look: WatchLook, hasWaited: Bool, isDiscovered: Bool) -> [WatchEvent] {
+    private mutating func beginTenures(in batch: ReadingBatch, hasWaited: Bool, isDiscovered: Bool) -> [WatchEvent] {
         let known = Set(tenures.map(\.value))
         return reading.holders.filter { !known.contains($0.value) }.map { holder in
-            let tenure = Tenure(holder, of: reading, at: look.moment, hasWaited: hasWaited)
+            let tenure = Tenure(holder, of: reading, at: batch.moment, hasWaited: hasWaited)
             tenures.append(tenure)
             let detail = "\(isDiscovered ? "held" : "granted")\(tenure.isShare ? " as a reader" : "") \(onNodes)"
-            return grant(detail, isDiscovered: isDiscovered, at: look.date).naming(tenure)
+            return grant(detail, isDiscovered: isDiscovered, at: batch.date).naming(tenure)
         }
     }
 
@@ -112,15 +113,15 @@ struct WatchedLock: Sendable {
 
     /// Reports the beginning or the end of a cooldown. Its beginning stands for the release that has left it, and takes that
     /// out of `endings`.
-    private mutating func follow(cooldownIn look: WatchLook, endings: inout [Ended], isDiscovered: Bool) -> [WatchEvent] {
+    private mutating func follow(cooldownIn batch: ReadingBatch, endings: inout [Ended], isDiscovered: Bool) -> [WatchEvent] {
         let previous = cooldown
         guard let present = reading.verdict.cooldown, case .held(_, _, let left?) = reading.verdict else {
             guard [.free, .held].contains(reading.verdict.name) else { return [] }
             cooldown = nil
             guard let previous, reading.verdict == .free else { return [] }
-            return [event(previous.endsAt <= look.moment.upperBound ? .ended : .released, "its cooldown is over", at: look.date)]
+            return [event(previous.endsAt <= batch.moment.upperBound ? .ended : .released, "its cooldown is over", at: batch.date)]
         }
-        cooldown = (present, look.moment.lowerBound + left)
+        cooldown = (present, batch.moment.lowerBound + left)
         guard previous?.value.grantedAtMs != present.grantedAtMs else { return [] }
         let text = "in its cooldown \(onNodes): \(present.summary(left: left))"
         let release = endings.firstIndex { tenure, ending in
@@ -128,10 +129,10 @@ struct WatchedLock: Sendable {
             !ending.isLoss && !tenure.isShare && Cooldown(grantedAtMs: 0, holder: LockValue(tenure.value).name).holder == present.holder
         }
         guard let release else {
-            return [grant(isDiscovered ? text : "granted, and already \(text)", isDiscovered: isDiscovered, at: look.date).naming(present)]
+            return [grant(isDiscovered ? text : "granted, and already \(text)", isDiscovered: isDiscovered, at: batch.date).naming(present)]
         }
         endings.remove(at: release)
-        return [event(.cooldown, text, at: look.date).naming(present)]
+        return [event(.cooldown, text, at: batch.date).naming(present)]
     }
 
     // MARK: Events
