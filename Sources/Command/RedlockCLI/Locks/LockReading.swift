@@ -5,7 +5,7 @@ import RedlockNode
 
 /// What the keys of all nodes say about one lock: its kind, who holds it, and who still waits for it. Pure.
 ///
-/// Every command prints from this value, so that no two can disagree. The keys do not tell all kinds apart: a set, a
+/// Every command takes its verdict from this value. The keys do not tell all kinds apart: a set, a
 /// leader and a job each hold ordinary exclusive locks, and so does the holder of a permit (``SemaphoreReading``).
 struct LockReading: Sendable, Hashable {
     /// The raw value is the name in JSON.

@@ -15,6 +15,7 @@ struct LockRow: Encodable {
     let resource, key: String
     let verdict: LockVerdict.Name
     var kind: LockReading.Kind?
+    /// `inspect` sets these only for a held lock. Without a quorum, `list` describes the keys that are in the way (``ListedRow``).
     var holder, holderName: String?
     /// The number of nodes that store the holder's value.
     var heldBy: Int?
