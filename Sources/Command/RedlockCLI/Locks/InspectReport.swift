@@ -14,7 +14,7 @@ struct InspectedLock {
     /// The command that takes the name as a pattern, if it looks like one.
     var listCommand: String?
 
-    private var nodeRows: [NodeRow] { zip(nodes, lock.snapshots).map { $1.row(of: $0) } }
+    private var nodeRows: [NodeRow] { zip(nodes, lock.snapshots).map { NodeRow($0, $1) } }
 
     /// Under the name of a semaphore, the plain lock's verdict matters only if it shows a problem, such as an outage.
     private var summary: String {

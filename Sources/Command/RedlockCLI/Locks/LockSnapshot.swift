@@ -43,13 +43,6 @@ struct LockSnapshot: Sendable, Hashable {
 
     /// Whether another program has stored a key of another Redis type under the lock's name.
     var isForeign: Bool { if case .wrongType = state { state != .jobRecord } else { false } }
-
-    /// The node's row in the output of `redlock inspect` and `redlock release`.
-    func row(of node: String) -> NodeRow {
-        var row = NodeRow(node, self)
-        row.holderName = token.flatMap(LockValue.holderName)
-        return row
-    }
 }
 
 // MARK: - Reading one node

@@ -64,7 +64,7 @@ struct ReleaseReport: Report {
         detail = verdict.sentence
         cooldown = outcomes.endedCooldown ? true : nil
         nodes = zip(names, outcomes).map { name, outcome in
-            var row = LockSnapshot(state: outcome.state).row(of: name)
+            var row = NodeRow(name, LockSnapshot(state: outcome.state))
             row.outcome = outcome.isReleased ? .released : row.state
             row.state = nil
             // The ttl of another holder is left to `inspect`, unless the operator saw it and declined to confirm.

@@ -118,7 +118,7 @@ struct NodeRow: Encodable, Sendable {
         case .held(let token, let ttl):
             state = .held
             holder = Escaping.token(token)
-            holderName = LockValue(token).name
+            holderName = LockValue.holderName(in: token)
             ttlMs = ttl?.milliseconds
         case .wrongType(let type):
             state = .wrongType
