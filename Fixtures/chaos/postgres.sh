@@ -1,9 +1,11 @@
 #!/bin/sh
-# postgres.sh FOLDER PORT PASSWORD: runs a new PostgreSQL on loopback, with TLS, SCRAM and the user `shop`, until it is killed.
-# Creates FOLDER.
+# Usage: postgres.sh FOLDER PORT PASSWORD
+#
+# Creates a PostgreSQL database in the new directory FOLDER, and serves it on loopback until the script is killed.
+# The server supports TLS, and authenticates the user `shop` with SCRAM.
 set -eu
 
-# Debian keeps the server's programs out of PATH.
+# Debian installs the server's executables outside PATH.
 for programs in /usr/lib/postgresql/*/bin; do PATH=$programs:$PATH; done
 mkdir -m 700 "$1"
 cd "$1"

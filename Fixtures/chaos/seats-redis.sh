@@ -1,11 +1,18 @@
 #!/bin/sh
-# seats-redis.sh fenced|unfenced|unfenced-read|check: sells the next seat in the Redis of CHAOS_STORAGE, or checks that none was sold twice.
+# Usage: seats-redis.sh fenced|unfenced|unfenced-read|check
+#
+# An example job for `redlock-chaos test`. It sells the next seat, and keeps its data in the Redis server at CHAOS_STORAGE.
+#   fenced         Correct: both the read and the write check the fencing token.
+#   unfenced       Incorrect: neither checks the token.
+#   unfenced-read  Incorrect: only the write checks the token.
+#   check          Fails if no seat was sold, or if a seat was sold twice.
 set -eu
 
 ask() { redis-cli -u "$CHAOS_STORAGE" "$@"; }
 
 unfenced() { ask "$@"; }
 
+# Runs a command only if no higher token has been seen. One script does both, so no other holder can get in between.
 fenced() {
     ask EVAL "if tonumber(ARGV[1]) < tonumber(redis.call('GET', KEYS[1]) or 0) then return 'stale' end
         redis.call('SET', KEYS[1], ARGV[1])

@@ -1,22 +1,29 @@
 #!/bin/sh
-# seats-sql.sh create|fenced|unfenced|check: like seats-redis.sh, in the PostgreSQL of CHAOS_STORAGE and with the SQL of Fencing.md.
-# seats-sql.sh fenced-steps|checked-steps: the same job in three connections. Only the first is correct.
+# Usage: seats-sql.sh create|fenced|unfenced|fenced-steps|checked-steps|check
+#
+# The job of seats-redis.sh for the PostgreSQL database at CHAOS_STORAGE. It reads its SQL from the manual's Fencing.md.
+#   create         Creates the tables.
+#   fenced         Correct: one transaction raises the fence, reads and writes.
+#   unfenced       Incorrect: the same transaction without the fence.
+#   fenced-steps   Correct: the job uses three connections, and both the read and the write check the fence.
+#   checked-steps  Incorrect: the job checks the fence when it reads, but not when it writes.
+#   check          Fails if no seat was sold, or if a seat was sold twice.
 set -eu
 
 ask() { psql -XAqt -v ON_ERROR_STOP=1 -v resource="'seats'" -v token="${REDLOCK_FENCING_TOKEN-}" "$@" "$CHAOS_STORAGE"; }
 
-# Prints the paragraph of the article's SQL that contains this text, without its comments and its last semicolon.
+# Prints the SQL paragraph in Fencing.md that contains the given text, without comments or the final semicolon.
 article() {
     awk -v wanted="$1" '/^```|^$/ { if (inside && index(part, wanted)) { sub(/;?\n$/, "", part); print part }; part = "" }
         /^```/ { inside = /sql/ }
         !/^```|^$|^--/ { part = part $0 "\n" }' "$(dirname "$0")/../../Sources/Redlock/Redlock.docc/Fencing.md"
 }
 
-# Begins a transaction, with its limits.
+# Begins a transaction and sets its timeouts.
 begin=$(article 'set_config')
 # Raises the fence, and returns it as `token`.
 fence=$(article 'ON CONFLICT')
-# Takes the place of that statement in the jobs that are wrong.
+# The incorrect jobs use this statement instead, which accepts every token.
 no_fence='SELECT :token AS token'
 
 # Sells a seat if the given statement returns the holder's token.
@@ -35,9 +42,10 @@ WITH fence AS ($1) SELECT token = :token AS is_current FROM fence \gset
 SQL
 }
 
-# Checks the fence and reads, sells a seat if the given statement returns the holder's token, and logs the run.
+# Uses one connection for each of three steps: check the fence and read, sell a seat, and log the run.
+# The seat is sold only if the given statement returns the holder's token.
 sell_in_steps() {
-    # The read is a statement of its own, so that it sees what was committed while the fence waited.
+    # The read is a separate statement, so that it sees any commit made while the fence statement was waiting.
     seat=$(printf '%s\n' "$fence \\; SELECT 'next', last + 1 FROM hall, fences WHERE resource = :resource AND token = :token" | ask)
     case $seat in
         *'next|'*) seat=${seat#*'next|'} ;;

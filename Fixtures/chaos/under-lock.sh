@@ -1,9 +1,12 @@
 #!/bin/sh
-# under-lock.sh COMMAND...: one turn of a shell job, as a copy for `redlock-chaos test`. LOCK_COMMAND is the path of `redlock`.
+# Usage: under-lock.sh COMMAND...
+#
+# Runs COMMAND once under the lock `seats`. Use this script as the service of `redlock-chaos test`, which restarts it
+# whenever it exits with 0. Set LOCK_COMMAND to the path of `redlock` if that isn't in PATH.
 "${LOCK_COMMAND:-redlock}" run seats -- "$@"
 status=$?
 case $status in
-    # A lock that was lost (70) or not available (75) is no crash.
+    # The faults make locks get lost (70) or be unavailable (75). Exit with 0, or the harness would report a crash.
     0 | 70 | 75) sleep 0.5 ;;
     *) exit $status ;;
 esac

@@ -1,6 +1,6 @@
-// A service that numbers invoices under a lock: the example for `redlock-chaos test` in ChaosHarness.md.
-// With --unfenced, all holders show the storage the same token, so it cannot reject a late write.
-// RENDER_MS and MAIL_MS set how long a holder works before and after its write.
+// The example service for `redlock-chaos test` in ChaosHarness.md. It issues consecutive invoice numbers under a lock.
+// With --unfenced, every holder sends the same fencing token, so the data store can't reject a stale write.
+// RENDER_MS and MAIL_MS set how many milliseconds a holder works before and after its write.
 
 #if Services || Configuration
 import Configuration
@@ -14,10 +14,10 @@ let ledgerPath = try config.requiredString(forKey: "chaos.folder") + "/invoices"
 let ledger = FileHandle(fileDescriptor: open(ledgerPath, O_WRONLY | O_CREAT | O_APPEND, 0o600))
 let isFenced = !CommandLine.arguments.contains("--unfenced")
 
-/// Unlike `print`, this is not buffered, so a killed process loses no line.
+/// Writes without buffering. With `print`, a killed process would lose its last lines.
 func write(_ line: String, to file: FileHandle) throws { try file.write(contentsOf: Data("\(line)\n".utf8)) }
 
-/// Stands for work that cancellation does not undo.
+/// Simulates work that ignores cancellation, so the write that follows is attempted even after the lock is lost.
 @MainActor func renderInvoice() async { try? await Task.sleep(for: .milliseconds(config.int(forKey: "render.ms", default: 200))) }
 
 @MainActor func mailInvoice() async throws { try await Task.sleep(for: .milliseconds(config.int(forKey: "mail.ms", default: 0))) }
