@@ -70,6 +70,7 @@ import Testing
     func help(command: String) async throws {
         let lines = try await ChaosProgram.run("help", command).output.split(separator: "\n", omittingEmptySubsequences: false)
         let list = lines.drop { !$0.hasPrefix("  kill ") }.prefix { !$0.isEmpty }
+        #expect(lines.allSatisfy { $0.count <= 80 })
         #expect(list.count > 10 && list.allSatisfy { $0.hasPrefix("  ") }, "\(list)")
     }
 

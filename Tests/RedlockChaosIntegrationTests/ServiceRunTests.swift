@@ -11,8 +11,7 @@ struct ServiceRunTests {
     private static let invoices = builtProgram("Invoices", unless: "INVOICES_BINARY")
     private static let invoiceCheck = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../Invoices/check.sh").path
     private static let redlock = builtProgram("redlock", unless: "REDLOCK_BINARY")
-    /// Takes locks as another library would.
-    private static let locker = #"while :; do redis-cli -u "$REDLOCK_NODES" SET a $$ NX PX 100 >/dev/null 2>&1; sleep 0.2; done"#
+    private static let locker = Ending.locker
     private static let calm = "--nodes 1 --processes 1 --nemesis none --duration 1ms"
 
     /// Ends as soon as each position has had its turns.
@@ -216,6 +215,12 @@ struct ServiceRunTests {
         let script = #"while :; do printf '\#(commands)' | redis-cli -u "$REDLOCK_NODES"; sleep 0.5; done"#
         let (status, output) = try await run(Self.calm + " --max-ttl 100ms --timeout 8s", "sh", "-c", script)
         #expect(status == 1 && output.contains("broken: no copy took a lock within"), "\(output)")
+    }
+
+    @Test(.long) func `a service that locks seldom is told of the timeout`() async throws {
+        let script = #"redis-cli -u "$REDLOCK_NODES" SET a $$ NX PX 100; sleep 600"#
+        let (_, output) = try await run(Self.calm + " --max-ttl 100ms --timeout 4s", "sh", "-c", script)
+        #expect(output.contains("raise --timeout") || output.contains("too busy"), "\(output)")
     }
 
     @Test(.long) func `a check that hangs is killed`() async throws {

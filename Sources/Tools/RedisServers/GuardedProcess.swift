@@ -45,7 +45,7 @@ package final class GuardedProcess: Sendable {
     /// Whether the child has not ended yet. A paused child counts as running.
     package var isRunning: Bool { child.termination == nil }
 
-    var termination: ChildProcess.Termination? { child.termination }
+    package var termination: ChildProcess.Termination? { child.termination }
 
     /// The child's exit code, or nil if it is running or was killed by a signal.
     package var exitCode: Int32? {

@@ -35,6 +35,11 @@ package struct NodeClocks: Sendable {
         try await CCompiler.buildLibrary("\(folder)/clock.so", from: Self.source)
     }
 
+    /// The names of the files that the clocks of so many nodes put into their folder.
+    package static func fileNames(nodes: Int) -> [String] { ["clock.so"] + (0..<nodes).map(controlFileName) }
+
+    private static func controlFileName(_ node: Int) -> String { "clock-\(node + 1)" }
+
     /// The environment variables with which the server at index `node` must be started.
     package func variables(_ node: Int) -> [String: String] { ["LD_PRELOAD": "\(folder)/clock.so", "STEPPABLE_CLOCK": file(node).path] }
 
@@ -60,5 +65,5 @@ package struct NodeClocks: Sendable {
         try set(nodes, milliseconds: largestMilliseconds + Self.millisecondsPerHour)
     }
 
-    private func file(_ node: Int) -> URL { URL(filePath: "\(folder)/clock-\(node + 1)") }
+    private func file(_ node: Int) -> URL { URL(filePath: "\(folder)/\(Self.controlFileName(node))") }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandOutput
+import Foundation
 import RedisServers
 import Redlock
 
@@ -8,18 +9,40 @@ import Redlock
 struct RedlockChaos: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "redlock-chaos",
-        abstract: "Try to break Redlock.",
+        abstract: "Test Redlock, or a service that uses it, under injected faults.",
         discussion: """
-            Begin with `test` to try your own service, or with `run` to try the library. `simulate`, `replay` and `explore` need no \
-            servers.
+            Start with `test` to test your own service, or with `run` to test the library. Both start their own local Redis servers. \
+            `simulate`, `replay` and `explore` need no servers.
 
-            Exit codes: 0 nothing was found; 1 safety was violated; 64 wrong usage; others as each command's help says.
+            On Ctrl-C, SIGTERM or SIGHUP, every command stops early and reports what it has found so far. Press Ctrl-C again to exit \
+            immediately.
+
+            EXIT STATUS
+              0   Nothing was found.
+              1   A safety guarantee was violated.
+              64  Invalid usage.
+            Each command's help lists its other statuses.
             """,
         version: Redlock.version,
         subcommands: [
             TestCommand.self, Run.self, FailoverCommand.self, Suite.self, Once.self, CrowdCommand.self, Baseline.self, Simulate.self,
             Replay.self, Explore.self, HeirsCommand.self, Nightly.self, ClientCommand.self, OnceClient.self,
         ])
+
+    static func main() async {
+        // The harness's own child processes have nothing to report.
+        let children = [ClientCommand.configuration.commandName, OnceClient.configuration.commandName]
+        if !children.contains(CommandLine.arguments.dropFirst().first) { prepareToReport() }
+        await main(nil)
+    }
+
+    /// Makes sure that neither a signal nor a closed output keeps a command from reaching its verdict.
+    private static func prepareToReport() {
+        Interruption.watch()
+        signal(SIGPIPE, SIG_IGN)
+        // Otherwise the next file or socket would get a closed stream's number, and with it the output.
+        for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) == -1 { _ = open("/dev/null", O_RDWR) }
+    }
 }
 
 extension ProgressLine {

@@ -142,6 +142,17 @@ import Testing
         #expect(second == end)
     }
 
+    @Test mutating func `more time brings back neither the requests of first holds nor those that have stopped`() {
+        for (grant, length, second) in [(1, 2, 0), (2, 3, 1), (3, 2, 30)] {
+            for _ in 0..<length { _ = positions.countRequest(of: 0, after: grant, at: .seconds(second)) }
+            positions.noteEnd()
+        }
+        for _ in 0..<4 { _ = positions.countRequest(of: 1, after: 4, at: .seconds(5)) }
+        #expect((1...4).filter { positions.recurs($0, at: .seconds(8)) } == [1, 2, 3])
+        for _ in 0..<2 { _ = positions.countRequest(of: 1, after: 5, at: .seconds(40)) }
+        #expect((1...4).filter { positions.recurs($0, at: .seconds(45)) } == [1, 2])
+    }
+
     @Test func `the duration that would do follows the pace so far`() {
         var time = LateWriteTime(duration: .seconds(20), patience: .seconds(6))
         for second in [5, 10, 15, 20] { time.noteTurn(at: .seconds(second)) }

@@ -56,6 +56,26 @@ import Testing
         #expect(try result().run.word == .valid)
     }
 
+    @Test mutating func `positions that never recurred are named, without advice`() throws {
+        seen.trials[LockPattern("a")].positions = 4
+        seen.trials[LockPattern("a")].vanishedPositions = [3, 4]
+        #expect(try result().run.reason.hasSuffix("resumed; fencing was only partly tested on a: positions 3, 4 never recurred"))
+    }
+
+    @Test mutating func `a service without a lock is told of the timeout, unless a signal has cut its time short`() throws {
+        seen = ServiceResult.Observations()
+        #expect(try result().run.reason.contains("raise --timeout"))
+        seen.wasInterrupted = true
+        #expect(try result().run.reason == "the run was ended before the check had decided")
+    }
+
+    @Test mutating func `a storage outage fails the harness, and hides no earlier violation`() throws {
+        seen.storageOutage = "the storage died"
+        #expect(try result().run.word == .harnessFailure)
+        log.violate("no crash", "copy 1 crashed")
+        #expect(try result().run.word == .broken && result().run.reason == "copy 1 crashed; afterwards, the storage died")
+    }
+
     @Test mutating func `a lock that is never released gets the advice for a leader, and no other`() throws {
         seen.trials[LockPattern("b")].awaitsEnd = true
         #expect(try result().run.reason.contains(/resumed; fencing was not tested on b: [^;]* add --leader\)$/))

@@ -37,6 +37,8 @@ struct BaselineMatrix: Sendable {
     let recipes: [Recipe]
     /// The cells row by row, ordered by recipe and then by fault.
     let cells: [Cell]
+    /// Whether a signal has kept some cells from being run.
+    var isCutShort = false
 
     /// Runs every cell on its own servers, a few at a time.
     static func run(
@@ -44,16 +46,21 @@ struct BaselineMatrix: Sendable {
     ) async -> BaselineMatrix {
         let all = recipes.flatMap { recipe in BaselineFault.allCases.map { (recipe: recipe, fault: $0) } }
         let done = Atomic(0)
-        let cells = await concurrently(all, atMost: 4) { (recipe, fault) async -> Cell in
+        let cells = await concurrently(all, atMost: 4) { (recipe, fault) async -> Cell? in
             var result = Result<[Observation], any Error>.success([])
             if fault.isMeaningless(to: recipe.deployment) == nil {
-                do { result = .success(try await fault.strike(recipe)) } catch { result = .failure(error) }
+                do {
+                    guard let seen = try await Interruption.abandoning({ try await fault.strike(recipe) }) else { return nil }
+                    result = .success(seen)
+                } catch {
+                    result = .failure(error)
+                }
             }
             let cell = Cell(recipe, fault, result)
             progress(done.add(1, ordering: .relaxed).newValue, all.count, cell)
             return cell
         }
-        return BaselineMatrix(recipes: recipes, cells: cells)
+        return BaselineMatrix(recipes: recipes, cells: cells.compactMap(\.self), isCutShort: cells.contains { $0 == nil })
     }
 
     /// The exit code and the closing line of the output. A failure of a redlock recipe takes precedence over all
@@ -65,6 +72,7 @@ struct BaselineMatrix: Sendable {
         guard cells.allSatisfy(\.asExpected) else {
             return (3, "not as expected: a harness that does not see what is known to break cannot be believed either")
         }
+        if isCutShort { return (0, "unknown: the cells that were run are as expected, but some were not run") }
         let known = cells.count { $0.verdict ?? .held != .held }
         let redlock = ours.isEmpty ? "" : ", redlock held"
         return (0, "as expected: \(known) known failures were seen" + redlock)
@@ -77,7 +85,8 @@ struct BaselineMatrix: Sendable {
         var reasons = Table("WHY", "VERDICT", "")
         for recipe in recipes {
             let row = cells.filter { $0.recipe == recipe.name }
-            matrix.add([recipe.name] + row.map(\.word))
+            let words = BaselineFault.allCases.map { fault in row.first { $0.fault == fault }?.word ?? "not run" }
+            matrix.add([recipe.name] + words)
             reasons.add("\(recipe.name): \(recipe.summary)")
             for cell in row where cell.expected != nil { reasons.add("  \(cell.fault.title)", cell.word, cell.reason) }
         }

@@ -3,25 +3,31 @@ import CommandOutput
 
 struct Baseline: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Test common ways to lock with Redis, and print where each one breaks.",
+        abstract: "Test common Redis locking recipes, and show where each one fails.",
         discussion: """
-            Each recipe meets each fault on real redis-servers, which are started and stopped for that cell of the matrix. Every recipe \
-            but redlock and redlock-failover has known failures, and the harness must see them. If it missed those, its verdict on \
-            redlock would prove nothing.
+            Runs each recipe under each fault, on new Redis servers for every combination.
+
+            Every recipe except redlock and redlock-failover has known failures. This command verifies that the harness detects them. \
+            Otherwise, a passing result for redlock would prove nothing.
 
             Recipes: \(Recipe.all.map { $0.name }.joined(separator: ", ")).
 
-            Exit codes: 0 as expected; 1 redlock broke; 2 the harness failed; 3 a known failure was not seen, or an unexpected one was; \
-            64 wrong usage.
+            EXIT STATUS
+              0   Every result was as expected.
+              1   Redlock failed.
+              2   The harness failed.
+              3   A known failure wasn't detected, or an unexpected failure occurred.
+              64  Invalid usage.
+            \(HelpList.signalStatus)
             """)
 
-    @Argument(help: "These recipes only.")
+    @Argument(help: "The recipes to test. (default: all)")
     var names: [String] = []
 
-    @Flag(help: "All recipes, as without a name.")
+    @Flag(help: "Test all recipes. This is the default.")
     var all = false
 
-    @Flag(help: "Print JSON instead of text: an array with an object for each cell.")
+    @Flag(help: "Print a JSON array with one object per recipe and fault.")
     var json = false
 
     func validate() throws {
@@ -40,6 +46,6 @@ struct Baseline: AsyncParsableCommand {
             }
         }
         print(json ? matrix.json : matrix.text)
-        if matrix.conclusion.exitCode != 0 { throw ExitCode(matrix.conclusion.exitCode) }
+        try Interruption.end(with: ExitCode(matrix.conclusion.exitCode), isCutShort: matrix.isCutShort)
     }
 }

@@ -6,33 +6,41 @@ import RedisServers
 struct CrowdCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "crowd",
-        abstract: "Let many clients want a lock at the same moment, and see whether all get it.",
+        abstract: "Start many clients at once, and check that each acquires its lock.",
+        usage: "redlock-chaos crowd [<options>]",
         discussion: """
-            The clients first want different locks, and then all want the same one. Each client runs `redlock run` in a process of its \
-            own, unless you write --one-process. A busy machine may make locks slow, but never impossible. The run passes if:
-              - every client got its locks,
-              - the same lock took at most \(CrowdResult.highestRatio) times as long as the different ones, and
-              - each client made at most \(CrowdResult.mostConnections) connections to each node.
+            The clients first request different locks, and then all request the same lock. Each client is a separate `redlock run` \
+            process, unless you pass --one-process. A busy machine may slow locking down, but must never prevent it.
 
-            With --stall, the clients run in this process and take one lock again and again, and all servers stop answering once. That \
-            run passes if:
-              - the lock is back at half of its former rate within 10 s,
-              - no client made more than \(StallResult.allowedConnections) new connections to a node, and
+            The run passes if:
+              - every client acquired its locks,
+              - the same lock took at most \(CrowdResult.highestRatio) times as long as the different locks, and
+              - each client opened at most \(CrowdResult.mostConnections) connections to each node.
+
+            With --stall, the clients run in this process and acquire one lock repeatedly. All servers stop responding once. That run \
+            passes if:
+              - the lock recovers to half of its previous rate within 10 seconds,
+              - no client opened more than \(StallResult.allowedConnections) new connections to a node, and
               - no lease was lost, and no call failed.
 
-            Exit codes: 0 the run passed; 2 the harness failed; 3 the run did not pass; 64 wrong usage.
+            EXIT STATUS
+              0   The run passed.
+              2   The harness failed.
+              3   The run didn't pass.
+              64  Invalid usage.
+            \(HelpList.signalStatus)
             """)
 
-    @Option("How many clients there are", 2...5_000)
+    @Option("The number of clients", 2...5_000)
     var clients = 300
 
-    @Option("How many servers there are", 1...9)
+    @Option("The number of servers", 1...9)
     var nodes = 5
 
     @Option("How long each client waits for its lock", .upToADay, valueName: "duration")
     var wait = Duration.seconds(180)
 
-    @Option(help: ArgumentHelp("Stall all servers for this long under a busy lock: 1ms to 20s.", valueName: "duration"))
+    @Option(help: ArgumentHelp("Stall all servers for this long while the lock is contended (1ms to 20s).", valueName: "duration"))
     var stall: Duration?
 
     @Flag(help: "Run all clients in this process.")
@@ -41,7 +49,7 @@ struct CrowdCommand: AsyncParsableCommand {
     @Flag(help: "Connect over TLS.")
     var tls = false
 
-    @Option(help: ArgumentHelp("The redlock command to test. (default: the one beside this program)", valueName: "path"))
+    @Option(help: ArgumentHelp("The redlock executable to test. (default: the one next to redlock-chaos)", valueName: "path"))
     var command: String?
 
     @Flag(help: "Print JSON instead of text.")
@@ -74,32 +82,31 @@ struct CrowdCommand: AsyncParsableCommand {
 
     func run() async throws {
         let progress = ProgressLine()
-        if let stall {
-            let result = try await withServers(progress) { fleet in
-                try await StalledCrowd(clients: clients, on: fleet, waiting: wait).measure(stall: stall, progress)
+        let outcome = try await progress.orHarnessFailure { try await Interruption.abandoning { try await measure(progress) } }
+        // Part of a measurement says nothing.
+        let unknown = json ? ["interrupted": Interruption.signalName].json() : "unknown: the measurement was not finished"
+        print(outcome?.report ?? unknown)
+        try Interruption.end(with: outcome?.hasPassed == false ? ExitCode(3) : nil, isCutShort: outcome == nil)
+    }
+
+    private func measure(_ progress: ProgressLine) async throws -> (report: String, hasPassed: Bool) {
+        try await withServers { fleet in
+            if let stall {
+                let result = try await StalledCrowd(clients: clients, on: fleet, waiting: wait).measure(stall: stall, progress)
+                return (json ? result.json(snakeCase: true) : result.text, result.faults.isEmpty)
             }
-            print(json ? result.json(snakeCase: true) : result.text)
-            if !result.faults.isEmpty { throw ExitCode(3) }
-        } else {
-            let result = try await withServers(progress) { fleet in
-                CrowdResult(
-                    clients: clients, differentLocks: try await gather(fleet, together: false, progress),
-                    oneLock: try await gather(fleet, together: true, progress))
-            }
-            print(json ? result.json(snakeCase: true) : result.text)
-            if !result.faults.isEmpty { throw ExitCode(3) }
+            let result = CrowdResult(
+                clients: clients, differentLocks: try await gather(fleet, together: false, progress),
+                oneLock: try await gather(fleet, together: true, progress))
+            return (json ? result.json(snakeCase: true) : result.text, result.faults.isEmpty)
         }
     }
 
-    private func withServers<Result: Sendable>(
-        _ progress: ProgressLine, _ body: @Sendable (RedisFleet) async throws -> Result
-    ) async throws -> Result {
-        try await progress.orHarnessFailure {
-            let certificate = tls ? try await CertificateAuthority().certificate() : nil
-            return try await withRedisFleet(nodes, .init(tls: certificate)) { fleet in
-                for server in fleet.servers { try await server.admit() }
-                return try await body(fleet)
-            }
+    private func withServers<Result: Sendable>(_ body: @Sendable (RedisFleet) async throws -> Result) async throws -> Result {
+        let certificate = tls ? try await CertificateAuthority().certificate() : nil
+        return try await withRedisFleet(nodes, .init(tls: certificate)) { fleet in
+            for server in fleet.servers { try await server.admit() }
+            return try await body(fleet)
         }
     }
 }

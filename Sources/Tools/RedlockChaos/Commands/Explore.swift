@@ -5,31 +5,35 @@ import RedlockSimulation
 
 struct Explore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Try every order of events for a few clients and nodes, with all safety rules and with one left out.",
+        abstract: "Model-check every ordering of events for a few clients and nodes.",
+        usage: "redlock-chaos explore [<options>]",
         discussion: """
-            A scope is a small number of clients, nodes and faults. With all rules in place, a scope must hold: no order of events may \
-            break a promise. With a rule left out, the search must find a counterexample, which shows that the rule is needed.
+            A scope is a small number of clients, nodes and faults. With all safety rules in place, no ordering of events in a scope may \
+            violate a guarantee. With one rule removed, the search must find a counterexample, which shows that the rule is necessary.
 
-            Several scopes are explored at a time, one on each core. States that differ only in the numbering of clients or nodes are \
-            visited once, and the column ALIKE counts them all.
+            Scopes are explored in parallel, one per core. States that differ only in the numbering of clients or nodes are visited \
+            once. The ALIKE column counts those states separately.
 
-            Exit codes: 0 every scope holds, and each rule that was left out has a counterexample; 1 a scope with all rules does not \
-            hold; 4 a counterexample was not found, or a scope was not finished.
+            EXIT STATUS
+              0   Every scope holds, and every removed rule has a counterexample.
+              1   A scope with all rules in place doesn't hold.
+              4   A counterexample wasn't found, or a scope reached --limit.
+            \(HelpList.signalStatus)
             """)
 
-    @Option(help: "This scope only: \(ExplorerScope.all.map(\.name).joined(separator: ", ")).")
+    @Option(help: "Explore only this scope: \(ExplorerScope.all.map(\.name).joined(separator: ", ")).")
     var scope: String?
 
-    @Option("Give up on a scope after this many states", 1...1_000_000_000_000)
+    @Option("The maximum number of states per scope", 1...1_000_000_000_000)
     var limit = 100_000_000
 
-    @Option("How many scopes to explore at a time", 1...64)
+    @Option("The number of scopes to explore in parallel", 1...64)
     var workers = ProcessInfo.processInfo.activeProcessorCount
 
-    @Flag(help: "Show the steps to each counterexample.")
+    @Flag(help: "Show the steps that lead to each counterexample.")
     var steps = false
 
-    @Flag(help: "Print lines of JSON instead of text.")
+    @Flag(help: "Print one line of JSON per scope.")
     var json = false
 
     func validate() throws {
@@ -42,11 +46,14 @@ struct Explore: AsyncParsableCommand {
         let scopes = (ExplorerScope.all + ExplorerScope.broken).filter { scope == nil || $0.name == scope }
         let progress = Count(of: nil, "states")
         let start = ContinuousClock.now
-        let rows = await concurrently(scopes, atMost: workers) { candidate in
-            let start = ContinuousClock.now
-            var explorer = Explorer(candidate, limit: limit) { progress.add($0) }
-            return Row(outcome: explorer.run(), elapsed: .now - start)
+        let explored = await concurrently(scopes, atMost: workers) { candidate in
+            await Interruption.abandoningComputation {
+                let start = ContinuousClock.now
+                var explorer = Explorer(candidate, limit: limit) { progress.add($0) }
+                return Row(outcome: explorer.run(), elapsed: .now - start)
+            }
         }
+        let rows = explored.compactMap(\.self)
         progress.finish()
         var table = Table("SCOPE", "RULES", "VERDICT", .right("STATES"), .right("ALIKE"), .right("STEPS"), .right("TIME"))
         for row in rows { table.add(row.cells) }
@@ -60,7 +67,8 @@ struct Explore: AsyncParsableCommand {
             let states = rows.reduce(0) { $0 + $1.outcome.states }
             print("\(rows.count) scopes, \(states) states, \((.now - start).text)")
         }
-        if let code = rows.compactMap(\.exitCode).min(by: { $0.rawValue < $1.rawValue }) { throw code }
+        let code = rows.compactMap(\.exitCode).min { $0.rawValue < $1.rawValue }
+        try Interruption.end(with: code, isCutShort: rows.count < scopes.count)
     }
 
     struct Row: Sendable {

@@ -5,81 +5,81 @@ import RedisServers
 struct FailoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "failover",
-        abstract: "Fail real servers over under load, check every promise, and measure how long locking stops.",
+        abstract: "Fail over real servers under load, and measure how long locking pauses.",
         discussion: """
-            Starts the servers of one --kind, and needs Redis 7 or Valkey:
+            Requires Redis 7 or Valkey. --kind selects the deployment to start:
             \(HelpList.text(kinds))
 
-            Client processes use exclusive locks, shared locks and permits on those servers, and run jobs. There must be no second \
-            holder, no falling fencing token, and no job that is repeated without a cause. After every fault, locks and jobs must come \
-            back by themselves. For each fault, the column PAUSE shows the longest time without a lock for a client that tries all the \
-            time.
+            Client processes use exclusive locks, read-write locks and semaphores, and run scheduled jobs. A run fails if a lock has a \
+            second holder, a fencing token decreases, or a job is repeated without cause. After every fault, locks and jobs must recover \
+            automatically.
 
-            Faults, which come one after the other:
+            For each fault, the PAUSE column shows the longest time that a continuously retrying client went without a lock.
+
+            The faults run one at a time:
             \(HelpList.text(FailoverFault.allCases.map { ($0.rawValue, $0.summary) }))
 
-            Some faults have conditions:
+            Some faults have requirements:
             \(HelpList.text(conditions))
 
-            Exit codes: 0 every promise was kept; 1 a promise was broken; 2 the harness itself failed; 3 unknown, for example because \
-            the run was interrupted or the machine was too busy; 64 wrong usage.
+            \(HelpList.statusesOfRun)
             """)
 
     private static let kinds = [
-        ("address", "a primary and a replica behind one address"),
+        ("address", "a primary and a replica behind one endpoint"),
         ("sentinel", "a primary and two replicas, with three Sentinels"),
-        ("cluster", "a Cluster of six servers, as one node"),
-        ("voters", "the same Cluster, as three nodes"),
+        ("cluster", "a Cluster of six servers, used as one node"),
+        ("voters", "the same Cluster, used as three nodes"),
     ]
 
     private static let conditions = [
-        ("migration", "needs the kind cluster or voters"),
-        ("move", "needs the kind cluster, and is skipped where no server can listen on \(RedisServer.secondHost), as on macOS"),
-        ("resync", "needs the kind sentinel"),
-        ("reshard", "needs the kind voters"),
-        ("flush", "needs another kind than voters. It breaks an assumption, so a second holder right after it is not counted"),
+        ("migration", "requires --kind cluster or voters"),
+        ("move", "requires --kind cluster. Skipped if servers can't listen on \(RedisServer.secondHost), as on macOS"),
+        ("resync", "requires --kind sentinel"),
+        ("reshard", "requires --kind voters"),
+        ("flush", "works with every kind except voters. It violates an assumption, so a second holder right afterward isn't counted"),
         (
             "stale-address",
-            "needs the kind address, and comes only if you name it. The address leads to the former primary for longer than --delay, "
-                + "so the run must find two holders"
+            "requires --kind address, and runs only if you name it. The endpoint routes to the old primary for longer than --delay, "
+                + "so the run is expected to find two holders"
         ),
     ]
 
-    @Option(help: "How clients find the primary.")
+    @Option(help: "The deployment to test.")
     var kind: FailoverPlan.Kind
 
-    @Option(help: ArgumentHelp("Which faults, separated by commas; all that apply if not given.", valueName: "names"))
+    @Option(help: ArgumentHelp("A comma-separated list of faults. (default: all that apply)", valueName: "names"))
     var faults: String?
 
-    @Option("Repeat the round of faults until this time is over. One round is always made", .upToADay, valueName: "duration")
+    @Option("How long to repeat the faults. At least one full round always runs", .upToADay, valueName: "duration")
     var duration = Duration.seconds(60)
 
-    @Option("How many client processes work, beside two that look for lost locks", 1...64)
+    @Option("The number of worker processes, in addition to two that detect lost locks", 1...64)
     var clients = FailoverPlan.defaultWorkers
 
     @Option(
-        name: .customLong("max-ttl"), "The longest ttl, on which the failover pause depends",
+        name: .customLong("max-ttl"), "The longest TTL, which determines the failover pause",
         FailoverPlan.smallestMaxTTL ... .seconds(3_600),
         valueName: "duration")
     var maxTTL = FailoverPlan.smallestMaxTTL
 
-    @Option("For a single address, the value of ?failover= in the clients' URL", .seconds(1) ... .seconds(3_600), valueName: "duration")
+    @Option("With --kind address, the ?failover= value in the clients' URL", .seconds(1) ... .seconds(3_600), valueName: "duration")
     var delay = FailoverPlan.defaultDelay
 
-    @Flag(help: "Encrypt all connections to and between the node's servers and Sentinels. Needs openssl.")
+    @Flag(help: "Use TLS for all connections to and between the servers and Sentinels. Requires openssl.")
     var tls = false
 
     @Flag(
         help: """
-            Demand that locking goes on through planned, upgrade and reshard, and with voters also through kill, freeze and partition. \
-            If such a fault stops locks for over \(FailoverFault.target.text) or costs a holder its lock, a promise counts as broken. \
-            Needs a machine that is otherwise idle.
+            Require locking to continue through planned, upgrade and reshard, and with --kind voters also through kill, freeze and \
+            partition. The run fails if one of these faults stops locking for more than \(FailoverFault.target.text), or if a holder \
+            loses its lock. Use this on an otherwise idle machine.
             """)
     var strict = false
 
     @OptionGroup var server: ServerOption
 
-    @Option("Decides what the clients do. Drawn if not given", 0...UInt64.max)
+    @Option("The seed for the clients' actions, random by default", 0...UInt64.max)
     var seed: UInt64?
 
     @OptionGroup var output: ReportOptions

@@ -6,56 +6,62 @@ import RedlockNode
 struct HeirsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "heirs",
-        abstract: "Operate real servers at random, and check that a new primary skips its pause only if no write was lost.",
+        abstract: "Check that a new primary skips the failover pause only if no write was lost.",
+        usage: "redlock-chaos heirs [<options>]",
         discussion: """
-            An heir is a new primary that the library lets vote without the failover pause. So an heir must have every write that the \
-            former primary has acknowledged.
+            An heir is a new primary that may vote without waiting for the failover pause. That is only safe if the heir has every write \
+            that the old primary acknowledged.
 
-            Each seed starts three servers and plays their operator: REPLICAOF in any direction and order, FAILOVER, CLIENT PAUSE WRITE, \
-            stalled and broken replication links, small backlogs and restarts. A seed decides these moves, but not the servers' timing. \
-            Needs Redis 7 or Valkey.
+            Each seed starts three servers and applies random operations to them: REPLICAOF in any direction and order, FAILOVER, CLIENT \
+            PAUSE WRITE, stalled and broken replication links, small backlogs, and restarts. The seed determines the operations, but not \
+            the servers' timing. Requires Redis 7 or Valkey.
 
-            Exit codes: 0 heirs were accepted, and all had every write; 1 an heir lacked a write; 2 the harness itself failed; 3 \
-            unknown, because no heir was accepted or the run was interrupted; 64 wrong usage.
+            EXIT STATUS
+              0   Heirs were accepted, and each had every write.
+              1   An heir was missing a write.
+              2   The harness failed.
+              3   Unknown, because no heir was accepted or a signal ended the run.
+              64  Invalid usage.
             """)
 
-    @Option("How many seeds to run", 1...1_000_000)
+    @Option("The number of seeds to run", 1...1_000_000)
     var seeds = 12
 
-    @Option("The first seed, which the others follow", 0...UInt64(Int64.max))
+    @Option("The first of the consecutive seeds", 0...UInt64(Int64.max))
     var from: UInt64 = 1
 
-    @Option("Go on with further seeds for this many minutes, instead of --seeds", 0...525_600)
+    @Option("Run for this many minutes, ignoring --seeds", 0...525_600)
     var minutes: Double?
 
-    @Option("How many seeds to run at a time", 1...16)
+    @Option("The number of seeds to run in parallel", 1...16)
     var workers = 4
 
     @OptionGroup var server: ServerOption
 
-    @Flag(name: .customLong("break"), help: "Accept a former primary that has loaded a snapshot, to see what a failure looks like.")
+    @Flag(name: .customLong("break"), help: "Accept an old primary that has loaded a snapshot, to see what a failure looks like.")
     var isBroken = false
 
     @Flag(help: "Print JSON instead of text.")
     var json = false
 
     func run() async throws {
-        Interruption.watch()
         let progress = ProgressLine()
-        let result = try await progress.orHarnessFailure { try await search(showing: progress) }
+        let result = try await progress.orHarnessFailure { await search(showing: progress) }
         print(json ? result.json(snakeCase: true) : (result.lines + repetition(of: result)).joined(separator: "\n"))
-        if result.word != .valid { throw ExitCode(result.word.exitCode) }
+        if let failure = result.failure { progress.say("redlock-chaos: \(failure)") }
+        try Interruption.end(with: ExitCode(result.word.exitCode), isCutShort: result.wasInterrupted)
     }
 
-    private func search(showing progress: ProgressLine) async throws -> HeirSearchResult {
+    private func search(showing progress: ProgressLine) async -> HeirSearchResult {
         let deadline = minutes.map { ContinuousClock.now + .seconds($0 * 60) }
         var result = HeirSearchResult()
-        while result.falseHeir == nil, !Interruption.hasCome, deadline.map({ .now < $0 }) ?? (result.seeds < seeds) {
+        while result.falseHeir == nil, result.failure == nil, !Interruption.hasCome {
+            guard deadline.map({ .now < $0 }) ?? (result.seeds < seeds) else { break }
             let first = from + UInt64(result.seeds)
             let count = deadline == nil ? min(workers, seeds - result.seeds) : workers
             progress.show("seed \(first), heirs so far: \(result.accepted.withAllWrites)")
-            let results = try await concurrently(Array(first..<first + UInt64(count))) { [program = server.program, isBroken] seed in
-                try await HeirSearch.run(seed: seed, program: program, ignoring: isBroken ? .possibleSnapshot : nil)
+            let results = await concurrently(Array(first..<first + UInt64(count))) { [program = server.program, isBroken] seed in
+                await HeirSearch.run(seed: seed, program: program, ignoring: isBroken ? .possibleSnapshot : nil)
             }
             for next in results { result.add(next) }
         }

@@ -4,21 +4,24 @@ import Foundation
 
 struct Nightly: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Run the long checks one after the other: the explorer, the simulator and, if you like, real servers.",
+        abstract: "Run the model checker, the simulator and, optionally, tests on real servers.",
+        usage: "redlock-chaos nightly [<options>]",
         discussion: """
-            Runs `explore`, `simulate --mutants` and `simulate --minutes`. With --suite, it then runs `suite` and `heirs`. The random \
-            seeds go on after a failure, and all that fail are listed. The table at the end has a line for each command.
+            Runs `explore`, `simulate --mutants` and `simulate --minutes`, in that order. With --suite, it then runs `suite` and \
+            `heirs`. The simulation continues after a failure, and lists all failing seeds. A final table shows the result of each \
+            command.
 
-            Exit codes are those of these commands, and the worst one counts.
+            The exit status is the most severe status of those commands.
+            \(HelpList.signalStatus)
             """)
 
-    @Option("For how many minutes to run random seeds", 0...525_600)
+    @Option("How many minutes to spend on random seeds", 0...525_600)
     var minutes = 60.0
 
     @Option("The first random seed", 0...UInt64(Int64.max))
     var from: UInt64 = 1
 
-    @Option(help: "The suite to run on real servers too: quick or full.")
+    @Option(help: "Also run this suite on real servers.")
     var suite: Suite.Size?
 
     /// A seed that fails only in liveness must not end the search for a violation of safety.
@@ -36,7 +39,7 @@ struct Nightly: AsyncParsableCommand {
             parts.append(("heirs on real servers, \(heirSeeds) seeds", ["heirs", "--seeds", "\(heirSeeds)", "--from", "\(from)"]))
         }
         var rows: [(name: String, code: ExitCode?, elapsed: Duration, isOfSuite: Bool)] = []
-        for (name, arguments) in parts {
+        for (name, arguments) in parts where !Interruption.hasCome {
             print("\n\(name)")
             // A log that reads from a pipe shows the previous part's result now, and not after this part's hour.
             fflush(nil)
@@ -52,11 +55,17 @@ struct Nightly: AsyncParsableCommand {
         }
         print("")
         var table = Table("PROOF", "RESULT", .right("TIME"))
-        for row in rows { table.add(row.name, row.code.map { "FAILED (\($0.rawValue))" } ?? "passed", row.elapsed.text) }
+        for row in rows { table.add(row.name, Self.word(for: row.code), row.elapsed.text) }
+        for (name, _) in parts.dropFirst(rows.count) { table.add(name, "not run", "–") }
         for line in table.lines() { print(line) }
-        if let worst = Self.worst(rows.compactMap { row in row.code.map { ($0.rawValue, isOfSuite: row.isOfSuite) } }) {
-            throw ExitCode(worst)
-        }
+        let finished = rows.filter { $0.code == nil || $0.code != Interruption.exitCode }
+        let worst = Self.worst(finished.compactMap { row in row.code.map { ($0.rawValue, isOfSuite: row.isOfSuite) } })
+        try Interruption.end(with: worst.map { ExitCode($0) }, isCutShort: finished.count < parts.count)
+    }
+
+    private static func word(for code: ExitCode?) -> String {
+        guard let code else { return "passed" }
+        return code == Interruption.exitCode ? "interrupted" : "FAILED (\(code.rawValue))"
     }
 
     /// Returns the most severe exit code. In descending order: a safety violation, a liveness failure, an inconclusive

@@ -1,16 +1,15 @@
 import ArgumentParser
-import CommandOutput
 import Foundation
 
 /// The command-line options that say how `run`, `suite`, `failover` and `test` report their results.
 struct ReportOptions: ParsableArguments {
-    @Option(help: "The folder for reports; a new one under the temporary directory if not given.")
+    @Option(help: "The report folder. An earlier report in it is removed first. (default: a new temporary folder)")
     var report: String?
 
-    @Flag(help: "Keep the folder also when every promise was kept and no --report was given.")
+    @Flag(help: "Keep the temporary report folder even if the verdict is valid.")
     var keep = false
 
-    @Flag(help: "Print JSON instead of text: an object for each run.")
+    @Flag(help: "Print one JSON object per run instead of text.")
     var json = false
 
     /// The folder for reports. Without `--report`, every access returns a new temporary path.
@@ -18,33 +17,30 @@ struct ReportOptions: ParsableArguments {
 
     /// Runs a plan and prints its result. Throws a nonzero exit code.
     func runAndReport(_ plan: RunPlan) async throws {
-        let result = try await showingProgress(folder: plan.folder) { try await plan.run(screen: $0) }
-        print(json ? VerdictFile(result).json(isPretty: true) : result.summary)
-        try end(plan.folder, result.word.exitCode, "report: \(plan.folder)/report.html")
+        try await runAndReport(pointingTo: "report.html", as: "report") { await plan.run(screen: $0) }
     }
 
-    /// Gives a run its screen. If the run throws, prints the error as a harness failure and throws that exit code.
-    func showingProgress<Value>(folder: String, _ run: (RunScreen) async throws -> Value) async throws -> Value {
+    /// Gives a run its screen, and prints its result and the path of its main file. Throws a nonzero exit code.
+    func runAndReport(pointingTo name: String, as label: String, _ run: (RunScreen) async -> some RunReport) async throws {
         let screen = RunScreen()
-        defer { screen.finish() }
-        do {
-            return try await run(screen)
-        } catch {
-            screen.finish()
-            let rest = FileManager.default.fileExists(atPath: folder) ? "what there is lies in \(folder)\n" : ""
-            try? Terminal.error.write("redlock-chaos: \(error)\n" + rest)
-            throw ExitCode(RunResult.Word.harnessFailure.exitCode)
-        }
+        let result = await run(screen)
+        screen.finish()
+        print(json ? result.verdictJSON : result.summary)
+        let folder = result.run.plan.folder
+        let path = "\(folder)/\(name)"
+        let hasFile = FileManager.default.fileExists(atPath: path)
+        // The verdict itself names a signal.
+        try end(folder, result.run.word.exitCode, hasFile ? "\(label): \(path)" : nil, isCutShort: false)
     }
 
     /// Prints where the reports are, or deletes them after a clean run unless the user wants them. Throws a nonzero
     /// exit code.
-    func end(_ folder: String, _ exitCode: Int32, _ reports: String) throws {
+    func end(_ folder: String, _ exitCode: Int32, _ reports: String?, isCutShort: Bool) throws {
         if exitCode == 0, report == nil, !keep {
             try? FileManager.default.removeItem(atPath: folder)
-        } else if !json {
+        } else if !json, let reports {
             print(reports)
         }
-        if exitCode != 0 { throw ExitCode(exitCode) }
+        try Interruption.end(with: ExitCode(exitCode), isCutShort: isCutShort)
     }
 }

@@ -3,52 +3,53 @@ import CommandOutput
 
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Let real clients lock on real servers, cause faults, and check every promise.",
+        abstract: "Test the library on real servers under faults, and check every guarantee.",
+        usage: "redlock-chaos run [<options>]",
         discussion: """
-            Starts redis-servers on free local ports, and client processes that lock and change a protected storage. The seed \
-            decides which faults happen, and when. At the end, all faults are undone, every lock must be granted again, and the \
-            history of all clients is checked.
+            Starts Redis servers on free local ports, and client processes that acquire locks and update a fenced data store. The seed \
+            determines which faults occur, and when. At the end, the harness undoes all faults, requires every lock to be granted again, \
+            and checks the history of all clients.
 
-            Faults that Redlock must survive (--nemesis within):
+            Faults that Redlock must tolerate (--nemesis within):
             \(list(FaultKind.withinThePromise))
 
-            Faults that break an assumption (outside). Two clients may then hold a lock, but the protected storage must stay correct:
+            Faults that violate an assumption (--nemesis outside). Two clients may then hold the same lock, but the fenced data store \
+            must stay correct:
             \(list(FaultKind.outsideThePromise))
 
-            Faults under which the harness itself holds a lock that another client wants (watched). They come one after the other:
+            Faults during which the harness holds a lock that another client wants (--nemesis watched). These run one at a time:
             \(list(FaultKind.watched))
 
-            Faults under which servers answer with errors, while clients hold and wait for locks of every kind (refusals). They also \
-            come one after the other, and a free lock must be granted within 3 s after each:
+            Faults that make servers return errors while clients hold and wait for every type of lock (--nemesis refusals). These also \
+            run one at a time. After each one, an available lock must be granted within 3 seconds:
             \(list(FaultKind.refusals))
 
-            Exit codes: 0 every promise was kept; 1 a promise was broken; 2 the harness itself failed; 3 unknown, for \
-            example because the run was interrupted or the machine was too busy; 64 wrong usage.
+            \(HelpList.statusesOfRun)
             """)
 
     private static func list(_ faults: [FaultKind]) -> String { HelpList.text(faults.map { ($0.name, $0.summary) }) }
 
-    @Option("How many nodes", 1...9)
+    @Option("The number of nodes", 1...9)
     var nodes = 5
 
-    @Option("How many client processes", 1...64)
+    @Option("The number of client processes", 1...64)
     var clients = 8
 
-    @Option("How many resources they lock", 1...100)
+    @Option("The number of resources to lock", 1...100)
     var resources = 3
 
-    @Option("How long faults happen, without the start and the final checks", .upToADay, valueName: "duration")
+    @Option("How long to inject faults, excluding startup and the final checks", .upToADay, valueName: "duration")
     var duration = Duration.seconds(60)
 
-    @Option(help: "Which faults: all, within, outside, watched, refusals, none, or names separated by commas.")
+    @Option(help: "The faults to inject: all, within, outside, watched, refusals, none, or a comma-separated list.")
     var nemesis = "within"
 
-    @Option("Decides the faults and what the clients do. Drawn if not given", 0...UInt64.max)
+    @Option("The seed for the faults and the clients' actions, random by default", 0...UInt64.max)
     var seed: UInt64?
 
     @OptionGroup var options: RunOptions
 
-    @Flag(help: "End as soon as a promise is seen broken.")
+    @Flag(help: "Stop as soon as a violation is detected.")
     var stopAtViolation = false
 
     @Flag(help: .hidden)

@@ -3,12 +3,12 @@ import CommandOutput
 
 /// The command-line options that `run` and `suite` share.
 struct RunOptions: ParsableArguments {
-    @Option("The ttl of the locks", .milliseconds(100) ... .seconds(3_600), valueName: "duration")
+    @Option("The TTL of the locks", .milliseconds(100) ... .seconds(3_600), valueName: "duration")
     var ttl = Duration.seconds(1)
 
     @Option(
-        name: .customLong("max-ttl"), "The longest ttl. A run waits this long for restarted nodes", .milliseconds(100) ... .seconds(3_600),
-        valueName: "duration")
+        name: .customLong("max-ttl"), "The longest TTL, which determines how long a run waits for restarted nodes",
+        .milliseconds(100) ... .seconds(3_600), valueName: "duration")
     var maxTTL = Duration.milliseconds(2_500)
 
     @OptionGroup var output: ReportOptions

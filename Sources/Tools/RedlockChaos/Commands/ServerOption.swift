@@ -5,7 +5,7 @@ import RedisServers
 struct ServerOption: ParsableArguments {
     @Option(
         name: .customLong("server"),
-        help: ArgumentHelp("The program of the servers, such as valkey-server, or its path.", valueName: "program"))
+        help: ArgumentHelp("The name or path of the server executable, such as valkey-server.", valueName: "program"))
     var program = RedisServer.Options.defaultProgram
 
     func validate() throws {

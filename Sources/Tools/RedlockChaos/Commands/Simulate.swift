@@ -6,40 +6,49 @@ import RedlockSimulation
 
 struct Simulate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Run random faults in virtual time, through the code that ships.",
+        abstract: "Run the production code under random faults in virtual time.",
+        usage: "redlock-chaos simulate [<options>]",
         discussion: """
-            Each seed is one run: a few processes and nodes, and dozens of faults between them, decided by the seed alone. With the same \
-            compiler, a seed gives the same run on every machine and with any number of workers. The command stops at the first seed \
-            that fails, and says how to replay it.
+            Each seed defines one run, with a few processes, a few nodes and dozens of faults. With the same compiler, a seed produces \
+            the same run on every machine and with any number of workers. The command stops at the first failing seed, and prints how to \
+            replay it.
 
-            A mutant is the library with one rule left out on purpose. A checker that works must notice that. --mutants lists the names.
+            A mutant is the library with one rule deliberately removed. A working checker must detect the resulting failure. --mutants \
+            lists the mutants' names.
 
-            Exit codes: 0 all seeds were clean; 1 safety was violated; 3 locking made no progress, for example after the faults had \
-            ended; 4 a run broke an assumption of the library or trapped, or a mutant was not caught.
+            After a signal, the command reports the seeds that it has run so far.
+
+            EXIT STATUS
+              0   All seeds passed.
+              1   A safety guarantee was violated.
+              3   Locking made no progress, for example after the faults had ended.
+              4   A run violated an assumption of the library or crashed, or a mutant
+                  wasn't detected.
+            \(HelpList.signalStatus)
             """)
 
-    @Option("How many seeds to run", 1...1_000_000_000_000)
+    @Option("The number of seeds to run", 1...1_000_000_000_000)
     var seeds = 10_000
 
-    @Option("The first seed, which the others follow", 0...UInt64(Int64.max))
+    @Option("The first of the consecutive seeds", 0...UInt64(Int64.max))
     var from: UInt64 = 1
 
-    @Option("Go on with further seeds for this many minutes, instead of --seeds", 0...525_600)
+    @Option("Run for this many minutes, ignoring --seeds", 0...525_600)
     var minutes: Double?
 
-    @Option("How many seeds to run at a time, which changes nothing but the time", 1...64)
+    @Option("The number of seeds to run in parallel. This doesn't affect the results", 1...64)
     var workers = ProcessInfo.processInfo.activeProcessorCount
 
     @Flag(help: "Print one line of JSON instead of text.")
     var json = false
 
-    @Flag(help: "Try each mutant, and show which checker notices it within how many seeds.")
+    @Flag(help: "Test every mutant, and show which checker detects it after how many seeds.")
     var mutants = false
 
-    @Option(help: "Like --mutants, but for this mutant only.", transform: Mutant.named)
+    @Option(help: "Like --mutants, but test only this mutant.", transform: Mutant.named)
     var mutant: Mutant?
 
-    @Option(help: "Keep all rules, but draw only the kind of run that would expose this mutant.", transform: Mutant.named)
+    @Option(help: "Keep all rules, but generate only the kind of run that would expose this mutant.", transform: Mutant.named)
     var focus: Mutant?
 
     @Option(
@@ -49,7 +58,7 @@ struct Simulate: AsyncParsableCommand {
     @Option("Trap at this seed", 0...UInt64.max, visibility: .hidden)
     var trapAt: UInt64?
 
-    @Flag(help: "Go on after a failure, and list all that fail.")
+    @Flag(help: "Continue after a failure, and list all failing seeds.")
     var keepGoing = false
 
     func run() async throws {
@@ -66,12 +75,16 @@ struct Simulate: AsyncParsableCommand {
             return Simulation(seed: seed, mutant: breaking, focus: focus).run()
         }
         print(json ? outcome.json : outcome.text)
+        // Shrinking takes a while, and may be cut short.
+        fflush(nil)
         if !json, let worst = outcome.worstFailure {
-            print("\nwith only the faults that are needed:")
-            for line in Simulation(seed: worst.seed, mutant: breaking, focus: focus).shrunk().run().lines { print(line) }
+            let shrunk = await Interruption.abandoningComputation {
+                Simulation(seed: worst.seed, mutant: breaking, focus: focus).shrunk().run().lines
+            }
+            if let shrunk { print((["\nwith only the faults that are needed:"] + shrunk).joined(separator: "\n")) }
             print("replay: redlock-chaos replay \(worst.seed)\(options) --shrink --timeline out.svg")
         }
-        if let code = outcome.exitCode { throw code }
+        try Interruption.end(with: outcome.exitCode, isCutShort: outcome.interruption != nil)
     }
 }
 

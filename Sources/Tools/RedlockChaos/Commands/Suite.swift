@@ -4,47 +4,60 @@ import Foundation
 
 struct Suite: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Do many runs, and print a table of the results.",
+        abstract: "Run a series of chaos tests, and print a table of the results.",
+        usage: "redlock-chaos suite <size> [<options>]",
         discussion: """
-            quick takes under two minutes. It has four runs: all faults that Redlock must survive, the faults of the wait queue, faults \
-            that break an assumption, and watched holders with servers that refuse.
+            The quick suite takes less than two minutes, and has four runs:
+              - all faults that Redlock must tolerate
+              - faults that target the wait queue
+              - faults that violate an assumption
+              - watched holders, and servers that return errors
 
-            full takes about an hour. It has every fault alone, eleven mixes, a quarter of an hour of all faults that Redlock must \
-            survive, and the failovers of each kind of node. `help run` and `help failover` explain the faults.
+            The full suite takes about an hour. It runs each fault alone, eleven combinations, 15 minutes of all faults that Redlock \
+            must tolerate, and the failovers of each kind of node.
 
-            After Ctrl-C, a termination or a closed terminal, the suite prints the table so far and ends.
+            `redlock-chaos help run` and `redlock-chaos help failover` describe the faults. After Ctrl-C, SIGTERM or SIGHUP, the suite \
+            prints the results so far and exits.
 
-            Exit codes: those of run; 1 if any run broke a promise, else 2 if the harness failed in any, else 3 if any is unknown or the \
-            suite was interrupted.
+            EXIT STATUS
+            The first status that applies:
+              1   A run violated a guarantee.
+              2   The harness failed.
+              3   A run's verdict is unknown, or a signal ended the suite.
+              0   Every run is valid.
             """)
 
     enum Size: String, ExpressibleByArgument, CaseIterable { case quick, full }
 
-    @Argument(help: "quick or full.")
+    @Argument(help: "The suite to run.")
     var size: Size
 
-    @Option("The seed of the first run, which the others follow", 0...UInt64(Int64.max))
+    @Option("The seed of the first run. Later runs use consecutive seeds", 0...UInt64(Int64.max))
     var seed: UInt64 = 1
 
-    @Option("For how long each run makes faults, instead of what the size says", ClosedRange.upToADay, valueName: "duration")
+    @Option("How long each run injects faults, overriding the suite's own times", ClosedRange.upToADay, valueName: "duration")
     var duration: Duration?
 
     @OptionGroup var options: RunOptions
 
     func run() async throws {
         let output = options.output
-        let folder = output.folder
+        let folder = ReportFolder(output.folder)
+        // Also removes the verdicts of runs that this suite may not reach.
+        try await ProgressLine().orHarnessFailure { try folder.prepare() }
         var rows: [SuiteRow] = []
         for (index, part) in parts.enumerated() where !Interruption.hasCome {
             let name = String(format: "%02d", index + 1) + "-" + part.name.replacing(" ", with: "-")
-            let row = await row(part.name, try plan(part, seed: seed + UInt64(index), folder: "\(folder)/\(name)"))
+            let row = await row(part.name, try plan(part, seed: seed + UInt64(index), folder: folder.claimFolder(name).path))
             if index == 0, !output.json { print(SuiteRow.titles) }
             print(output.json ? row.json() : row.text)
             fflush(nil)
             rows.append(row)
         }
-        if Interruption.hasCome, !output.json { print("interrupted") }
-        try output.end(folder, SuiteRow.exitCode(rows, isInterrupted: Interruption.hasCome), "reports: \(folder)")
+        let isInterrupted = Interruption.hasCome
+        if isInterrupted, !output.json { print("interrupted") }
+        let exitCode = SuiteRow.exitCode(rows, isInterrupted: isInterrupted)
+        try output.end(folder.path, exitCode, "reports: \(folder.path)", isCutShort: isInterrupted)
     }
 
     private func plan(_ part: Part, seed: UInt64, folder: String) throws -> RunPlan {
@@ -65,12 +78,8 @@ struct Suite: AsyncParsableCommand {
         let screen = RunScreen(isQuiet: !Terminal.error.isLive)
         screen.say("\(name): \(plan.command)")
         defer { screen.finish() }
-        do {
-            let result = try await plan.run(screen: screen)
-            return SuiteRow(name, result, .now - start)
-        } catch {
-            return SuiteRow(name, .harnessFailure, "\(error)", seed: plan.seed, .now - start)
-        }
+        let result = await plan.run(screen: screen)
+        return SuiteRow(name, result, .now - start)
     }
 
     /// One run of a suite. Its `faults` are a value of `run --nemesis`, or of `failover --kind`.

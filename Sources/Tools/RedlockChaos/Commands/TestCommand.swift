@@ -5,89 +5,107 @@ import RedisServers
 struct TestCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "test",
-        abstract: "Run copies of your own service on real servers, cause faults, and let your check decide.",
+        abstract: "Run copies of your service under faults, then check its data.",
         usage: "redlock-chaos test [<options>] --check <command> -- <command> ...",
         discussion: """
-            A run has these steps:
-              1. The harness starts servers on free local ports, and copies of the command.
-                 Each copy reaches the servers through links (proxies) of its own.
-              2. After the first lock, the harness causes the faults that aim at holders,
-                 and then random faults, which the seed decides.
-              3. The faults are undone, and a copy must take a new lock.
-              4. The copies get SIGTERM, and the check runs.
+            A run has four steps:
+              1. The harness starts Redis servers on free local ports, and several copies
+                 of your command. Each copy connects through its own proxies.
+              2. After the first lock is acquired, the harness injects the faults that
+                 target lock holders, and then random faults chosen by the seed.
+              3. The harness undoes all faults, and waits for a copy to acquire a lock.
+              4. The harness stops the copies with SIGTERM, and runs your check.
 
-            A copy that ends with status 0 is started again, as is a `redlock run` whose lock was lost or not available. Any other end \
-            fails the run.
+            A copy that exits with status 0 is restarted. A `redlock run` whose lock was lost or unavailable is restarted too. Any other \
+            exit counts as a crash. If a script starts your service, use `exec`, because the harness only sees the script's exit status.
 
-            The copies inherit your environment without its REDLOCK_ variables, and get these. The check gets the last two.
-              REDLOCK_NODES    the URLs, separated by commas
-              REDLOCK_MAX_TTL  the longest ttl that a lock may have
-              REDLOCK_PREFIX   with --kind, the prefix of the keys
-              SWIFT_BACKTRACE  enable=no, so that a crash shows at once
-              CHAOS_NODES      the URLs without login and options, for other libraries
-              CHAOS_PROCESS    the copy's number, from 1
-              CHAOS_FOLDER     an empty folder that all copies share
-              CHAOS_STORAGE    the URL of an empty Redis, or of --storage
+            Don't pass --config to `redlock` in your command. That file overrides the variables below, so the test would acquire locks \
+            on your real servers.
 
-            Faults: \(ServicePlan.faultNames(for: nil).joined(separator: ", ")).
+            ENVIRONMENT
+            The copies inherit your environment without its REDLOCK_ variables, and receive the following. The check receives the last \
+            two.
+              REDLOCK_NODES    The node URLs, separated by commas
+              REDLOCK_MAX_TTL  The longest TTL that a lock may have
+              REDLOCK_PREFIX   The key prefix (only with --kind)
+              SWIFT_BACKTRACE  enable=no, so that a crash is detected immediately
+              CHAOS_NODES      The URLs without credentials or options, for other libraries
+              CHAOS_PROCESS    The copy's number, starting at 1
+              CHAOS_FOLDER     An empty folder that all copies share
+              CHAOS_STORAGE    The URL of an empty Redis server, or of --storage
 
-            holder-pause freezes a copy that holds a lock, until another copy has taken that lock. late-write does the same, and also \
-            holds back one of the frozen copy's requests to CHAOS_STORAGE. The request arrives when later holders have worked, or are \
-            about to write, which exposes a missing or wrong fence. Without --duration, late-write tries each request of a holder, for \
-            up to \(LateWriteTime.limit.components.seconds / 60) minutes in all.
+            FAULTS
+            \(ServicePlan.faultNames(for: nil).joined(separator: ", ")).
 
-            `help run` explains the other faults. With --kind, the faults of nodes and links are replaced by those of `help failover` \
-            that break no assumption.
+            holder-pause suspends a copy that holds a lock, until another copy acquires that lock.
 
-            \(Transcript.fileName) in the report's folder has the copies' output, merged with the faults. --json prints the same keys as \
-            `redlock-chaos run`, with null for counts that only your service knows. Its key `locks` says what was tried on each lock.
+            late-write also delays one of the suspended copy's requests to CHAOS_STORAGE. The request arrives after later holders have \
+            written, or just before they write, which exposes a missing or incorrect fence. Without --duration, late-write tries each of \
+            a holder's requests in turn, for up to \(LateWriteTime.limit.components.seconds / 60) minutes in total.
 
-            Exit codes: 0 the check passed; 1 the check failed, a copy crashed or hung, or locks did not resume; 2 the harness failed, \
-            or the check hung or could not be run; 3 unknown, for example because nobody took a lock; 64 wrong usage.
+            `redlock-chaos help run` describes the other faults. With --kind, the node and network faults are replaced by the faults in \
+            `redlock-chaos help failover`, except those that violate an assumption.
+
+            OUTPUT
+            In the report folder, \(Transcript.fileName) merges the output of the copies with the faults, and verdict.json contains the \
+            verdict. --json prints the same keys as `redlock-chaos run`, with null for the counts that only your service knows. The \
+            additional key `locks` shows what was tested for each lock.
+
+            EXIT STATUS
+              0   Valid: the check passed.
+              1   Broken: the check failed, a copy crashed or hung, or locking didn't
+                  resume.
+              2   The harness failed, the database stopped responding, or the check hung
+                  or couldn't be run.
+              3   Unknown, for example because no copy acquired a lock, or a signal ended
+                  the run.
+              64  Invalid usage.
             """)
 
-    @Option(help: ArgumentHelp("A shell command that ends with status 0 if the service's data is correct.", valueName: "command"))
+    @Option(help: ArgumentHelp("A shell command that exits with 0 if your service's data is correct.", valueName: "command"))
     var check: String
 
-    @Option(help: ArgumentHelp("A test database that you have started. Each copy reaches it through a link.", valueName: "url"))
+    @Option(help: ArgumentHelp("Your own test database, already running. Copies reach it through proxies.", valueName: "url"))
     var storage: String?
 
-    @Option("How many copies of the command run", 1...64)
+    @Option("The number of copies to run", 1...64)
     var processes = 3
 
-    @Option("How many plain nodes; 5 if not given", 1...9)
+    @Option("The number of standalone nodes, 5 by default", 1...9)
     var nodes: Int?
 
-    @Option(help: "Use a node that fails over instead of plain nodes. Needs Redis 7 or Valkey.")
+    @Option(help: "Use a failover-capable node instead of standalone nodes. Requires Redis 7 or Valkey.")
     var kind: FailoverPlan.Kind?
 
     @Option(
-        "How long random faults happen; \(ServicePlan.defaultDuration.argument) if not given. If given, it also limits the faults that "
-            + "aim at holders, which come first", .upToADay, valueName: "duration")
+        "How long to inject random faults, \(ServicePlan.defaultDuration.argument) by default. An explicit value also limits the "
+            + "earlier faults that target lock holders", .upToADay, valueName: "duration")
     var duration: Duration?
 
     @Option(
-        "The longest ttl, on which the length of faults depends; 2s if not given, and at least 4s with --kind",
+        "The longest TTL, which also scales the faults. The default is 2s. With --kind, the default and minimum is 4s",
         .milliseconds(100) ... .seconds(3_600), valueName: "duration")
     var maxTtl: Duration?
 
-    @Option(help: "Which faults: all, none, or names separated by commas.")
+    @Option(help: "The faults to inject: all, none, or a comma-separated list.")
     var nemesis = "all"
 
-    @Flag(help: "For a service that keeps a lock as long as it runs. Its holder is frozen at the end, to show that locks resume.")
+    @Flag(help: "Expect a copy to hold a lock for as long as it runs. That copy is suspended at the end, to check that locking resumes.")
     var leader = false
 
-    @Option("How long to wait for a lock to be taken, for the copies to end, and for the check", .upToADay, valueName: "duration")
+    @Option(
+        "How long to wait for each of these: the first lock, a new lock after the faults, the copies' exit, and the check", .upToADay,
+        valueName: "duration")
     var timeout = ServicePlan.defaultTimeout
 
     @OptionGroup var server: ServerOption
 
-    @Option("Decides the faults. Drawn if not given", 0...UInt64.max)
+    @Option("The seed that selects the faults, random by default", 0...UInt64.max)
     var seed: UInt64?
 
     @OptionGroup var output: ReportOptions
 
-    @Argument(parsing: .postTerminator, help: "The service, with its arguments.")
+    @Argument(parsing: .postTerminator, help: "Your service and its arguments.")
     var command: [String] = []
 
     func validate() throws {
@@ -112,9 +130,9 @@ struct TestCommand: AsyncParsableCommand {
 
     func run() async throws {
         let (plan, service) = try plans()
-        let result = try await output.showingProgress(folder: plan.folder) { try await ServiceRun.run(plan, service, screen: $0) }
-        print(output.json ? result.json(isPretty: true) : result.summary)
-        try output.end(plan.folder, result.run.word.exitCode, "output and faults: \(plan.folder)/\(Transcript.fileName)")
+        try await output.runAndReport(pointingTo: Transcript.fileName, as: "output and faults") {
+            await ServiceRun.run(plan, service, screen: $0)
+        }
     }
 
     func plans() throws -> (run: RunPlan, service: ServicePlan) {

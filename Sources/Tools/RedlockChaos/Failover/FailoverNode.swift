@@ -47,7 +47,7 @@ extension FailoverNode {
     func stop(keepingLogsIn folder: String) async {
         await stop()
         for (index, server) in servers.enumerated() {
-            try? Data(server.log.utf8).write(to: URL(filePath: "\(folder)/server-\(index + 1).log"))
+            try? ReportFolder(folder).write(Data(server.log.utf8), to: "server-\(index + 1).log")
         }
     }
 

@@ -15,13 +15,13 @@ import RedlockSimulation
 /// which a partition strands, must get locks too. Nobody admits a server or restarts a client.
 struct FailoverRun: RunStage {
     let crew: ClientProcesses
+    let vault: RedisServer
     private let plan: RunPlan
     private let failover: FailoverPlan
     private let timing: FailoverTiming
     private let screen: RunScreen
     private let log: RunLog
     private let node: any FailoverNode
-    private let vault: RedisServer
     private let referee: Referee
 
     /// How long clients may need to get a lock again, beyond the pause that the rules demand.
@@ -32,7 +32,7 @@ struct FailoverRun: RunStage {
     /// that has stopped shows only after this time.
     private static let timeToJudgeJobs = Duration.seconds(35)
 
-    /// Runs a plan, saves the report, and stops all processes.
+    /// Runs a plan, and stops all processes.
     static func run(_ plan: RunPlan, _ failover: FailoverPlan, screen: RunScreen) async throws -> RunResult {
         var plan = plan
         var failover = failover
@@ -45,7 +45,7 @@ struct FailoverRun: RunStage {
         let node = try await failover.startNode(clients: plan.clients)
         let vault = try await RedisServer.start(RedisServer.Options(program: failover.server))
         let run = FailoverRun(plan, failover, node: node, vault: vault, referee: referee, screen: screen)
-        return try await referee.conduct(on: run, makeFaults: run.makeFaults)
+        return await referee.conduct(on: run, makeFaults: run.makeFaults)
     }
 
     private init(

@@ -19,7 +19,7 @@ extension FaultKind {
     }
 
     static let partition = FaultKind(
-        "partition", "disconnects some clients from some nodes; delayed data arrives in the end"
+        "partition", "partitions some clients from some nodes; delayed data arrives eventually"
     ) { cluster, random in
         let nodes = cluster.someNodes(1 + random.below(cluster.nodes - 1), &random)
         let clients = cluster.someClients(&random)
@@ -38,7 +38,7 @@ extension FaultKind {
 
     /// Drops the handover notifications of some nodes, while the connections stay healthy.
     static let lostMessage = FaultKind(
-        "lost-message", "loses every message by which some nodes tell clients that they have a lock", needs: [.unencryptedLinks]
+        "lost-message", "drops all lock handover notifications from some nodes", needs: [.unencryptedLinks]
     ) { cluster, random in
         await cluster.worsen(LinkCondition(losesMessages: true), "messages lost", nodes: cluster.someNodes(&random))
     }

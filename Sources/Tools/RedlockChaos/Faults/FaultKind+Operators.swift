@@ -18,7 +18,7 @@ extension FaultKind {
     }
 
     static let deaf = FaultKind(
-        "deaf", "closes the connections on which some nodes tell clients that they have a lock, several times"
+        "deaf", "repeatedly closes the connections that carry lock handover notifications from some nodes"
     ) { cluster, random in
         let nodes = cluster.someNodes(&random)
         return .repeating("second connections closed", every: random.between(20, 300), nodes: nodes) {
@@ -119,7 +119,7 @@ extension FaultKind {
     }
 
     static let step = FaultKind(
-        "step", "sets the wall clocks of some running nodes forward or back by a few ttls", breaks: .clockStep, needs: [.clocks]
+        "step", "sets the wall clocks of some running nodes forward or back by a few TTLs", breaks: .clockStep, needs: [.clocks]
     ) { cluster, random in
         let clocks = try cluster.clocks
         let nodes = cluster.someNodes(&random)

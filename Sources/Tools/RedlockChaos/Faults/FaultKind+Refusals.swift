@@ -13,7 +13,7 @@ extension FaultKind {
         refusal("failed-save", "makes some nodes refuse writes because they cannot save (MISCONF)", [.failedSave]),
         refusal("full-memory", "makes some nodes run out of memory, without evicting (OOM)", [.fullMemory]),
         refusal("busy-script", "keeps some nodes in an endless script (BUSY)", [.busyScript]),
-        refusal("no-rights", "takes commands or keys from the clients' user on some nodes, and gives them back (NOPERM)", Refusal.denials),
+        refusal("no-rights", "temporarily revokes the clients' access to commands or keys on some nodes (NOPERM)", Refusal.denials),
     ]
 
     var isRefusal: Bool { Self.refusals.contains { $0.name == name } }

@@ -9,7 +9,8 @@ import RedlockSimulation
 /// notified of its loss.
 extension FaultKind {
     static let restartEach = FaultKind(
-        "restart-each", "restarts each node empty, as soon as the one before votes again; every holder keeps its lock", isWatched: true
+        "restart-each", "restarts each node without data, once the previous node votes again; every holder must keep its lock",
+        isWatched: true
     ) { cluster, random in
         let order = cluster.someNodes(cluster.nodes, &random)
         try await cluster.keepLocks(while: "one node after the other restarted") {
@@ -22,7 +23,7 @@ extension FaultKind {
     }
 
     static let freezeEach = FaultKind(
-        "freeze-each", "freezes each node in turn for longer than a ttl; every holder keeps its lock", isWatched: true
+        "freeze-each", "freezes each node in turn for longer than a TTL; every holder must keep its lock", isWatched: true
     ) { cluster, random in
         let order = cluster.someNodes(cluster.nodes, &random)
         try await cluster.keepLocks(while: "one node after the other stood still") {
@@ -56,7 +57,7 @@ extension FaultKind {
     /// Restarts a majority while the holder is partitioned from the nodes, so that only the quarantine protects the
     /// lock. A connected holder would restore its key on each restarted node at once.
     static let restartUnseen = FaultKind(
-        "restart-unseen", "restarts a majority empty while the holder of a lock is cut off; nobody else may get it",
+        "restart-unseen", "restarts a majority without data while a holder is partitioned; no other client may acquire its lock",
         emptiesMajority: true, isWatched: true
     ) { cluster, random in
         let nodes = cluster.majority(&random)
@@ -68,7 +69,7 @@ extension FaultKind {
     }
 
     static let clockJump = FaultKind(
-        "clock-jump", "sets the clocks of a majority forward by an hour while a lock is held; nobody else may get it",
+        "clock-jump", "advances a majority's clocks by an hour while a lock is held; no other client may acquire it",
         needs: [.clocks], emptiesMajority: true, isWatched: true
     ) { cluster, random in
         let clocks = try cluster.clocks
@@ -83,7 +84,7 @@ extension FaultKind {
     /// Restarts a majority with slow clocks and then steps them forward, like machines without a battery-backed clock.
     /// Redis computes its uptime from the wall clock, so these nodes overstate it.
     static let clockBoot = FaultKind(
-        "clock-boot", "restarts a majority with clocks ten minutes slow, and sets them while a lock is held",
+        "clock-boot", "restarts a majority with clocks ten minutes slow, and corrects them while a lock is held",
         needs: [.clocks], emptiesMajority: true, isWatched: true
     ) { cluster, random in
         let clocks = try cluster.clocks
@@ -99,7 +100,7 @@ extension FaultKind {
     /// Briefly makes a majority replicas of an empty server. A replica drops its own keys when it begins to replicate,
     /// and promotion changes neither its run ID nor its uptime.
     static let replicaMoment = FaultKind(
-        "replica-moment", "makes a majority replicas of an empty server for a moment while a lock is held",
+        "replica-moment", "briefly turns a majority into replicas of an empty server while a lock is held",
         emptiesMajority: true, isWatched: true
     ) { cluster, random in
         let nodes = cluster.majority(&random)

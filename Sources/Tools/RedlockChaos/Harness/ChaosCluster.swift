@@ -24,7 +24,7 @@ struct ChaosCluster: RunStage {
     /// Starts all servers and the proxy; the clients come later.
     static func start(_ plan: RunPlan, log: RunLog, servers: RedisServer.Options = .init()) async throws -> ChaosCluster {
         let needs = plan.faults.reduce(into: Set<FaultKind.Need>()) { $0.formUnion($1.needs) }
-        let clocks = needs.contains(.clocks) ? try await NodeClocks(folder: "\(plan.folder)/clocks", nodes: plan.nodes) : nil
+        let clocks = needs.contains(.clocks) ? try await NodeClocks(inReportOf: plan) : nil
         try await clocks?.verify(on: servers.program)
         // Replicas would need certificates too.
         let isEncrypted = plan.service == nil && plan.settings.usesTLS && needs.isDisjoint(with: [.replicas, .unencryptedLinks])
@@ -60,7 +60,7 @@ struct ChaosCluster: RunStage {
     func stop() async {
         await proxy.stop()
         for (node, server) in fleet.servers.enumerated() {
-            try? Data(server.log.utf8).write(to: URL(filePath: "\(plan.folder)/node-\(node + 1).log"))
+            try? ReportFolder(plan.folder).write(Data(server.log.utf8), to: "node-\(node + 1).log")
         }
         await concurrently(fleet.servers + replicas + [vault]) { await $0.stop() }
     }
@@ -141,6 +141,13 @@ struct ChaosCluster: RunStage {
 }
 
 extension NodeClocks {
+    fileprivate init(inReportOf plan: RunPlan) async throws {
+        let folder = ReportFolder(plan.folder).claimFolder("clocks")
+        try folder.prepare()
+        for name in Self.fileNames(nodes: plan.nodes) { folder.claim(name) }
+        try await self.init(folder: folder.path, nodes: plan.nodes)
+    }
+
     /// Throws unless a server of this program follows its clock. A server that cannot load the library starts all the same.
     fileprivate func verify(on program: String) async throws {
         let step: TimeInterval = 3_600

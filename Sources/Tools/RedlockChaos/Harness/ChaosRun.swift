@@ -5,7 +5,7 @@ struct ChaosRun: Sendable {
     private let plan: RunPlan
     private let nemesis: Nemesis
 
-    /// Runs a plan, saves the report, and stops all processes. Faults that need something this machine lacks are left out.
+    /// Runs a plan, and stops all processes. Faults that need something this machine lacks are left out.
     static func run(_ plan: RunPlan, screen: RunScreen) async throws -> RunResult {
         var plan = plan
         plan.skipped = plan.faults.compactMap { kind in kind.missing.map { "\(kind.name), because \($0)" } }
@@ -14,7 +14,7 @@ struct ChaosRun: Sendable {
         screen.say("starting \(plan.nodes) nodes and \(plan.clients) clients, seed \(plan.seed): \(plan.settings)")
         let cluster = try await ChaosCluster.start(plan, log: referee.log)
         let run = ChaosRun(plan: plan, nemesis: Nemesis(cluster: cluster, screen: screen) { referee.shouldEnd })
-        return try await referee.conduct(on: cluster, makeFaults: run.makeFaults)
+        return await referee.conduct(on: cluster, makeFaults: run.makeFaults)
     }
 
     /// Makes the faults, and waits for the end of the last quarantine. Returns false if the run must end.

@@ -13,14 +13,17 @@ final class ClientProcesses: Crew {
         var isMeantToBeGone = true
     }
 
+    static let folderName = "clients"
+
     private let plans: [ClientPlan]
     private let program: String
     private let log: RunLog
-    private let folder: String
+    private let folder: ReportFolder
     private let members: Mutex<[Member]>
 
     init(_ plans: [ClientPlan], program: String = ClientProcesses.ownPath, folder: String, log: RunLog) {
-        (self.plans, self.program, self.log, self.folder) = (plans, program, log, "\(folder)/clients")
+        (self.plans, self.program, self.log) = (plans, program, log)
+        self.folder = ReportFolder("\(folder)/\(Self.folderName)")
         members = Mutex(Array(repeating: Member(), count: plans.count))
     }
 
@@ -39,14 +42,21 @@ final class ClientProcesses: Crew {
         }
     }
 
-    private func history(of client: Int, _ start: Int) -> String { "\(folder)/client-\(client + 1)-\(start + 1).jsonl" }
+    private func historyName(of client: Int, _ start: Int) -> String { "client-\(client + 1)-\(start + 1).jsonl" }
 
-    private func log(of client: Int) -> String { "\(folder)/client-\(client + 1).log" }
+    private func logName(of client: Int) -> String { "client-\(client + 1).log" }
+
+    private func history(of client: Int, _ start: Int) -> String { "\(folder.path)/\(historyName(of: client, start))" }
+
+    private func log(of client: Int) -> String { "\(folder.path)/\(logName(of: client))" }
 
     /// Does nothing if the client runs, or has crashed. Faults that overlap may have killed the same one, and each starts it again.
     func start(_ client: Int) async throws {
         let next = members.withLock { members -> Int? in
             guard members[client].isMeantToBeGone, members[client].process?.isRunning != true else { return nil }
+            // Under the lock, because `histories` must never lead to an earlier run's file.
+            folder.claim(historyName(of: client, members[client].starts))
+            if members[client].starts == 0 { folder.claim(logName(of: client)) }
             defer { members[client] = Member(starts: members[client].starts + 1, isMeantToBeGone: false) }
             return members[client].starts
         }
@@ -112,6 +122,7 @@ final class ClientProcesses: Crew {
         members.withLock { members in
             members.enumerated().compactMap { client, member in
                 guard let process = member.process, !member.isMeantToBeGone, !process.isRunning, process.exitCode != 0 else { return nil }
+                if process.termination.map(Interruption.explains) == true { return nil }
                 if process.exitCode == HistoryFile.exitCode {
                     let file = "clients/client-\(client + 1).log"
                     return Crash(isHarnessFailure: true, sentence: "a client could not start or write its history; \(file) says why")

@@ -10,6 +10,8 @@ import Synchronization
 /// The servers and clients of a run, as its `Referee` uses them.
 protocol RunStage: Sendable {
     var crew: ClientProcesses { get }
+    /// The protected resource, which no fault touches.
+    var vault: RedisServer { get }
     /// The proxy through which the clients reach the nodes, or look them up.
     var proxy: FaultProxy { get }
     /// A server whose slow answers show that this node may have been slow.
@@ -45,19 +47,18 @@ final class Referee: Sendable {
     private let state = Mutex(State())
     private let startedAt = BootClock.now()
 
-    /// Prepares the report's folder, and names the faults that are skipped.
+    /// Prepares the clients' folder, and names the faults that are skipped.
     init(_ plan: RunPlan, screen: RunScreen) throws {
         self.plan = plan
         self.screen = screen
-        Interruption.watch()
-        try plan.prepareFolder()
+        try ReportFolder(plan.folder).claimFolder(ClientProcesses.folderName).prepare()
         for fault in plan.skipped { screen.say("skipped \(fault)", evenIfQuiet: true) }
     }
 
-    /// Starts the clients, lets the faults happen, stops all processes, and saves the report.
+    /// Starts the clients, lets the faults happen, stops all processes, and judges the run.
     ///
     /// - Parameter makeFaults: returns true once every node votes again, or false if the run must end.
-    func conduct(on stage: some RunStage, makeFaults: () async throws -> Bool) async throws -> RunResult {
+    func conduct(on stage: some RunStage, makeFaults: () async throws -> Bool) async -> RunResult {
         let crew = stage.crew
         let watching = Task { await watch(crew) }
         let pinging = Task {
@@ -78,20 +79,15 @@ final class Referee: Sendable {
             log.violate(
                 "no hang", "client \(client + 1) did not end when it was told to, and was killed", within: ClientProcesses.timeToEnd)
         }
+        // Clients go on without it, and then nothing tests their fencing tokens.
+        if stage.vault.pid == nil, !Interruption.hasCome { log.fail("the server of the protected storage ended during the run") }
         pinging.cancel()
         _ = await pinging.value
         await stage.stop()
         watching.cancel()
         await watching.value
         log.collect(crew.histories)
-        let result = judge(crew.crashes, isComplete: isComplete)
-        do { try result.save() } catch {
-            throw ToolFailure(
-                "the report cannot be written to \(plan.folder): \(error.localizedDescription); the run was \(result.word.rawValue): "
-                    + result.reason)
-        }
-        if result.word != .valid { screen.say("the reports stay in \(plan.folder)") }
-        return result
+        return judge(crew.crashes, isComplete: isComplete)
     }
 
     var shouldEnd: Bool {

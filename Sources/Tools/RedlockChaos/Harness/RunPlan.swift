@@ -62,23 +62,13 @@ struct RunPlan: Sendable {
     var openFiles: Int { max(clients * nodes * 20, OpenFiles.usualNeed) }
 
     /// Runs this plan on real servers, and saves the report.
-    func run(screen: RunScreen) async throws -> RunResult {
-        try OpenFiles.require(openFiles)
-        if let failover { return try await FailoverRun.run(self, failover, screen: screen) }
-        return try await ChaosRun.run(self, screen: screen)
-    }
-
-    /// Creates the report folder, and removes the clients' files that an earlier run left there.
-    func prepareFolder() throws {
-        let files = FileManager.default
-        let clients = "\(folder)/clients"
-        do {
-            try files.createDirectory(atPath: clients, withIntermediateDirectories: true)
-            for name in try files.contentsOfDirectory(atPath: clients) where name.hasPrefix("client-") {
-                try files.removeItem(atPath: "\(clients)/\(name)")
-            }
-        } catch {
-            throw ToolFailure("the folder \(clients) cannot be used: \(error.localizedDescription); choose another with --report")
+    func run(screen: RunScreen) async -> RunResult {
+        let result = await RunResult.conclude(self, screen: screen) {
+            try OpenFiles.require(openFiles)
+            if let failover { return try await FailoverRun.run(self, failover, screen: screen) }
+            return try await ChaosRun.run(self, screen: screen)
         }
+        if result.word != .valid, FileManager.default.fileExists(atPath: folder) { screen.say("the reports stay in \(folder)") }
+        return result
     }
 }

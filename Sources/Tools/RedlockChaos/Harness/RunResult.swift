@@ -23,8 +23,8 @@ struct RunResult: Sendable {
     let history: History
     let faults: [FaultRecord]
     let startedAt: Instant
-    let word: Word
-    let reason: String
+    var word: Word
+    var reason: String
     let violations: [Violation]
     let findings: [Judgement.Finding]
     /// How long after the start of the run the first violation was seen.

@@ -42,5 +42,8 @@ final class RunScreen: Sendable {
         line.show("\(elapsed)  \(phase.withLock(\.self))  \(counts)  faults: \(active.isEmpty ? "none" : active.joined(separator: " "))")
     }
 
+    /// Prints an error of the harness itself.
+    func fail(_ text: String) { line.say("redlock-chaos: \(text)") }
+
     func finish() { line.end() }
 }

@@ -34,18 +34,21 @@ final class HeirSearch {
     }
 
     /// Plays the rounds of a seed on new servers, until the first false heir.
-    static func run(seed: UInt64, program: String, ignoring obstacle: HeirObstacle?) async throws -> HeirSearchResult {
+    static func run(seed: UInt64, program: String, ignoring obstacle: HeirObstacle?) async -> HeirSearchResult {
         var random = PRNG(seed: seed)
-        let servers = try await OperatedServers(program: program, drawing: &random)
-        let search = HeirSearch(servers, ledger: WriteLedger(ignoring: obstacle))
+        var search: HeirSearch?
+        var failure: String?
         do {
-            for _ in 0..<rounds where !search.isOver { try await search.play(OperatorRound(drawing: &random)) }
+            let started = HeirSearch(try await OperatedServers(program: program, drawing: &random), ledger: WriteLedger(ignoring: obstacle))
+            search = started
+            for _ in 0..<rounds where !started.isOver { try await started.play(OperatorRound(drawing: &random)) }
         } catch {
-            await servers.stop()
-            throw error
+            if !Interruption.hasCome { failure = "\(error)" }
         }
-        await servers.stop()
-        return HeirSearchResult(seed: seed, ledger: search.ledger, story: search.story)
+        await search?.servers.stop()
+        var result = search.map { HeirSearchResult(seed: seed, ledger: $0.ledger, story: $0.story) } ?? HeirSearchResult()
+        result.failure = failure
+        return result
     }
 
     private var isOver: Bool { ledger.falseHeir != nil || Interruption.hasCome }

@@ -24,6 +24,8 @@ struct HeirSearchResult: Encodable, Sendable {
     private(set) var refused: [String: Tally] = [:]
     private(set) var falseHeir: FalseHeir?
     var wasInterrupted = false
+    /// What the harness could not do.
+    var failure: String?
 
     init() {}
 
@@ -45,11 +47,13 @@ struct HeirSearchResult: Encodable, Sendable {
         accepted.add(other.accepted)
         for (name, tally) in other.refused { refused[name, default: Tally()].add(tally) }
         falseHeir = falseHeir ?? other.falseHeir
+        failure = failure ?? other.failure
     }
 
     /// A rule that accepts no heir is never wrong, so such a search shows nothing.
     var word: RunResult.Word {
         guard falseHeir == nil else { return .broken }
+        guard failure == nil else { return .harnessFailure }
         return accepted.withAllWrites > 0 && !wasInterrupted ? .valid : .unknown
     }
 
@@ -66,6 +70,7 @@ struct HeirSearchResult: Encodable, Sendable {
                 "broken: \(falseHeir.heir) passed for the heir of \(falseHeir.former), and lacks \(falseHeir.missingWrites) of its writes, after:"
             return [verdict] + falseHeir.moves.map { "  \($0)" }
         }
+        if let failure { return ["harness failure: \(failure)"] }
         if wasInterrupted { return ["unknown: the search was interrupted"] }
         guard word == .valid else { return ["unknown: no heir was accepted; run more seeds, on Redis 7 or later or on Valkey"] }
         return ["valid: every accepted heir had all writes (heirs: \(accepted.withAllWrites), seeds: \(seeds))"]

@@ -9,7 +9,7 @@ import RedlockNode
 /// The hidden command that `redlock-chaos once` starts for each competing process. In every round, the process makes
 /// one attempt to acquire the lock, and holds it until the round ends.
 struct OnceClient: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "One process of once.", shouldDisplay: false)
+    static let configuration = CommandConfiguration(commandName: "once-client", abstract: "One process of once.", shouldDisplay: false)
 
     @Argument(help: "The nodes.")
     var nodes: [String]
@@ -86,7 +86,9 @@ struct OnceClients {
         for end in ends { try end.input.write(contentsOf: Data("\(line)\n".utf8)) }
         return try ends.map { end in
             var ready = pollfd(fd: end.output.fileDescriptor, events: Int16(POLLIN), revents: 0)
-            let answer = poll(&ready, 1, 60_000) == 1 ? end.output.availableData : Data()
+            var count: Int32
+            repeat { count = poll(&ready, 1, 60_000) } while count < 0 && errno == EINTR
+            let answer = count == 1 ? end.output.availableData : Data()
             if answer.isEmpty { throw ToolFailure("a process did not answer within 60 s, or ended") }
             return String(decoding: answer, as: UTF8.self)
         }

@@ -37,7 +37,7 @@ struct SuiteRow: Encodable, Sendable {
         outside = result.outside.count
         brokenPromises = result.brokenPromises
         unchecked = result.findings.filter { $0.verdict.lack != nil }.map(\.checker)
-        guard verdict != .valid else { return }
+        guard verdict != .valid, !result.history.operations.isEmpty else { return }
         report = result.plan.folder
         command = result.plan.command
     }

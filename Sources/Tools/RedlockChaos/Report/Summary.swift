@@ -1,5 +1,4 @@
 import CommandOutput
-import Foundation
 import RedlockCore
 import RedlockHistory
 
@@ -38,15 +37,6 @@ extension RunResult {
             table.add([waits.when, "\(waits.times.count)", "\(waits.inVain)"] + times.map { $0?.latency ?? "–" })
         }
         return table.lines()
-    }
-
-    /// Writes the history, the HTML report and the verdict to the run's folder, next to the logs of servers and
-    /// clients.
-    func save() throws {
-        let files = [
-            "history.jsonl": history.jsonLines, "report.html": html, "verdict.json": VerdictFile(self).json(isPretty: true) + "\n",
-        ]
-        for (name, text) in files { try Data(text.utf8).write(to: URL(filePath: plan.folder).appending(path: name)) }
     }
 }
 

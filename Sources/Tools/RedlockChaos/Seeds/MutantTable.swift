@@ -28,13 +28,14 @@ struct MutantTable {
     }
 
     static func print(_ mutants: [Mutant], workers: Int, json: Bool) async throws {
-        let rows = await concurrently(mutants, atMost: workers) { row($0) }
+        let tried = await concurrently(mutants, atMost: workers) { mutant in await Interruption.abandoningComputation { row(mutant) } }
+        let rows = tried.compactMap(\.self)
         var table = Table("RULE LEFT OUT", "MEANING", "NOTICED BY", .right("SEED"), .right("OF"), "")
         for row in rows { table.add(row.cells) }
         for line in json ? rows.map(\.json) : table.lines() { Swift.print(line) }
         let caught = rows.count(where: \.isCaught)
         if !json { Swift.print("\(caught) of \(rows.count) mutants caught within their bounds") }
-        if caught < rows.count { throw ExitCode(4) }
+        try Interruption.end(with: caught < rows.count ? ExitCode(4) : nil, isCutShort: rows.count < mutants.count)
     }
 
     private static func row(_ mutant: Mutant) -> Row {

@@ -18,7 +18,11 @@ struct SeedOutcome: Sendable {
         }
     }
 
+    private typealias Run = (statistics: SimulationStatistics, digest: UInt64, failure: Failure?)
+
     private(set) var seeds = 0
+    /// The signal that has kept seeds from being run.
+    private(set) var interruption: String?
     private(set) var statistics = SimulationStatistics()
     /// The failed runs, in ascending order of their seeds.
     private(set) var failures: [Failure] = []
@@ -49,18 +53,25 @@ struct SeedOutcome: Sendable {
             // Batches grow, so that workers spend little time waiting for the last seed of a batch.
             let batchSize = min(max(seeds, workers), workers * 64)
             let batch = Array(next..<min(next + UInt64(batchSize), end))
-            let results = await concurrently(batch, atMost: workers) { seed in
+            let results = await concurrently(batch, atMost: workers) { seed -> Run? in
+                if Interruption.hasCome { return nil }
                 let result = CrashNote.during("redlock-chaos replay \(seed)\(options); ") { run(seed) }
                 return (result.statistics, digest: result.digest &* 0x9E37_79B9_7F4A_7C15, failure: Failure(result))
             }
-            for result in results {
-                statistics = statistics + result.0
+            failures += results.compactMap { $0?.failure }
+            // The counts cover an unbroken range, so that a later run can go on from its end.
+            let finished: [Run] = results.prefix { $0 != nil }.compactMap(\.self)
+            for result in finished {
+                statistics = statistics + result.statistics
                 digest ^= result.digest
-                if let failure = result.failure { failures.append(failure) }
             }
-            seeds += batch.count
-            progress.add(batch.count)
-            next += UInt64(batch.count)
+            seeds += finished.count
+            progress.add(finished.count)
+            next += UInt64(finished.count)
+            if finished.count < batch.count {
+                interruption = Interruption.signalName
+                break
+            }
         } while next < end && (failures.isEmpty || !stopsAtFailure) && minutes.map { .now - start < .seconds($0 * 60) } != false
         progress.finish()
         // All seeds below the first failure have run, so that failure does not depend on the number of workers.
@@ -88,8 +99,10 @@ struct SeedOutcome: Sendable {
 
     var json: String {
         let failed = failures.map { "{\"seed\":\($0.seed),\"conclusion\":\"\($0.conclusion.rawValue)\",\"checker\":\"\($0.checker)\"}" }
+        let signal = interruption.map { "\"interrupted\":\"\($0)\"," } ?? ""
         return
-            "{\"from\":\(from),\"seeds\":\(seeds),\"failures\":[\(failed.joined(separator: ","))],\"grants\":\(statistics.grants),"
+            "{\(signal)\"from\":\(from),\"seeds\":\(seeds),\"failures\":[\(failed.joined(separator: ","))],"
+            + "\"grants\":\(statistics.grants),"
             + "\"operations\":\(statistics.operations),\"events\":\(statistics.events),\"seconds\":\(elapsed / .seconds(1)),"
             + "\"workers\":\(workers),\"seedsPerSecond\":\(rate(seeds)),\"digest\":\"\(String(digest, radix: 16))\"}"
     }

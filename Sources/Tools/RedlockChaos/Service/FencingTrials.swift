@@ -15,6 +15,8 @@ struct FencingTrials: Sendable {
         var positions = 0, testedPositions = 0, midwayPositions = 0
         /// How many turns more time would have allowed.
         var turnsLeft = 0
+        /// The positions that lack a turn, and that more time would not bring back.
+        var vanishedPositions: [Int] = []
         /// See `HoldPositions.awaitsEnd`.
         var awaitsEnd = false
         /// Whether a leader has held this lock too, and only the holds of other copies had turns.
@@ -58,13 +60,13 @@ struct FencingTrials: Sendable {
         let sharedWithLeader = Self.names(rows.filter(\.skipsLeader))
         let unbegun = Self.names(rows.filter { $0.turnsLeft > 0 && $0.testedPositions == 0 })
         let unfinished = Self.names(rows.filter { $0.turnsLeft > 0 && $0.testedPositions > 0 })
-        let finished = rows.filter { $0.positions > 0 && $0.turnsLeft == 0 }
+        let finished = rows.filter { $0.positions > 0 && $0.turnsLeft == 0 && $0.vanishedPositions.isEmpty }
         let untested = Self.names(finished.filter { $0.testedPositions == 0 })
         let incomplete = Self.names(finished.filter { $0.testedPositions > 0 && $0.testedPositions < $0.positions })
         let unaimed = Self.names(finished.filter { $0.testedPositions > 0 && $0.midwayPositions < max($0.testedPositions - 1, 1) })
         let neverLate = Self.names(rows.filter { $0.prevented > 0 && $0.lateRequests == 0 })
         let remedy = "if they keep coming, --duration \(sufficientDuration.argument) would do"
-        return [
+        let caveats: [String?] = [
             endless.map { "fencing was not tested on \($0): no holder was seen to release it (if it is a leader's, add --leader)" },
             unseen.map { "fencing was not tested on \($0): no exclusive holder was seen to use CHAOS_STORAGE" },
             untested.map { "fencing was not tested on \($0): no other copy worked under the lock while a request was held back" },
@@ -74,7 +76,18 @@ struct FencingTrials: Sendable {
             incomplete.map { "fencing was only partly tested on \($0): no other copy worked while some of its requests were held back" },
             sharedWithLeader.map { "fencing was tested on \($0) only in copies that do not lead" },
             unaimed.map { "an unfenced read may go unseen on \($0): the links could not aim between a successor's read and write" },
-        ].compactMap(\.self)
+        ]
+        return caveats.compactMap(\.self) + Self.vanished(rows.filter { !$0.vanishedPositions.isEmpty })
+    }
+
+    private static func vanished(_ rows: [Row]) -> [String] {
+        let named = rows.prefix(namedLocks).map { row in
+            let extent = row.testedPositions == 0 ? "not" : "only partly"
+            let noun = row.vanishedPositions.count == 1 ? "position" : "positions"
+            let numbers = row.vanishedPositions.map(String.init).joined(separator: ", ")
+            return "fencing was \(extent) tested on \(Escaping.name(row.lock)): \(noun) \(numbers) never recurred"
+        }
+        return named + (rows.count > namedLocks ? ["nor did some positions of \(rows.count - namedLocks) more"] : [])
     }
 
     var table: [String] {

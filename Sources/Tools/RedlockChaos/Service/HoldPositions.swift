@@ -31,6 +31,8 @@ struct HoldPositions: Sendable {
     private var firstGrants: [Int: Int] = [:]
     /// The last position of any other hold that is not mixed.
     private var lastPosition = 0
+    /// When each position was last seen, counted from the start of the late writes.
+    private var lastSeen: [Int: Duration] = [:]
     /// How often each turn was taken. One that has missed its aim counts in part, so that it is repeated, but not forever.
     private var taken: [Turn: Double] = [:]
     /// The turns that have met their aim.
@@ -58,12 +60,19 @@ struct HoldPositions: Sendable {
     /// Whether requests were held back, and no successor ever came.
     var lacksSuccessors: Bool { !taken.isEmpty && tested.isEmpty }
 
+    /// Whether more time would bring this position back. A lazy login comes only in first holds, and a migration only early on.
+    func recurs(_ position: Int, at time: Duration) -> Bool {
+        let isOnlyInFirstHolds = !isEndless && lastPosition > 0 && position > lastPosition
+        return !isOnlyInFirstHolds && lastSeen[position, default: .zero] >= time / 2
+    }
+
     /// The position of the next request in the hold that began with this grant.
     func nextPosition(after grant: Int) -> Int { requests(after: grant) % (cycle ?? .max) + 1 }
 
     /// Counts a request in the hold that began with this grant, and returns its position.
-    mutating func countRequest(of copy: Int, after grant: Int, isMixed: Bool = false) -> Int {
+    mutating func countRequest(of copy: Int, after grant: Int, isMixed: Bool = false, at time: Duration = .zero) -> Int {
         let position = nextPosition(after: grant)
+        lastSeen[position] = time
         let hold = Hold(grant: grant, requests: requests(after: grant) + 1, isMixed: isMixed)
         holds = holds.filter { $0.grant != grant }.suffix(Self.memory - 1) + [hold]
         if firstGrants[copy] == nil { firstGrants[copy] = grant }

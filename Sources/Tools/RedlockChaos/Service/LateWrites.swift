@@ -2,7 +2,7 @@ import CommandOutput
 import FaultyLinks
 import RedisServers
 
-/// The fault `late-write`, which finds a missing or wrong fence on purpose (ChaosHarness.md#a-late-write).
+/// The fault `late-write`, which finds a missing or wrong fence on purpose (ChaosHarness.md#how-the-harness-finds-stale-writes).
 ///
 /// A freeze harms an unfenced service only between its read and its write, which may be a millisecond apart. So this fault stops the
 /// request itself in the `StorageGate`, freezes its sender, lets successors work, and then delivers it. `HoldPositions` decides which
@@ -60,17 +60,23 @@ actor LateWrites {
         await noteEndedHolds()
         await gate.remove()
         let hasEndlessLock = positions.values.contains(where: \.isEndless)
+        let end = elapsed
+        var reachableTurns = 0
         for (pattern, positions) in positions {
+            let left = positions.lacksSuccessors ? [] : positions.turnsLeft.map(\.position)
+            let reachable = left.filter { positions.recurs($0, at: end) }
+            reachableTurns += reachable.count
             stage.watch.note(for: pattern) { row in
                 row.awaitsEnd = positions.awaitsEnd
                 row.skipsLeader = hasEndlessLock && positions.skipsMixedHolds
                 row.positions = positions.count
                 row.testedPositions = positions.tested.count { !$0.isMidway }
                 row.midwayPositions = positions.tested.count(where: \.isMidway)
-                row.turnsLeft = positions.lacksSuccessors ? 0 : positions.turnsLeft.count
+                row.turnsLeft = reachable.count
+                row.vanishedPositions = Set(left).subtracting(reachable).sorted()
             }
         }
-        stage.watch.noteSufficientDuration(time.sufficientDuration(turnsLeft: turnsLeft.count, at: elapsed))
+        stage.watch.noteSufficientDuration(time.sufficientDuration(turnsLeft: reachableTurns, at: end))
     }
 
     // MARK: Aiming
@@ -142,7 +148,7 @@ actor LateWrites {
         arrival.holdings.map { holding in
             var lock = positions[holding.pattern] ?? HoldPositions(mayBeLeader: hasLeader)
             if lock.isEndless, lock.requests(after: holding.grant) == 0 { watchedHolds[holding.grant] = holding }
-            let position = lock.countRequest(of: holding.copy, after: holding.grant, isMixed: isMixed(arrival, in: holding))
+            let position = lock.countRequest(of: holding.copy, after: holding.grant, isMixed: isMixed(arrival, in: holding), at: elapsed)
             positions[holding.pattern] = lock
             return (holding, position)
         }

@@ -10,6 +10,7 @@ final class ServiceCopies: Crew {
         /// How many faults keep the copy frozen.
         var pauses = 0
         var wasToldToEnd = false
+        var isCrashTaken = false
     }
 
     /// For how long jobs run before the rest of their copy is resumed.
@@ -90,14 +91,24 @@ final class ServiceCopies: Crew {
         members.withLock { members in members.indices.filter { members[$0].session.map { $0.termination == nil } ?? false } }
     }
 
-    var crashes: [(copy: Int, end: ChildProcess.Termination)] {
-        members.withLock { $0.enumerated().compactMap { copy, member in crash(of: member).map { (copy, $0) } } }
+    var hasCrash: Bool { members.withLock { $0.contains { crash(of: $0) != nil } } }
+
+    /// The crashes that no earlier call has returned.
+    func takeNewCrashes() -> [(copy: Int, end: ChildProcess.Termination)] {
+        members.withLock { members in
+            members.indices.compactMap { copy in
+                guard !members[copy].isCrashTaken, let end = crash(of: members[copy]) else { return nil }
+                members[copy].isCrashTaken = true
+                return (copy, end)
+            }
+        }
     }
 
     /// Programs differ in the status with which they answer SIGTERM, so only another signal is a crash then.
     private func crash(of member: Member) -> ChildProcess.Termination? {
         switch member.session?.termination {
         case let end? where end.isTrap: end
+        case let end? where Interruption.explains(end): nil
         case .exited(let code) where normalStatuses.contains(code) || member.wasToldToEnd: nil
         case .killed(SIGTERM) where member.wasToldToEnd: nil
         case let end: end

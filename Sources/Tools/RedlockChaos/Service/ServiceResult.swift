@@ -1,7 +1,7 @@
 import CommandOutput
-import Foundation
 import RedlockCore
 import RedlockHistory
+import RedlockNode
 
 /// A run of `redlock-chaos test` that is over, and what it comes down to.
 struct ServiceResult: Sendable {
@@ -26,9 +26,12 @@ struct ServiceResult: Sendable {
         var excerpts = Excerpts()
         /// Where the data of the harness's own storage has been kept.
         var dataFile: String?
+        /// See `ServiceStorage.outage`.
+        var storageOutage: String?
+        var wasInterrupted = false
     }
 
-    let run: RunResult
+    var run: RunResult
     private var checkers: [String: Verdict] = [:]
     private let seen: Observations
 
@@ -39,7 +42,9 @@ struct ServiceResult: Sendable {
         let violations = log.violations.filter { !starvation.explains($0.evidence) }
         let (word, reason): (RunResult.Word, String) =
             if let first = violations.first {
-                (.broken, first.evidence.sentence)
+                (.broken, first.evidence.sentence + (seen.storageOutage.map { "; afterwards, \($0)" } ?? ""))
+            } else if let outage = seen.storageOutage {
+                (.harnessFailure, Self.reason(for: outage, followedBy: log.failures))
             } else if let failure = log.failures.first {
                 (.harnessFailure, failure)
             } else if let starved {
@@ -55,12 +60,21 @@ struct ServiceResult: Sendable {
             checkers[promise.rawValue] = evidence.isEmpty ? otherwise : .invalid(evidence)
         }
         if let starved { checkers[starved.checker] = .unknown(RunResult.tooBusy) }
-        run = RunResult(plan, log, violations, startedAt: startedAt, word: word, reason: reason)
+        run = RunResult(plan, log, violations: violations, startedAt: startedAt, word: word, reason: reason)
         self.seen = seen
+    }
+
+    /// The failures are quoted, because one of them may be the service's own fault after all.
+    private static func reason(for outage: String, followedBy failures: [String]) -> String {
+        failures.isEmpty ? outage : "\(outage), so the service is not blamed for this: \(failures.joined(separator: "; "))"
     }
 
     /// Why a run without a violation is not valid, or nil if it is.
     private static func doubt(_ plan: RunPlan, _ seen: Observations, faults: [FaultRecord]) -> String? {
+        let isDecided = seen.passed == Set(Promise.allCases)
+        let undecided = "the run was ended before the check had decided"
+        // The advice below presumes that the service has had its time.
+        if seen.wasInterrupted, !isDecided { return undecided }
         if seen.longestTTL > plan.longestStoredTTL {
             let options = ServicePlan.options(forMaxTTL: max(seen.longestTTL, seen.pausingMaxTTL ?? .zero))
             return "a lock's ttl outlasts the faults; keep to REDLOCK_MAX_TTL, or add \(options)"
@@ -75,9 +89,10 @@ struct ServiceResult: Sendable {
         }
         if seen.grants == 0 {
             let hasPlainURLs = [nil, .address].contains(plan.service?.failover?.kind)
-            return "no copy took a lock on the nodes of REDLOCK_NODES" + (hasPlainURLs ? "; another library may need CHAOS_NODES" : "")
+            let sentence = "no copy took a lock on the nodes of REDLOCK_NODES; if the service needs longer to start, raise --timeout"
+            return sentence + (hasPlainURLs ? "; another library may need CHAOS_NODES" : "")
         }
-        if seen.passed != Set(Promise.allCases) { return "the run was ended before the check had decided" }
+        if !isDecided { return undecided }
         guard faults.made.isEmpty, plan.faultText != "none" else { return nil }
         let cause = plan.faultText == LateWrites.name ? seen.trials.caveats(hasLateWrites: true).first : faults.missedKinds.first
         return "no fault was made; \(cause ?? "raise --duration")"
@@ -94,7 +109,8 @@ struct ServiceResult: Sendable {
     }
 
     var summary: String {
-        var lines = [""] + excerpt + ["", "\(run.word.rawValue): \(run.reason)"]
+        var lines = seen.excerpts.tail.isEmpty ? [] : [""] + excerpt + [""]
+        lines.append("\(run.word.rawValue): \(run.reason)")
         lines += run.violations.dropFirst().map { "  \($0.evidence.sentence)" }
         let frozenHolders = run.faults.count { [FaultKind.holderPauseName, LateWrites.name].contains($0.kind) && !$0.clients.isEmpty }
         lines.append("locks taken: \(seen.grants), faults: \(run.faults.count), holders frozen: \(frozenHolders)")
@@ -111,10 +127,17 @@ struct ServiceResult: Sendable {
         }
         return ["\(Transcript.fileName) around late requests and frozen holders:"] + lines
     }
+}
 
-    func save() throws {
-        try Data((json(isPretty: true) + "\n").utf8).write(to: URL(filePath: run.plan.folder).appending(path: "verdict.json"))
+extension ServiceResult: RunReport {
+    init(_ plan: RunPlan, _ word: RunResult.Word, reason: String) {
+        self.init(plan, RunLog(), startedAt: BootClock.now(), seen: Observations())
+        run.word = word
+        run.reason = reason
     }
+
+    var verdictJSON: String { json(isPretty: true) }
+    var attachments: [(name: String, text: String)] { [] }
 }
 
 extension ServiceResult: Encodable {
@@ -130,19 +153,5 @@ extension ServiceResult: Encodable {
         try own.encode(seen.grants, forKey: .granted)
         try own.encode(seen.trials.rows, forKey: .locks)
         try own.encode(checkers.mapValues(\.word), forKey: .checkers)
-    }
-}
-
-extension RunResult {
-    fileprivate init(_ plan: RunPlan, _ log: RunLog, _ violations: [Violation], startedAt: Instant, word: Word, reason: String) {
-        self.plan = plan
-        self.startedAt = startedAt
-        self.word = word
-        self.reason = reason
-        findings = []
-        history = log.history()
-        faults = log.faults.made
-        self.violations = violations
-        firstViolationAfter = violations.first.map { $0.evidence.at - startedAt }
     }
 }

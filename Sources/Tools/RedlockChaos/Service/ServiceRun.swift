@@ -18,22 +18,22 @@ struct ServiceRun: Sendable {
     private static let undisturbedFreezes = 8
 
     /// Runs a plan, saves the verdict, and stops all processes.
-    static func run(_ plan: RunPlan, _ service: ServicePlan, screen: RunScreen) async throws -> ServiceResult {
-        try OpenFiles.require()
-        Interruption.watch()
-        let servers = service.failover.map { "the servers (\($0.kind.rawValue))" } ?? "the nodes"
-        screen.say("starting \(servers) and \(plan.clients) × \(service.command[0]), seed \(plan.seed)")
-        let log = RunLog()
-        let stage = try await ServiceStage(plan, service, log: log)
-        screen.copy(to: stage.transcript)
-        let result = await ServiceRun(plan: plan, service: service, screen: screen, log: log, stage: stage).run()
-        try result.save()
-        return result
+    static func run(_ plan: RunPlan, _ service: ServicePlan, screen: RunScreen) async -> ServiceResult {
+        await ServiceResult.conclude(plan, screen: screen) {
+            try OpenFiles.require()
+            let servers = service.failover.map { "the servers (\($0.kind.rawValue))" } ?? "the nodes"
+            screen.say("starting \(servers) and \(plan.clients) × \(service.command[0]), seed \(plan.seed)")
+            let log = RunLog()
+            let stage = try await ServiceStage(plan, service, log: log)
+            screen.copy(to: stage.transcript)
+            return await ServiceRun(plan: plan, service: service, screen: screen, log: log, stage: stage).run()
+        }
     }
 
     private func run() async -> ServiceResult {
         let progress = Task { await showProgress() }
         let supervision = Task { await supervise() }
+        let storageWatch = Task { await stage.storage.watch() }
         let pinging = Task { await Impairments.recordStalls(of: 0, in: log) { await stage.cluster.proxy.waitUntilResponsive() } }
         var passed: Set<ServiceResult.Promise> = []
         do {
@@ -41,14 +41,15 @@ struct ServiceRun: Sendable {
         } catch {
             if !Interruption.hasCome { log.fail("\(error)") }
         }
-        pinging.cancel()
-        await pinging.value
-        supervision.cancel()
-        await supervision.value
+        for task in [pinging, supervision, storageWatch] { task.cancel() }
+        for task in [pinging, supervision, storageWatch] { await task.value }
         let isComplete = !mustEnd && stage.watch.grants > 0
         await stopCopies(isComplete: isComplete)
-        if isComplete, !Interruption.hasCome {
-            passed.formUnion([.noCrash, .noHang])
+        if !Interruption.hasCome { await stage.storage.hasAlwaysAnswered() }
+        // A check that does not need the storage may still find what went wrong before the outage.
+        let mayFindEarlierHarm = stage.storage.outage != nil && stage.watch.grants > 0 && log.violations.isEmpty
+        if isComplete || mayFindEarlierHarm, !Interruption.hasCome {
+            if isComplete, stage.storage.outage == nil { passed.formUnion([.noCrash, .noHang]) }
             do { if try await check() { passed.insert(.check) } } catch { log.fail("the check could not be started: \(error)") }
         }
         progress.cancel()
@@ -59,8 +60,8 @@ struct ServiceRun: Sendable {
         let watch = stage.watch
         let seen = ServiceResult.Observations(
             passed: passed, grants: watch.grants, mostVotes: watch.mostVotes, longestTTL: watch.longestTTL,
-            pausingMaxTTL: Interruption.hasCome ? nil : pausingMaxTTL, trials: watch.trials, excerpts: stage.transcript.excerpts,
-            dataFile: dataFile)
+            pausingMaxTTL: pausingMaxTTL, trials: watch.trials, excerpts: stage.transcript.excerpts,
+            dataFile: dataFile, storageOutage: stage.storage.outage, wasInterrupted: Interruption.hasCome)
         return ServiceResult(plan, log, startedAt: stage.transcript.startedAt, seen: seen)
     }
 
@@ -79,16 +80,21 @@ struct ServiceRun: Sendable {
         }
     }
 
-    /// Keeps the copies running.
+    /// Keeps the copies running, and judges a crash at once, while the storage is as it was at that moment.
     private func supervise() async {
         while !Task.isCancelled {
             do { try stage.copies.restartFinished() } catch { return log.fail("\(error)") }
-            try? await Task.sleep(for: .milliseconds(200))
+            // Crashes are looked for more often than copies are restarted.
+            _ = await eventually(within: .milliseconds(200), every: .milliseconds(20)) {
+                await judgeNewCrashes()
+                return Task.isCancelled
+            }
         }
     }
 
     private var mustEnd: Bool {
-        Interruption.hasCome || !stage.copies.crashes.isEmpty || !log.failures.isEmpty || stage.watch.longestTTL > plan.longestStoredTTL
+        let hasFailed = stage.copies.hasCrash || !log.failures.isEmpty || stage.storage.outage != nil
+        return Interruption.hasCome || hasFailed || stage.watch.longestTTL > plan.longestStoredTTL
     }
 
     private var nemesis: Nemesis { Nemesis(cluster: stage.cluster, screen: screen) { mustEnd } }
@@ -99,6 +105,7 @@ struct ServiceRun: Sendable {
 
     /// Starts the copies, causes the faults and undoes them. Returns false if the run must end.
     private func exercise() async throws -> Bool {
+        if mustEnd { return false }
         for copy in 0..<plan.clients { try stage.copies.start(copy) }
         if stage.node != nil {
             screen.phase("pause at first use")
@@ -171,14 +178,20 @@ struct ServiceRun: Sendable {
         if service.hasLeader { await nemesis.make(holderPause, seed: plan.seed) }
         if await waitForGrants(above: before) { return true }
         if mustEnd { return false }
+        if let node = stage.cluster.fleet.servers.firstIndex(where: { $0.pid == nil }) {
+            log.fail("node \(node + 1) has ended, although no fault has killed it; node-\(node + 1).log may say why")
+            return false
+        }
         var sentence = "no copy took a lock within \(service.timeout.text), although everything had healed"
         if let holding = await stage.watch.holding() {
             sentence += "; copy \(holding.copy + 1) still holds \(Escaping.name(holding.lock.key))"
             if !service.hasLeader { sentence += " (if it is meant to, add --leader)" }
         } else if pausingMaxTTL != nil {
             return false
+        } else {
+            sentence += "; if the service locks less often than that, raise --timeout"
         }
-        log.violate(ServiceResult.Promise.locksResume.rawValue, sentence, within: service.timeout)
+        await violate(.locksResume, sentence, within: service.timeout)
         return false
     }
 
@@ -202,23 +215,29 @@ struct ServiceRun: Sendable {
     private func stopCopies(isComplete: Bool) async {
         screen.phase("stopping the copies")
         let copies = stage.copies
+        await judgeNewCrashes()
         copies.terminate()
         _ = await eventually(within: isComplete ? service.timeout : Self.shortGrace, every: .milliseconds(50)) {
             copies.running.isEmpty || (isComplete && Interruption.hasCome)
         }
-        for (copy, end) in copies.crashes {
+        await judgeNewCrashes()
+        for copy in copies.running where isComplete && !Interruption.hasCome {
+            let sentence = "copy \(copy + 1) did not end within \(service.timeout.text) after SIGTERM, and was killed"
+            await violate(.noHang, "\(sentence); if it needs longer, raise --timeout")
+        }
+        await copies.killAll()
+    }
+
+    private func judgeNewCrashes() async {
+        for (copy, end) in stage.copies.takeNewCrashes() {
             if end.isFailureToStart, stage.watch.grants == 0 {
                 log.fail("copy \(copy + 1) ended with \(end.text): a program is missing or not executable; its output says which")
             } else {
                 let remedy = "; if that is from `redlock run`, whose lock was lost or not available, let your script exit with 0 instead"
                 let mayLackLock = ServicePlan.statusesWithoutLock.contains(end.status)
-                violate(.noCrash, "copy \(copy + 1) ended by itself with \(end.text)\(mayLackLock ? remedy : "")")
+                await violate(.noCrash, "copy \(copy + 1) ended by itself with \(end.text)\(mayLackLock ? remedy : "")")
             }
         }
-        for copy in copies.running where isComplete && !Interruption.hasCome {
-            violate(.noHang, "copy \(copy + 1) did not end within \(service.timeout.text) after SIGTERM, and was killed")
-        }
-        await copies.killAll()
     }
 
     /// Runs the user's check, and returns whether it has passed.
@@ -236,12 +255,17 @@ struct ServiceRun: Sendable {
         switch end {
         case .exited(0): return true
         case let end? where end.isFailureToStart: log.fail("the check could not be run\(lastWords)")
-        case let end?: violate(.check, "the check ended with \(end.text)\(lastWords)")
+        case let end? where Interruption.explains(end): break
+        case let end?: await violate(.check, "the check ended with \(end.text)\(lastWords)")
         case nil where Interruption.hasCome: break
         case nil: log.fail("the check did not end within \(service.timeout.text), and was killed; if it needs longer, raise --timeout")
         }
         return false
     }
 
-    private func violate(_ promise: ServiceResult.Promise, _ sentence: String) { log.violate(promise.rawValue, sentence) }
+    /// Blames the service, unless its storage has failed it first.
+    private func violate(_ promise: ServiceResult.Promise, _ sentence: String, within limit: Duration? = nil) async {
+        guard await stage.storage.hasAlwaysAnswered() else { return log.fail(sentence) }
+        log.violate(promise.rawValue, sentence, within: limit)
+    }
 }

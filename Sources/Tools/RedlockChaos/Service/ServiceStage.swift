@@ -21,11 +21,11 @@ struct ServiceStage: Sendable {
 
     /// Starts the servers and links. The copies come later.
     init(_ plan: RunPlan, _ service: ServicePlan, log: RunLog) async throws {
-        // First, so that a wrong address leaves nothing behind.
+        // First, so that a wrong address starts no server.
         var usersStorage: ServiceStorage?
         if let url = service.storage { usersStorage = try await ServiceStorage(url, copies: plan.clients) }
         // A new name, so that neither an earlier run's files are checked, nor a user's deleted.
-        let files = URL(filePath: plan.folder).appending(path: "files-\(UUID().uuidString.prefix(8))")
+        let files = URL(filePath: ReportFolder(plan.folder).claimFolder("files-\(UUID().uuidString.prefix(8))").path)
         do {
             try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
             transcript = try Transcript(folder: plan.folder, storage: service.storage)
@@ -80,9 +80,9 @@ struct ServiceStage: Sendable {
     /// Saves the data of the harness's own storage in the report's folder, and returns the file's path.
     func keepData() async throws -> String {
         try await cluster.vault.perform("SAVE")
-        let path = "\(cluster.plan.folder)/\(Self.dataFileName)"
-        try Data(contentsOf: URL(filePath: "\(cluster.vault.directoryPath)/data/dump.rdb")).write(to: URL(filePath: path))
-        return path
+        let data = try Data(contentsOf: URL(filePath: "\(cluster.vault.directoryPath)/data/dump.rdb"))
+        try ReportFolder(cluster.plan.folder).write(data, to: Self.dataFileName)
+        return "\(cluster.plan.folder)/\(Self.dataFileName)"
     }
 
     func stopServers() async {

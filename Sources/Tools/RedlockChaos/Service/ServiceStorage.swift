@@ -3,16 +3,22 @@ import FaultyLinks
 import Foundation
 import NIOCore
 import NIOPosix
+import Synchronization
 
 /// The database in which a service keeps its data, and each copy's link to it.
-struct ServiceStorage: Sendable {
+final class ServiceStorage: Sendable {
     private static let connectionTimeout = TimeAmount.seconds(5)
 
     let url: StorageURL
     private let proxy: FaultProxy
+    private let address: String
+    private let firstOutage = Mutex<String?>(nil)
 
     init(_ url: StorageURL, copies: Int) async throws {
-        let address = try await Self.answeringAddress(of: url)
+        do { address = try await Self.answeringAddress(of: url.host, port: url.port) } catch {
+            throw ToolFailure(
+                "the storage at \(url.host), port \(url.port), does not answer (\(Self.cause(error))); start it, or correct --storage")
+        }
         self.url = url
         proxy = try await FaultProxy(clients: copies, nodePorts: [url.port], forwardsHalfClosure: true)
         for link in links { await link.forwardNewConnections(to: url.port, on: address) }
@@ -25,19 +31,33 @@ struct ServiceStorage: Sendable {
 
     func stop() async { await proxy.stop() }
 
-    /// Finds the IP address at which the host accepts a connection, and closes that without sending a byte.
-    private static func answeringAddress(of url: StorageURL) async throws(ToolFailure) -> String {
-        let bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connectTimeout(connectionTimeout)
-        do {
-            let channel = try await bootstrap.connect(host: url.host, port: url.port).get()
-            let address = channel.remoteAddress?.ipAddress
-            try? await channel.close()
-            guard let address else { throw ChannelError.eof }
-            return address
-        } catch {
-            throw ToolFailure(
-                "the storage at \(url.host), port \(url.port), does not answer (\(cause(error))); start it, or correct --storage")
+    /// Why the service's failures prove nothing, if the storage has ever failed to answer. It may have lost data even if it is back.
+    var outage: String? { firstOutage.withLock { $0 } }
+
+    /// Tries the storage now, and returns whether it has answered every time.
+    @discardableResult func hasAlwaysAnswered() async -> Bool {
+        if outage != nil { return false }
+        do { _ = try await Self.answeringAddress(of: address, port: url.port) } catch {
+            let sentence = "the storage at \(url.host), port \(url.port), stopped answering during the run (\(Self.cause(error)))"
+            firstOutage.withLock { $0 = $0 ?? sentence }
         }
+        return outage == nil
+    }
+
+    /// Tries the storage twice a second until the task is cancelled, to notice a restart too.
+    func watch() async {
+        guard !url.limitsSilentConnections else { return }
+        while !Task.isCancelled, await hasAlwaysAnswered() { try? await Task.sleep(for: .milliseconds(500)) }
+    }
+
+    /// Finds the IP address at which the host accepts a connection, and closes that without sending a byte.
+    private static func answeringAddress(of host: String, port: Int) async throws -> String {
+        let bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup).connectTimeout(connectionTimeout)
+        let channel = try await bootstrap.connect(host: host, port: port).get()
+        let address = channel.remoteAddress?.ipAddress
+        try? await channel.close()
+        guard let address else { throw ChannelError.eof }
+        return address
     }
 
     private static func cause(_ error: any Error) -> String {

@@ -20,6 +20,8 @@ struct StorageURL: Sendable {
     let text: String
     let host: String
     let port: Int
+    /// Whether the server blocks a host after many connections without a login, as MySQL does (`max_connect_errors`).
+    let limitsSilentConnections: Bool
     /// The URL with a mask in place of each password.
     let masked: String
     private let beforeAddress, afterAddress: String
@@ -42,6 +44,7 @@ struct StorageURL: Sendable {
         self.text = text
         self.host = host.trimmingCharacters(in: ["[", "]"])
         self.port = port
+        limitsSilentConnections = scheme.lowercased().contains(/mysql|mariadb/)
         beforeAddress = String(text[..<address.startIndex])
         afterAddress = String(rest ?? "")
 
