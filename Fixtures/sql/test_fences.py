@@ -19,7 +19,7 @@ import threading
 import unittest
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar, NamedTuple, TypeVar
 
 import databases
 from databases import PATIENCE, Session
@@ -41,6 +41,20 @@ def with_limit(sql: str, seconds: int) -> str:
     return sql.replace(str(LIMIT), str(seconds))
 
 
+class Listed(NamedTuple):
+    """What the runbook's query says about one connection."""
+
+    blocked_by: set[int]
+    waits_at_fence: bool
+    state: str
+
+
+def old_holders(listed: dict[int, Listed]) -> set[int]:
+    """The connections that the runbook tells an operator to terminate."""
+    blockers = {pid for row in listed.values() if row.waits_at_fence for pid in row.blocked_by}
+    return {pid for pid in blockers if not listed[pid].waits_at_fence}
+
+
 class Recipe(unittest.TestCase):
     """What the manual promises on every database. Each subclass has a server, and the statements for it."""
 
@@ -55,6 +69,8 @@ class Recipe(unittest.TestCase):
     former_fence: ClassVar[str]
     # A query that returns a row while a statement waits for another transaction.
     list_waiters: ClassVar[str]
+    # A query for the number by which `list_blockers` knows a session.
+    show_pid: ClassVar[str]
     # Statements that give a session limits of its own, and a query for all its timeouts.
     set_own_limits: ClassVar[str]
     list_timeouts: ClassVar[str]
@@ -133,6 +149,16 @@ class Recipe(unittest.TestCase):
 
     def write(self, session: Session, amount: int) -> None:
         session.run("UPDATE stock SET amount = :amount WHERE id = 1", amount=amount)
+
+    def pid(self, session: Session) -> int:
+        return int(session.run(self.show_pid)[0][0])
+
+    def list_connections(self, operator: Session) -> dict[int, Listed]:
+        """Runs the runbook's query. PostgreSQL gives `blocked_by` as an array, and MySQL as text."""
+        return {
+            pid: Listed({int(number) for number in re.findall(r"\d+", str(blocked_by))}, bool(waits_at_fence), state)
+            for pid, blocked_by, waits_at_fence, state, *_ in operator.run(self.list_blockers)
+        }
 
     def start_blocked(self, work: Callable[[], Result]) -> Future[Result]:
         """Starts work in a thread, and returns once it waits for another transaction."""
@@ -260,23 +286,49 @@ class Recipe(unittest.TestCase):
 
     def test_the_runbook_finds_and_ends_only_the_frozen_transaction(self) -> None:
         frozen, bystander, successor, *operators = (self.connect() for _ in range(5))
+        frozen_pid, bystander_pid = self.pid(frozen), self.pid(bystander)
         self.assertTrue(self.begin(bystander, OLD, "another order"))
         self.assertTrue(self.passes(frozen, FIRST))
         self.assertTrue(self.begin(frozen, FIRST))
         self.write(frozen, 0)
         self.assertEqual(self.administrator.run(self.list_blockers), [])
         waiting = self.start_blocked(lambda: self.passes(successor, NEW, sells=True))
-        # Updates of a locked row also wait for each other, and the query must not blame them.
+        # Updates of a locked row also wait for each other, and the steps must not blame them.
         update = f"UPDATE fences SET token = token WHERE resource = '{ORDER}'"
         updates = [self.threads.submit(operator.run, update) for operator in operators]
         databases.wait_until("all three wait", lambda: len(self.administrator.run(self.list_waiters)) == 3)
 
-        blockers = self.administrator.run(self.list_blockers)
-        self.assertEqual(len(blockers), 1)
-        self.administrator.run(self.end_blocker.replace("PID", str(blockers[0][0])))
+        listed = self.list_connections(self.administrator)
+        self.assertEqual(old_holders(listed), {frozen_pid})
+        self.assertNotIn(bystander_pid, listed)
+        self.administrator.run(self.end_blocker.replace("PID", str(frozen_pid)))
         self.expect_takeover(frozen, waiting)
         self.assertEqual([future.result(PATIENCE) for future in updates], [[], []])
         bystander.run(self.recipe.commit)
+
+    def test_the_runbook_finds_an_old_holder_that_waits_for_a_row_and_shows_who_has_that_row(self) -> None:
+        colleague, holder, successor = (self.connect() for _ in range(3))
+        colleague_pid, holder_pid, successor_pid = map(self.pid, (colleague, holder, successor))
+        self.open_transaction(colleague)
+        self.write(colleague, 9)
+        self.assertTrue(self.begin(holder, OLD))
+        update = self.start_blocked(lambda: self.write(holder, 0))
+        waiting = self.threads.submit(self.passes, successor, NEW)
+        databases.wait_until("both wait", lambda: len(self.administrator.run(self.list_waiters)) == 2)
+
+        self.assertIn(holder_pid, [row[0] for row in self.administrator.run(self.list_blockers)])
+        listed = self.list_connections(self.administrator)
+        chain = {successor_pid: {holder_pid}, holder_pid: {colleague_pid}, colleague_pid: set()}
+        self.assertEqual({pid: row.blocked_by for pid, row in listed.items()}, chain)
+        self.assertIn(listed[holder_pid].state, ("active", "Query"))
+        self.assertIn(listed[colleague_pid].state, ("idle in transaction", "Sleep"))
+        self.assertEqual(old_holders(listed), {holder_pid})
+
+        self.administrator.run(self.end_blocker.replace("PID", str(holder_pid)))
+        self.assertTrue(waiting.result(PATIENCE))
+        self.assertIsInstance(update.exception(PATIENCE), databases.ERRORS)
+        colleague.run(self.recipe.commit)
+        self.assertEqual(self.amount(self.administrator), 9)
 
     def expect_takeover(self, frozen: Session, successor: Future[bool]) -> None:
         self.assertTrue(successor.result(PATIENCE))
@@ -330,6 +382,7 @@ class PostgreSQL(Recipe):
     former_table = "CREATE TABLE fences (resource VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL)"
     former_fence = "UPDATE fences SET token = :token WHERE resource = :resource AND token <= :token"
     list_waiters = "SELECT pid FROM pg_stat_activity WHERE cardinality(pg_blocking_pids(pid)) > 0"
+    show_pid = "SELECT pg_backend_pid()"
     set_own_limits = "SET idle_in_transaction_session_timeout = '777s'; SET tcp_user_timeout = '888s'"
     list_timeouts = "SELECT name, setting FROM pg_settings WHERE name LIKE '%timeout%'"
     limited_timeouts = dict.fromkeys(("idle_in_transaction_session_timeout", "tcp_user_timeout"), f"{PATIENCE}000")
@@ -402,7 +455,7 @@ class PostgreSQL(Recipe):
 
         self.assertEqual(operator.run(self.list_blockers), [])
         self.administrator.run(f"GRANT {inline('Runbook.md', 'pg_monitor')} TO operator")
-        [(pid, *_)] = operator.run(self.list_blockers)
+        [pid] = old_holders(self.list_connections(operator))
         end_blocker = self.end_blocker.replace("PID", str(pid))
         with self.assertRaises(databases.ERRORS):
             operator.run(end_blocker)
@@ -459,6 +512,7 @@ class MariaDB(Recipe):
         uses BIGINT NOT NULL DEFAULT 0)"""
     former_fence = "UPDATE fences SET token = :token, uses = uses + 1 WHERE resource = :resource AND token <= :token"
     list_waiters = "SELECT trx_id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'"
+    show_pid = "SELECT CONNECTION_ID()"
     set_own_limits = "SET SESSION wait_timeout = 777"
     list_timeouts = "SHOW SESSION VARIABLES LIKE '%timeout%'"
     limited_timeouts = {"wait_timeout": str(PATIENCE)}
