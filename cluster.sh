@@ -16,58 +16,80 @@ usage() {
     cat <<'EOF'
 usage: ./cluster.sh [--dir DIR] VERB [...]
 
-A Redlock cluster on this machine: N independent Redis or Valkey servers on 127.0.0.1, a Sentinel group or a Redis Cluster.
+Runs Redis or Valkey servers on 127.0.0.1 for development, as independent
+nodes, a Sentinel group or a Redis Cluster. Also builds and tests the project.
 
-  setup             install what the checks lack: hiredis, Redis, Z3, openssl, strace and linters. demo, test, docs
-                    and package install only what they use. Without apt-get or brew, they say what to install
-      --long                also PostgreSQL, MariaDB, Prometheus and BusyBox, for the long checks
-  up [OPTIONS]      start new nodes, whose votes count at once. Does nothing if they run already with the same options.
-                    If a node restarts later, its votes are ignored for about a minute
-      --nodes N             how many (5)
-      --port PORT           port of node 1; the others follow it (7101)
-      --appendonly no|everysec|always
-                            what survives a crash of a node: nothing, all but the last second, everything (no)
-      --password PW         the nodes ask for this password; `-` reads it from standard input, which keeps it out
-                            of the command line of `up` too
-      --tls                 TLS only, with a throw-away CA made for this cluster
-      --sentinel            instead of independent nodes: a primary (node 1), a replica (2) and three Sentinels (3 to 5)
-      --cluster             instead of independent nodes: a Redis Cluster of three primaries and three replicas
-                            Both need Redis 7 or Valkey. Locks pause for about a minute after a failover, and at first
-                            use with a key prefix of your own
-  down              stop every node and delete the cluster's state. End its clients first: the nodes of the next `up` know
-                    nothing of their locks
-  status            a table of the nodes
-  env               print `export REDLOCK_NODES=...`, for eval
-  kill I            kill node I at once, as a crash does (SIGKILL)
-  start I           start dead node I again, with the same options and the data it left
-  wipe I            start node I with no data, killing it first if it runs
-  pause I           freeze node I: it keeps its connections and answers nothing (SIGSTOP)
-  resume I          let paused node I go on
-  logs I [-f]       the end of node I's log; -f follows it
-  demo [ARGS]       build and run the flash sale, which starts and ends its own servers; ARGS go to FlashSale
-  package [DIR]     build the `redlock` command for machines without Swift and hiredis: an archive and, on Debian, a
-                    package in DIR (.build/package)
-  docs [DIR]        build the documentation as a web site in DIR (.build/docs); fails at a warning or a broken link
-  test [ARGS]       build, and run the tests. With ARGS, only the tests that `swift test` chooses by them. The last
-                    line is the result, and the whole log is in .build/test.log. Failed tests are listed above the result,
-                    with the command that runs only them
-      --long                also the long checks, as CI does: linters, the documentation's build, a chaos suite, seeds,
-                            mutants, explorer, proof, and slow procedures
-  help              this text
+servers:
+  up [OPTIONS]    start new nodes, which can vote immediately. Does nothing if
+                  they are already running with the same options. If a node
+                  restarts later, its votes are ignored for about a minute
+    --nodes N       the number of nodes (default: 5)
+    --port PORT     the first of the nodes' consecutive ports (default: 7101)
+    --appendonly no|everysec|always
+                    the data that survives a crash: none, all but the last
+                    second, or all (default: no)
+    --password PW   require this password. Use - to read it from standard
+                    input, which keeps it off the command line
+    --tls           accept only TLS, using a temporary CA for this cluster
+    --sentinel      start a Sentinel group: a primary (node 1), a replica
+                    (node 2) and three Sentinels (nodes 3 to 5)
+    --cluster       start a Redis Cluster of three primaries and three replicas
+                    --sentinel and --cluster need Redis 7 or Valkey. With
+                    either, locking pauses for about a minute after a failover,
+                    and when you first use a custom key prefix
+  down            stop all nodes and delete their state. Stop your clients
+                  first, because the next `up` starts nodes that don't know
+                  about the locks that those clients hold
+  status          show the state of each node
+  env             print `export REDLOCK_NODES=...`, for use with eval
+  logs I [-f]     show the end of node I's log, or follow it with -f
 
-Nodes are numbered from 1. --dir DIR, before or after the verb, is where a cluster's state is kept: .cluster next to
-this script unless told otherwise. Clusters in two directories run side by side if their
-ports differ. Everything after `--` is passed to FlashSale or `swift test`.
+faults:
+  kill I          crash node I (SIGKILL)
+  start I         restart dead node I, with the same options and its saved data
+  wipe I          restart node I without data, killing it first if necessary
+  pause I         suspend node I (SIGSTOP). Its connections stay open, but it
+                  doesn't respond
+  resume I        resume node I after `pause`
+
+project:
+  demo [ARGS]     build and run the flash sale demo, which starts and stops its
+                  own servers. ARGS are passed to FlashSale
+  test [ARGS]     build and run the tests. ARGS are passed to `swift test`. The
+                  last line is the result, and any failed tests are listed above
+                  it with a command to rerun them. The log is .build/test.log
+    --long          also run the long checks, as CI does: linters, the
+                    documentation build, a chaos suite, simulator seeds,
+                    mutants, the model checker, the proof, and slow procedures
+  docs [DIR]      build the documentation site in DIR (default: .build/docs).
+                  Fails on any warning or broken link
+  package [DIR]   package the `redlock` command for machines without Swift or
+                  hiredis. Writes an archive and, on Debian, a .deb file to DIR
+                  (default: .build/package)
+  setup           install any missing test dependencies: hiredis, Redis, Z3,
+                  openssl, strace and linters. demo, test, docs and package
+                  install what they need automatically. Without apt-get or brew,
+                  these commands list what you need to install
+    --long          also install PostgreSQL, MariaDB, Prometheus and BusyBox,
+                    for the long checks
+  help            show this help
+
+Nodes are numbered from 1. A cluster's state is stored in .cluster, next to this
+script. To use another directory, pass --dir DIR before or after the verb. You
+can run multiple clusters if their directories and ports differ. Everything
+after `--` is passed to FlashSale or `swift test`.
 
 examples:
   ./cluster.sh up && eval "$(./cluster.sh env)"
   ./cluster.sh kill 2; ./cluster.sh status; ./cluster.sh start 2
-  ./cluster.sh up --sentinel && ./cluster.sh kill 1 && sleep 5 && ./cluster.sh status
-  ./cluster.sh --dir /tmp/secure up --port 7201 --nodes 3 --tls --password 's3cret'
+  ./cluster.sh up --sentinel && ./cluster.sh kill 1 && sleep 5 &&
+      ./cluster.sh status
+  ./cluster.sh --dir /tmp/tls up --port 7201 --nodes 3 --tls --password 's3cret'
   ./cluster.sh test --filter RedlockCoreTests
   ./cluster.sh demo -- --help
 
-exit codes: 0 ok, 1 failed, 2 wrong usage. demo and test return those of FlashSale and swift.
+exit status: 0 for success, 1 for failure, and 2 for a usage error. demo and
+test exit with the status of FlashSale and swift.
 EOF
 }
 

@@ -7,25 +7,27 @@ import Redlock
 struct RedlockCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "redlock",
-        abstract: "Distributed locks over Redis or Valkey servers (Redlock).",
+        abstract: "Distributed locks backed by Redis or Valkey (Redlock).",
         discussion: """
-            A node is a server that stores locks. Use one, or several independent ones, of which a \
-            majority must grant each lock. Name the nodes with one --node URL each, or in REDLOCK_NODES, \
-            separated by commas or spaces. A URL is redis://[[user]:password@]host[:port][/db], \
-            rediss://… for TLS, or redis+unix:///path.
+            Locks are stored on one node, or on multiple independent nodes, in which case a majority must grant each lock. Pass each node \
+            with --node URL, or list the URLs in REDLOCK_NODES, separated by commas or spaces:
 
-            A node may also be a primary that fails over: redis://host?failover=20s for one managed \
-            address, redis+sentinel://host1,host2,host3/name, or redis+cluster://host1,host2,host3.
+              redis://[[user]:password@]host[:port][/db]  a standalone server
+              rediss://host                               a standalone server with TLS
+              redis+unix:///path                          a server on a Unix socket
+              redis://host?failover=20s                   a managed endpoint with failover
+              redis+sentinel://host1,host2,host3/name     a Sentinel group
+              redis+cluster://host1,host2,host3           a Redis Cluster
 
-            A YAML file for --config can have the nodes and all other settings. Most settings also have \
-            a variable, such as REDLOCK_MAX_TTL for --max-ttl. The keys password-file and password-env \
-            exist only in the file.
+            You can also put the nodes and all other settings in a YAML file, and pass it with --config. Most settings have an environment \
+            variable too, such as REDLOCK_MAX_TTL for --max-ttl. The settings password-file and password-env are available only in the \
+            file.
 
-            Keep passwords off the command line, which other users of this machine can see. Set \
-            REDLOCK_USER and REDLOCK_PASSWORD, or write user and password-file in the file.
+            Don't put passwords on the command line, where other users of this machine can see them. Set REDLOCK_USER and REDLOCK_PASSWORD \
+            instead, or set user and password-file in the configuration file.
 
-            The manual, with Runbook.md, is in /usr/share/doc/redlock/manual, or in share/doc/redlock/manual \
-            of the archive. In the source, it is in Sources/Redlock/Redlock.docc.
+            The manual is in /usr/share/doc/redlock/manual (Debian package), share/doc/redlock/manual (archive), or \
+            Sources/Redlock/Redlock.docc (source). For troubleshooting, see Runbook.md.
 
             EXAMPLES
               export REDLOCK_NODES=redis://10.0.0.1,redis://10.0.0.2,redis://10.0.0.3
@@ -36,15 +38,15 @@ struct RedlockCommand: AsyncParsableCommand {
               0      success
               1      doctor --strict: there are warnings
               2      doctor: there are errors; jobs: a job has a problem
-              64     wrong usage
-              69     too few nodes answer or vote
-              70     run: the lock was lost, or --at-most was over
+              64     usage error
+              69     too few nodes respond or can vote
+              70     run: the lock was lost, or --at-most was exceeded
               74     the output could not be written
-              75     run: the lock was not obtained; others: the change was not made
-              126    run: the command cannot be run
-              127    run: the command was not found
-              128+N  run: ended by signal N
-              Otherwise, run exits with the status of its command.
+              75     run: the lock was not acquired; other commands: no change was made
+              126    run: COMMAND could not be executed
+              127    run: COMMAND was not found
+              128+N  run: terminated by signal N
+              In all other cases, run exits with the status of COMMAND.
             """,
         version: Redlock.version,
         subcommands: [

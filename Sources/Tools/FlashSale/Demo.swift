@@ -6,9 +6,10 @@ struct Demo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Sell ten tickets to fifty buyers, twice.",
         discussion: """
-            Starts five lock nodes and a database for the shop on this machine, and ends them again.
+            Starts five lock nodes and the shop's database on this machine, and stops them afterward.
 
-            Exit codes: 0 exactly ten tickets were sold under the lock and forty buyers turned away; 1 anything else; 2 the demo failed.
+            Exits with 0 if the sale with the lock sold exactly ten tickets and turned away forty buyers, with 1 for any other result, and \
+            with 2 if the demo itself failed.
             """)
 
     // Accepted for compatibility, and ignored: the demo starts its own servers.

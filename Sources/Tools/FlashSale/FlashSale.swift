@@ -9,8 +9,8 @@ import Redlock
 struct FlashSale: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "FlashSale",
-        abstract: "Fifty buyers want ten tickets: without a lock, then with Redlock while two of five nodes die.",
-        discussion: "Run it as ./cluster.sh demo, which starts the servers it needs and stops them again.",
+        abstract: "Fifty buyers compete for ten tickets: first without a lock, then with Redlock while two of five nodes crash.",
+        discussion: "Run it with ./cluster.sh demo. The demo starts its own servers, and stops them when it finishes.",
         subcommands: [Demo.self, Buy.self])
 }
 

@@ -8,44 +8,44 @@ import RedisServers
 struct RedlockBench: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "redlock-bench",
-        abstract: "Measures Redlock beside a bare hiredis client, on redis-servers of its own.",
+        abstract: "Benchmark Redlock against a bare hiredis client, on temporary local servers.",
         discussion: """
-            Every figure is taken in turns with its reference, so that what else the machine does meets both. \
-            Ratios are the result; absolute values are for information. Measure on a machine that is otherwise idle. A target that \
-            is not met changes the exit status only with --strict.
+            Run the benchmark on an idle machine. Each measurement alternates with its baseline, so that background load affects \
+            both equally. Rely on the ratios, and treat absolute values as informational. A missed target changes the exit status \
+            only with --strict.
 
-            W4 and PEERS install Python libraries into ~/.cache/redlock-bench. With --quick, they leave them out. W14 runs the \
-            redlock command beside this program, so build both: swift build -c release.
+            W4 and PEERS install Python lock libraries into ~/.cache/redlock-bench, unless you pass --quick. W14 runs the redlock \
+            binary in the same directory as this program, so build both with swift build -c release.
 
             WORKLOADS
             \(Workload.all.map { "  \($0.name)  \($0.title)" }.joined(separator: "\n"))
             """)
 
-    @Flag(help: "About two minutes: fewer and shorter turns, without the Python libraries.")
+    @Flag(help: "Finish in about two minutes, with fewer and shorter rounds and no Python libraries.")
     var quick = false
 
     @Flag(help: "Print JSON instead of tables.")
     var json = false
 
-    @Flag(help: "End with 1 if a target is not met or, without --quick, was not measured.")
+    @Flag(help: "Exit with 1 if a target is missed. Without --quick, an unmeasured target counts as missed.")
     var strict = false
 
-    @Option(help: "Only these workloads, separated by commas: W1,W3.")
+    @Option(help: "Run only these comma-separated workloads, such as W1,W3.")
     var only: String?
 
-    @Option(help: ArgumentHelp("Draw how long clients wait for a lock that many want (W4), to this file.", valueName: "file.svg"))
+    @Option(help: ArgumentHelp("Plot the wait times for a contended lock (W4) to this file.", valueName: "file.svg"))
     var plot: String?
 
     @Option(
         help: ArgumentHelp(
-            "Add another library to PEERS, on five nodes and on one, and to W15. Can be repeated.",
+            "Add another library's driver program to PEERS (on five nodes and on one) and to W15. Can be repeated.",
             discussion: """
-                The program gets the arguments CALLERS HOLD SECONDS PORT... If HOLD is 0.0, each caller acquires and releases a lock of \
-                its own in a loop. The last line is JSON: cycles, seconds, clientCPU (µs), holds ([]), and samples, each with acquire and \
-                cycle (ns).
+                The program is called with CALLERS HOLD SECONDS PORT... If HOLD is 0.0, each caller must acquire and release its own lock \
+                in a loop. The last line of output must be a JSON object with cycles, seconds, clientCPU (µs), holds ([]) and samples. \
+                Each sample has acquire and cycle (ns).
 
-                In W15, each caller is a separate client, and holds the same lock for HOLD seconds. The JSON then also has failures and \
-                overlaps, and a count for each caller in holds. Fixtures/speed/README.md has the rules.
+                In W15, each caller is a separate client. All callers compete for one lock, and hold it for HOLD seconds. The JSON must \
+                then also have failures and overlaps, and holds must have a count for each caller. See Fixtures/speed/README.md.
                 """, valueName: "program"))
     var peer: [String] = []
 

@@ -6,50 +6,51 @@ import RedlockNode
 struct AdmitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "admit",
-        abstract: "Let new servers vote at once.",
+        abstract: "Let new servers vote immediately.",
         usage: "redlock admit [NODE...] [--yes] [OPTIONS]",
         discussion: """
-            A server that has just started may have forgotten locks that are still held, so clients ignore its votes \
-            during a quarantine. If you know that the server is new, admit it. Clients then count its votes within a \
-            few seconds. The admission ends when the server restarts, or gets its first replica.
+            A server that has just started may have forgotten locks that are still held, so clients ignore its votes during a quarantine. \
+            If you know that the server is new, admit it to skip the quarantine. Clients start counting its votes within a few seconds. \
+            The admission lasts until the server restarts or gets its first replica.
 
-            Risk: if a server only restarted, or took the place of another one, two clients can hold the same lock. \
-            So this command looks at all nodes first. It asks for confirmation if one of them has locks, votes \
-            already, or does not answer. Without a terminal, it then admits nothing, unless you add --yes.
+            Warning: never admit a server that has restarted or that replaces another server. If you do, two clients can hold the same \
+            lock. To catch this mistake, admit checks all nodes first, and asks for confirmation if any node stores locks, already votes \
+            or doesn't respond. If it would have to ask and there is no terminal, it admits nothing unless you pass --yes.
 
-            A value in this library's format counts as a lock under any prefix. Another string counts only if it is \
-            under --prefix and expires; without a prefix, only if it is short and expires within --max-ttl. A lock in \
-            its cooldown has no holder, and gets only a warning.
+            In this check, a value in this library's format counts as a lock under any prefix. Any other string counts only if it is under \
+            --prefix and has an expiry. Without a prefix, it counts only if it is short and expires within --max-ttl. A lock in a cooldown \
+            has no holder, so it causes only a warning.
 
-            Don't admit a server that was a replica. It has lost fencing counters too, so the next fencing tokens \
-            could be smaller. Instead, \(NodeFault.formerReplicaAdvice).
+            Don't admit a server that was a replica. It has also lost fencing counters, so fencing tokens could go backward. Instead, \
+            \(NodeFault.formerReplicaAdvice).
 
-            A node that fails over is paused at first use. This command ends that failover pause for the clients that \
-            use the same prefix. If the node shows signs of earlier use, --yes is not enough, and you must confirm on \
-            a terminal. The signs are a record of an earlier primary, a promotion, a Sentinel epoch above 0, and a \
-            running client that knew an earlier primary. This command waits 3s for such clients to reconnect. If none \
-            does, a server that restarted without its data looks new. So keep admit out of scripts that run at every \
-            start.
+            A Sentinel, Cluster or managed node has a failover pause at first use. admit ends this pause for clients that use the same \
+            prefix. If the node shows signs of earlier use, you must confirm on a terminal, even with --yes. The signs are a record of an \
+            earlier primary, a promotion, a Sentinel epoch above 0, or a running client that knew an earlier primary. admit waits 3 s for \
+            those clients to reconnect.
+
+            Don't run admit from a startup script. If no client reconnects in time, a server that restarted without its data looks exactly \
+            like a new server.
 
             EXAMPLES
               redlock admit
               redlock admit redis://10.0.0.4:6379 --yes
 
             JSON
-              The same object as that of status, after the admission.
+              The state after the admission, in the format of redlock status.
 
             EXIT STATUS
-              0   the servers vote, and are a quorum
-              64  wrong usage
-              69  a server could not be admitted or does not vote, or too few nodes vote
+              0   the servers can vote, and there is a quorum
+              64  usage error
+              69  a server could not be admitted or can't vote, or there is no quorum
               74  the output could not be written
-              75  not confirmed: nothing was admitted
+              75  you didn't confirm, so nothing was admitted
             """)
 
     @Argument(help: ArgumentHelp("The nodes to admit, by URL. (default: all)", valueName: "node"))
     var chosen: [String] = []
 
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Skip the confirmation.")
     var yes = false
 
     @Flag(help: "Print JSON.") var json = false

@@ -8,38 +8,37 @@ import RedlockNode
 struct BenchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bench",
-        abstract: "Measure how fast these nodes grant and release locks.",
+        abstract: "Measure lock latency and throughput on these nodes.",
         usage: "redlock bench [OPTIONS]",
         discussion: """
-            Takes and releases locks, first one at a time, then with several workers at once. It \
-            uses new names, so it touches no other lock. It deletes its keys at the end, even after \
-            Ctrl-C. If it is killed, its locks expire after 10 s and their fencing counters after ten minutes.
+            Acquires and releases locks, first with one worker and then with multiple concurrent workers. The benchmark uses unique names, \
+            so it doesn't touch your locks. It deletes its keys when it finishes, even after Ctrl-C. If it is killed, its locks expire \
+            after 10 s, and their fencing counters after ten minutes.
 
-            The workers send as many requests as the nodes can answer. With --workers 1, the load is \
-            about that of one client.
+            The workers send requests as fast as the nodes can respond. To limit the load to about that of one client, pass --workers 1.
 
             EXAMPLES
               redlock bench
               redlock bench --duration 2s --json | jq '.trials[0].acquire_us.p99'
 
             JSON
-              trials       for each: workers, elapsed_ms, cycles, cycles_per_s, acquire_us
-                           and release_us (p50, p90, p99, p999, max), failures (a count by
-                           error code), acquire_histogram (below_us, count)
+              trials[]     workers, elapsed_ms, cycles, cycles_per_s, acquire_us and
+                           release_us (p50, p90, p99, p999, max), failures (a count for
+                           each error code), acquire_histogram (below_us, count)
 
             EXIT STATUS
-              0   measured                       69  no lock was obtained
-              64  wrong usage                    74  the output could not be written
-              128+N  ended by signal N; its locks are released
+              0      success                     69  no lock could be acquired
+              64     usage error                 74  the output could not be written
+              128+N  terminated by signal N, after releasing the benchmark's locks
             """)
 
-    @Option(duration: "How long to measure, 200ms to 1m. (default: 4s)")
+    @Option(duration: "How long to run, from 200ms to 1m. (default: 4s)")
     var duration: Duration?
 
-    @Option("How many workers run in the second half of --duration", 1...256)
+    @Option("The number of workers in the second half of --duration", 1...256)
     var workers = 16
 
-    @Flag(help: "Take no fencing tokens.")
+    @Flag(help: "Don't request fencing tokens.")
     var noFencing = false
 
     @Flag(help: "Print JSON.") var json = false

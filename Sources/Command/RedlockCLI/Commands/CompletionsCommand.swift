@@ -3,18 +3,18 @@ import ArgumentParser
 struct CompletionsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "completions",
-        abstract: "Print a script that completes this command in your shell.",
+        abstract: "Print a shell completion script.",
         usage: "redlock completions (bash | zsh | fish)",
         discussion: """
-            For zsh, write the script to a file named _redlock, in a directory that is in $fpath before compinit runs.
+            For zsh, save the script as _redlock, in a directory that is added to $fpath before compinit runs.
 
             EXAMPLES
               redlock completions bash >~/.local/share/bash-completion/completions/redlock
               redlock completions fish >~/.config/fish/completions/redlock.fish
 
             EXIT STATUS
-              0   printed                        74  the output could not be written
-              64  wrong usage
+              0   success                        74  the output could not be written
+              64  usage error
             """)
 
     enum Shell: String, ExpressibleByArgument, CaseIterable {

@@ -8,45 +8,46 @@ import RedlockNode
 struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "doctor",
-        abstract: "Check the nodes and the settings, and show how to fix them.",
+        abstract: "Diagnose the nodes and settings, and suggest fixes.",
         usage: "redlock doctor [OPTIONS]",
         discussion: """
-            Each check prints a line: ok, unknown, note, warning or error. A warning or an error is followed by the \
-            nodes, why it matters, and the command or the line of redis.conf that fixes it. A note is advice in the \
-            same form, as on how a node saves its data, and changes no exit status.
+            Runs checks on all nodes concurrently, and prints each result as ok, unknown, note, warning or error. A warning or error lists \
+            the affected nodes, explains why it matters, and gives the command or redis.conf line that fixes it. A note has the same \
+            format but is only advice, for example about persistence, and doesn't affect the exit status.
 
-            All nodes are asked at once. To test the user's rights, the doctor writes a key and a counter of its own \
-            to each node, and deletes them. It also looks at up to 10,000 keys under the prefix, and at some other \
-            keys. It changes nothing else, except that it records the primary of a node that fails over, as every \
-            client does.
+            To test the user's permissions, doctor writes a test key and counter to each node, and then deletes them. It also examines up \
+            to 10,000 keys under the prefix, and some other keys. It changes nothing else, except that, like any client, it records the \
+            current primary of a failover-capable node.
 
-            The doctor asks each Sentinel or Cluster node in a URL for the primary, and shows the answers. It asks \
-            several times, to see whether one host name leads to several servers. For the same reason, it asks a \
-            plain node at each address of its host name, up to \(AddressSurvey.limit).
+            doctor asks every Sentinel or Cluster node in a URL which server is the primary, and shows the responses. It repeats the query \
+            to detect a hostname that resolves to multiple servers. For the same reason, it connects to each address of a standalone \
+            node's hostname, up to \(AddressSurvey.limit) addresses.
 
             EXAMPLES
               redlock doctor --config /etc/redlock.yaml
               redlock doctor --json | jq -r '.checks[].remedy // empty'
 
             JSON
-              verdict      the worst level: ok, warning or error
-              quorum       how many nodes hold a lock together
-              counts       ok, warning, error: how many findings
-              nodes        for each: node, state, flavour, version, role, mode, uptime_ms,
-                           quarantine_ms, reason, eviction_warning, warnings, and the keys
-                           for failover, as in status; and witnesses, for each listed
-                           Sentinel or Cluster node: address, agrees (with a majority),
-                           and id, primary and epoch, or the reason why it names none
-              checks       for each finding: check, level, nodes (empty if it concerns all
-                           of them), detail, why, remedy. An unknown result has the level
-                           ok, and "not known" in its detail. A note has the level ok,
-                           and a remedy
-              Checks: nodes, reachable, quorum, distinct, role, mode, version, round_trip,
-              budget, memory, persistence, uptime, clock, clients, rights, writes, tls,
-              leftovers, failover if a node fails over, and jobs if any are found.
+              verdict        the most severe level: ok, warning or error
+              quorum         the number of nodes needed to hold a lock
+              counts         the number of findings at each level: ok, warning, error
+              nodes[]        node, state, flavour, version, role, mode, uptime_ms,
+                             quarantine_ms, reason, eviction_warning, warnings, and the
+                             keys of failover-capable nodes (see redlock help status)
+                witnesses[]  each Sentinel or Cluster node in the URL: address, agrees
+                             (with the majority), and either id, primary and epoch, or the
+                             reason why it reports no primary
+              checks[]       each finding: check, level, nodes (empty if it applies to all
+                             nodes), detail, why, remedy. An unknown result has the level
+                             ok, and "not known" in its detail. A note has the level ok,
+                             and a remedy
+                check        nodes, reachable, quorum, distinct, role, mode, version,
+                             round_trip, budget, memory, persistence, uptime, clock,
+                             clients, rights, writes, tls, leftovers, failover (only with
+                             a failover-capable node), or jobs (only if jobs are found)
 
             EXIT STATUS
-              0  healthy, or only warnings     64  wrong usage
+              0  healthy, or only warnings     64  usage error
               1  warnings, with --strict       74  the output could not be written
               2  errors
             """)
@@ -54,10 +55,10 @@ struct DoctorCommand: AsyncParsableCommand {
     @Flag(help: "Exit with 1 if there are warnings.")
     var strict = false
 
-    @Flag(help: "Also explain the checks that are ok.")
+    @Flag(help: "Also explain the checks that passed.")
     var explain = false
 
-    @Option(duration: "The ttl that clients use, to see how much of it remains. (default: 30s, or --max-ttl if less)")
+    @Option(duration: "The TTL that clients use, to check how much of it is left for their work. (default: 30s, or --max-ttl if less)")
     var ttl: Duration?
 
     @Flag(help: "Print JSON.") var json = false

@@ -8,32 +8,33 @@ struct InspectCommand: AsyncParsableCommand {
         abstract: "Show who holds a lock, as each node sees it.",
         usage: "redlock inspect RESOURCE... [OPTIONS]",
         discussion: """
-            Asks all nodes at once, and changes no lock. Like any client, it records a new primary of a node that \
-            fails over, which can start that node's failover pause. The verdict is one of these:
+            Queries all nodes concurrently, and reports one of these verdicts for each lock:
 
-              held         a quorum of the nodes stores the same holder
-              free         no node stores a holder, and enough nodes answered to be sure
-              split        some nodes store holders, but no holder has a quorum
-              paused       nodes that restarted or failed over may have forgotten the
-                           lock; "probably held" if a quorum stores it. In JSON, both
-                           are quarantined
-              unknown      too many nodes cannot be read
+              held         a quorum of nodes stores the same holder
+              free         no node stores a holder, and enough nodes responded to be sure
+              split        some nodes store a holder, but no holder has a quorum
+              paused       nodes have restarted or failed over, and may have forgotten the
+                           lock. Shown as "probably held" if a quorum still stores it. In
+                           JSON, both cases are quarantined
+              unknown      too few nodes could be read
 
-            A lock that was released within its --at-least or --once-per is in its cooldown: nobody holds it, and \
-            nobody can take it. Its verdict is held, and its holder is "cooldown".
+            A lock that was released before its --at-least or --once-per time is in a cooldown: nobody holds it, but nobody can acquire \
+            it. Its verdict is held, and its holder is "cooldown".
 
-            VOTE is "no" for a paused node, with the time that is left. TTL is the time until the node deletes the \
-            lock; the holder extends it, or stops a little earlier. Only the beginning of a lock's token is shown. \
-            Holders, readers and waiting clients are shown by name if they have one. A client that has died is shown \
-            until its ttl is over, or for 2 s if it only waited. A reader that has ended is shown until its --at-least \
-            is over.
+            VOTE is "no" for a paused node, followed by the remaining pause. TTL is the time until the key expires on that node. Before \
+            then, the holder either renews the lock or stops its work. Lock tokens are truncated. Holders, readers and waiters are shown \
+            by name if they have one. A crashed holder is listed until its TTL expires, and a crashed waiter for 2 s. A reader that has \
+            finished is listed until its --at-least time has passed.
 
-            The age of the last fencing token is the age of the lock, if its holder has a token. For the first locks \
-            of a set that had to wait, it is too low.
+            If the holder has a fencing token, the age of the latest token shows how long the lock has been held. For a multi-resource \
+            lock that had to wait, this underestimates the age of the resources that were acquired first.
 
-            For the name of a semaphore in use, the command shows who holds its permits, and who waits. The nodes \
-            know its limit only while a client waits. --permits also shows the free permits, and says so if the \
-            clients have another limit.
+            If RESOURCE is a semaphore that is in use, inspect shows its permit holders and waiters. The nodes know a semaphore's limit \
+            only while a client is waiting. Pass --permits to see the available permits too, and to be told if the clients use a different \
+            limit.
+
+            This command never changes a lock. Like any client, however, it records a new primary when it finds one, which can start that \
+            node's failover pause.
 
             EXAMPLES
               redlock inspect orders/42
@@ -41,35 +42,35 @@ struct InspectCommand: AsyncParsableCommand {
               redlock inspect --json orders/42 orders/43 | jq -r '.locks[].verdict'
 
             JSON
-              verdict      known, or unknown if that is the verdict of a lock
-              quorum       how many nodes hold a lock together
-              counts       locks, and how many there are of each verdict
-              locks        for each: resource, key, verdict, kind, detail, holder,
-                           holder_name, held_by (how many nodes), ttl_ms, fencing_token,
-                           fencing_age_ms, sharing, sharing_names, waiting,
-                           waiting_names, waiters (name, and wants: read or write),
-                           nodes, and in its cooldown also cooldown (true) and ran_at;
-                           for the lock of a scheduled job also job, as in redlock jobs
-              kind         exclusive, shared, cooldown, foreign (another program's key)
-                           or semaphore. A semaphore has permits_taken, and its verdict
-                           is that of the plain lock with its name
-              semaphores   for each: resource, waiting, waiting_names, limits (of those
-                           who wait), permits (the taken ones, like locks), and
-                           limit_differs (true) if the keys contradict --permits
-              nodes        for each: node, state, holder, holder_name, ttl_ms,
-                           fencing_token, quarantine_ms, type, reason
-              The state is held, free, wrong_type, unreachable or unfit. Keys without a
-              value are left out.
+              verdict       known, or unknown if any lock's verdict is unknown
+              quorum        the number of nodes needed to hold a lock
+              counts        locks, and the number of locks with each verdict
+              locks[]       resource, key, verdict, kind, detail, holder, holder_name,
+                            held_by (number of nodes), ttl_ms, fencing_token,
+                            fencing_age_ms, sharing, sharing_names, waiting, waiting_names,
+                            waiters (name, and wants: read or write), nodes.
+                            A cooldown adds cooldown (true) and ran_at. The lock of a
+                            scheduled job adds job, in the format of redlock jobs
+                kind        exclusive, shared, cooldown, foreign (another program's key)
+                            or semaphore. A semaphore adds permits_taken, and its verdict
+                            describes the exclusive lock with the same name
+                nodes[]     node, state (held, free, wrong_type, unreachable or unfit),
+                            holder, holder_name, ttl_ms, fencing_token, quarantine_ms,
+                            type, reason
+              semaphores[]  resource, waiting, waiting_names, limits (those that the
+                            waiters use), permits (the held ones, in the format of locks),
+                            and limit_differs (true) if the keys contradict --permits
+              Keys without a value are omitted.
 
             EXIT STATUS
-              0   the verdict is known           69  a verdict is "unknown"
-              64  wrong usage                    74  the output could not be written
+              0   every verdict is known         69  a verdict is "unknown"
+              64  usage error                    74  the output could not be written
             """)
 
-    @Argument(help: ArgumentHelp("The locks to look at.", valueName: "resource"))
+    @Argument(help: ArgumentHelp("The locks to inspect.", valueName: "resource"))
     var resources: [String]
 
-    @Option("Look at each permit of a semaphore that has this many", SemaphoreNames.permitCounts)
+    @Option("Inspect a semaphore with this many permits", SemaphoreNames.permitCounts)
     var permits: Int?
 
     @Flag(help: "Print JSON.") var json = false

@@ -6,40 +6,42 @@ import Redlock
 struct JobsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "jobs",
-        abstract: "Show, change, export or import the scheduled jobs.",
+        abstract: "Show, change, export or import scheduled jobs.",
         usage: """
             redlock jobs [JOB ...] [OPTIONS]
             redlock jobs JOB (--run-now | --repair | --retire | --resume) [OPTIONS]
             redlock jobs (--export FILE | --import FILE) [OPTIONS]
             """,
         discussion: """
-            Shows the latest run of each job, and says what needs attention. A job comes from the library's `every`, \
-            or from redlock run --once-per. Without a JOB, the command scans all keys under the prefix. For \
-            monitoring, name the jobs: that needs no scan, and notices a job that is missing. The job's state is one \
-            of these:
+            Shows the latest run of each job, and reports any job that needs attention. Jobs are created by the library's `every` method \
+            and by redlock run --once-per. Without JOB, the command scans all keys under the prefix. For monitoring, list the jobs by \
+            name, which avoids the scan and also detects a missing job.
 
-              waiting      not due yet
-              due          about to run
-              running      a run is under way
-              overdue      due for too long, or running too long beyond its period
-              wrong_clock  its record is from the future, which may stop the job
-              retired      it is skipped until --resume
-              unknown      its record does not say when it is due
+            A job is in one of these states:
+
+              waiting      it isn't due yet
+              due          it is about to run
+              running      a run is in progress
+              overdue      it has been due for too long, or has run too far past its period
+              wrong_clock  its record has a future timestamp, which may block the job
+              retired      it is skipped until you use --resume
+              unknown      its record doesn't show when it is due
               cooldown     cron has run it with --once-per or --at-least
-              missing      the nodes know nothing of it
+              missing      the nodes have no record of it
 
-            The outcome of its latest run is completed, failed, running, or one of these:
+            The outcome of the latest run is completed, failed, running, or one of these:
 
-              abandoned    the run left no result, and nobody holds the job's lock
-              none         the job has not run yet
-              unknown      the nodes do not tell
+              abandoned    the run recorded no result, and no longer holds the job's lock.
+                           Another process may hold that lock
+              none         the job hasn't run yet
+              unknown      the outcome can't be determined from the nodes
 
-            Daily, weekly and monthly cron lines all say --once-per 24h, so a day without a run need not be a fault. \
-            Such a job can be overdue only after it has run on seven days in a row. A job with --at-least leaves no \
-            record, so it is listed only during its cooldown.
+            Daily, weekly and monthly cron jobs all use --once-per 24h, so a day without a run isn't necessarily a problem. These jobs can \
+            be reported as overdue only after they have run on seven consecutive days. A job that uses --at-least leaves no record, so it \
+            is listed only during its cooldown.
 
-            --export and --import copy the jobs of one prefix and database, at most 50,000. An import also writes to \
-            paused nodes. You can repeat it, because it never undoes a later run or change.
+            --export and --import copy up to 50,000 jobs from one prefix and database. An import also writes to paused nodes. It is safe \
+            to repeat, because it never overwrites a later run or change.
 
             EXAMPLES
               redlock jobs
@@ -49,56 +51,55 @@ struct JobsCommand: AsyncParsableCommand {
 
             JSON
               verdict      ok, problem, or unknown if too few nodes were read
-              quorum       how many nodes hold a lock together
+              quorum       the number of nodes needed to hold a lock
               counts       jobs, problems
-              jobs         for each: job, state, outcome, attempt, missed_periods,
-                           holder_name, period_start, ran_at, ended_at,
-                           last_success_at, due_at, blocked_until, exit_status,
-                           problem, remedy, doubt
-              nodes        as in list
-              Keys without a value are left out. After a change, there are only job,
-              detail and verdict: changed, unchanged or missing, and perhaps a note.
-              After --export or --import, the verdict is exported, imported or incomplete.
-              Each job then has job, detail and result: exported, stored, kept, left_out
-              or lacking. After --import, counts has a number for each result, and
-              each node has lacking_jobs.
+              jobs[]       job, state, outcome, attempt, missed_periods, holder_name,
+                           period_start, ran_at, ended_at, last_success_at, due_at,
+                           blocked_until, exit_status, problem, remedy, doubt
+              nodes[]      see redlock help list
+              Keys without a value are omitted.
+              When you change a job, the output has only job, detail, an optional note,
+              and verdict (changed, unchanged or missing).
+              With --export or --import, verdict is exported, imported or incomplete, and
+              each job has job, detail and result (exported, stored, kept, left_out or
+              lacking). With --import, counts has a total for each result, and each node
+              has lacking_jobs.
 
             EXIT STATUS
-              0   all is well, or the change is stored or was not needed
-              2   a job is overdue, missing, or stopped by a wrong clock, its
-                  latest run has failed or was abandoned, or its cooldown has
-                  no quorum
-              64  wrong usage, or a file that cannot be imported
-              69  too few nodes answer
+              0   no job has a problem, or the change was stored or wasn't needed
+              2   a job is overdue, missing or blocked by a wrong clock, its latest run
+                  failed or was abandoned, or its cooldown isn't stored on a quorum
+              64  usage error, or the file can't be imported
+              69  too few nodes responded
               74  the output or the file could not be written
-              75  the job to change has no valid record, --run-now names a job of cron,
-                  --export finds no job or only a longer prefix's records, or a quorum
-                  lacks a job after --import
+              75  the job to change has no valid record, --run-now was used on a cron job,
+                  --export found no jobs (or only jobs under a longer prefix), or a job
+                  isn't stored on a quorum after --import
             """)
 
-    @Argument(help: ArgumentHelp("The jobs to look at. (default: all)", valueName: "job"))
+    @Argument(help: ArgumentHelp("The jobs to show. (default: all)", valueName: "job"))
     var names: [String] = []
 
-    @Flag(help: "Run the job once more: a process that calls `every` starts it within a minute. Also ends a retirement.")
+    @Flag(help: "Request an extra run, which a process that calls `every` starts within a minute. Also resumes a retired job.")
     var runNow = false
 
-    @Flag(help: "Reset a record that is from the future. Correct the nodes' clocks first.")
+    @Flag(help: "Reset a record that has a future timestamp. Correct the nodes' clocks first.")
     var repair = false
 
-    @Flag(help: "Skip the job until --resume, and never call it overdue. A run under way finishes.")
+    @Flag(help: "Skip the job until --resume, and stop reporting it as overdue. A run in progress finishes.")
     var retire = false
 
-    @Flag(help: "End a retirement. The job runs when its schedule says so.")
+    @Flag(help: "Put a retired job back on its schedule.")
     var resume = false
 
     @Option(
-        name: .customLong("export"), help: ArgumentHelp("Write all jobs to this file, or with - to standard output.", valueName: "file"),
+        name: .customLong("export"), help: ArgumentHelp("Write all jobs to this file. Use - for standard output.", valueName: "file"),
         completion: .file())
     var exportPath: String?
 
     @Option(
         name: .customLong("import"),
-        help: ArgumentHelp("Merge the jobs from a file of --export, or with - from standard input.", valueName: "file"),
+        help: ArgumentHelp("Merge jobs from an exported file. Use - for standard input.", valueName: "file"),
         completion: .file())
     var importPath: String?
 

@@ -4,24 +4,24 @@ import CommandOutput
 struct ListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List the locks, with their holders and who waits.",
+        abstract: "List locks, with their holders and waiters.",
         usage: "redlock list [PATTERN] [OPTIONS]",
         discussion: """
-            Every string key under the prefix counts as a lock. Its STATE is the verdict that redlock help inspect \
-            explains. Holders, readers and waiting clients are shown by name if they have one: on a terminal the first \
-            eight, and otherwise all. A lock in its cooldown shows when it ran, and how long it stays blocked.
+            Treats every string key under the prefix as a lock. The STATE column shows the verdicts described in redlock help inspect. \
+            Holders, readers and waiters are shown by name if they have one. On a terminal, only the first eight names are shown. A lock \
+            in a cooldown shows when its job ran, and how long the cooldown still lasts.
 
-            The permits of a semaphore are the locks NAME#0, NAME#1 and so on. A row with the STATE semaphore shows \
-            who waits for any of them. The pattern 'NAME#*' finds both.
+            A semaphore's permits appear as the locks NAME#0, NAME#1 and so on. Its waiters appear in a separate row, with the STATE \
+            semaphore. The pattern 'NAME#*' matches both.
 
-            Each name is whole, and quoted for bash or zsh, so you can paste it into inspect or release. Put a name \
-            that begins with a dash last, after --. A name that is not UTF-8 is shown in hexadecimal.
+            Lock names are never truncated, and are quoted for bash and zsh, so you can paste them into inspect or release. If a name \
+            starts with a dash, put it last, after --. Names that aren't valid UTF-8 are shown in hexadecimal.
 
-            The command scans for the names, and then reads the locks, sorted by name, a thousand at a time. So even \
-            a million locks block no server; they need about 120 MB of memory here. Locks that appear or end during \
-            the scan may be missing.
+            The command scans for names first, and then reads the locks in name order, in batches of 1,000. Listing a million locks \
+            therefore doesn't block the servers, but needs about 120 MB of memory on this machine. Locks that are acquired or released \
+            during the scan may be missing.
 
-            Quote the PATTERN: * is any text, ? one byte, [ab] one of these bytes.
+            Quote PATTERN to protect it from your shell. * matches any text, ? matches one byte, and [ab] matches one of the listed bytes.
 
             EXAMPLES
               redlock list 'orders/*'
@@ -29,29 +29,28 @@ struct ListCommand: AsyncParsableCommand {
               redlock list --json | jq -r '.locks[] | select(.verdict == "split").key'
 
             JSON
-              verdict      known, or unknown if too few nodes were read completely
-              quorum       how many nodes hold a lock together
-              counts       locks, cooldowns (among them), other_keys (keys of other types)
-              nodes        for each: node, state, quarantine_ms, pause_ms,
-                           pause_cause, reason
-              locks        for each, by name: resource, key, verdict, held_by (how many
-                           nodes), holder, holder_name, ttl_ms unless it never expires,
-                           and in its cooldown also cooldown (true) and ran_at; also
-                           kind, sharing, sharing_names, waiting, waiting_names and
-                           waiters (name, wants), as in redlock inspect
-              semaphores   for each that has waiting clients: resource, waiting,
-                           waiting_names, limits
-              The state is votes, quarantined, unfit, unreachable, or unseen if the user
-              may not look at locks.
+              verdict       known, or unknown if too few nodes were read completely
+              quorum        the number of nodes needed to hold a lock
+              counts        locks, cooldowns (included in locks), other_keys (keys that
+                            aren't strings)
+              nodes[]       node, state, quarantine_ms, pause_ms, pause_cause, reason
+                state       votes, quarantined, unfit, unreachable, or unseen if this user
+                            isn't allowed to read locks
+              locks[]       in name order: resource, key, verdict, held_by (number of
+                            nodes), holder, holder_name, ttl_ms (omitted if the key never
+                            expires). A cooldown adds cooldown (true) and ran_at.
+                            See redlock help inspect for kind, sharing, sharing_names,
+                            waiting, waiting_names and waiters (name, wants)
+              semaphores[]  those with waiters: resource, waiting, waiting_names, limits
 
             EXIT STATUS
-              0   a quorum of the nodes was read completely
-              64  wrong usage
+              0   a quorum of nodes was read completely
+              64  usage error
               69  too few nodes were read completely
               74  the output could not be written
             """)
 
-    @Argument(help: ArgumentHelp("Which locks, after the prefix.", valueName: "pattern"))
+    @Argument(help: ArgumentHelp("A glob pattern for lock names, without the prefix.", valueName: "pattern"))
     var pattern = "*"
 
     @Flag(help: "Print JSON.") var json = false

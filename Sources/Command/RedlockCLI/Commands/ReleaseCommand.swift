@@ -6,56 +6,66 @@ import RedlockNode
 struct ReleaseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "release",
-        abstract: "Release a lock by its token, or take it away by force.",
+        abstract: "Release a lock by its token, or by force.",
         usage: "redlock release RESOURCE (--token TOKEN | --force [--yes]) [OPTIONS]",
         discussion: """
-            --force takes the lock from any holder, or from all its readers. Stop them first if you can: a holder notices \
-            the loss only when it next extends the lock. The command shows them and asks you to type the lock's name; \
-            without a terminal, write --yes. It deletes the lock only if that holder still has it, and a shared one only \
-            if no reader has begun while the question was open. It also says how to get a fencing token above the old holder's, if that holder has one. \
-            Pass that number to the protected storage, so that it rejects the old holder's writes.
+            --force removes the lock from its holder, or from all of its readers. Stop those processes first if you can, because a holder \
+            doesn't notice the loss until its next renewal, and keeps working until then.
 
-            The command releases one lock. For a semaphore, name the permit that redlock inspect shows, such as reports#2.
+            The command shows the holders, and asks you to confirm by typing the lock's name. It then deletes the lock only if the same \
+            holder still has it. A shared lock is not deleted if a new reader joined while you were being asked. Pass --yes to skip the \
+            confirmation, which is required without a terminal. With --yes, a shared lock is removed from all readers, including those \
+            that have just joined.
 
-            --force also ends the cooldown that --at-least or --once-per leaves, so that a job can run again.
+            If the old holder has a fencing token, the output explains how to get a higher one. Store the higher token in your data store, \
+            so that it rejects the old holder's writes.
 
-            --token releases the lock only if its holder has that token. It is for scripts and other Redlock \
-            libraries, which know their tokens; this library and redlock run never reveal theirs. Pass the token on \
-            standard input with --token -, or in REDLOCK_TOKEN. Avoid --token TOKEN, because other users of this \
-            machine can see a command line.
+            --force also ends a cooldown left by --at-least or --once-per, so that a job can run again.
+
+            --token releases the lock only if it is held with that lock token. Use it for locks from scripts and other Redlock libraries, \
+            which know their tokens. This library and redlock run never reveal their tokens. Pass the token on standard input with --token \
+            -, or in REDLOCK_TOKEN. Avoid --token TOKEN, because other users of this machine can see the command line.
+
+            Each call releases one lock. For a semaphore, pass the name of a permit as shown by redlock inspect, such as reports#2.
 
             EXAMPLES
               redlock release orders/42 --force
               REDLOCK_TOKEN=$(cat token) redlock release orders/42 --json
 
             JSON
-              verdict      released, free, not_released or unknown
-              resource, key, detail, cooldown (true if one was ended)
-              sharing_names  the readers that have lost the lock, or still have it
-              fencing_token  the value to which the fencing counters were raised
-              fencing_detail whether it is above the old holder's token, and what to do
-              nodes        for each: node, outcome (released, free, held, wrong_type,
-                           unreachable, unfit), holder, holder_name, ttl_ms, type, reason
-              Keys without a value are left out.
+              verdict         released, free, not_released or unknown
+              resource, key   the lock's name and its key
+              detail          the result, as text
+              cooldown        true if a cooldown was ended
+              sharing_names   the readers that lost the lock, or that still hold it
+              fencing_token   the value that the fencing counters were raised to
+              fencing_detail  whether that value is above the old holder's token, and what
+                              to do next
+              nodes[]         node, outcome (released, free, held, wrong_type, unreachable
+                              or unfit), holder, holder_name, ttl_ms, type, reason
+              Keys without a value are omitted.
 
             EXIT STATUS
-              0   released, or free already      69  nodes that have failed may hold it
-              64  wrong usage                    74  the output could not be written
-              75  not released: another client holds it, you did not confirm, or no
-                  lock has this name, but a semaphore has, or a lock is displayed like
-                  it or matches it as a pattern
+              0   the lock was released, or was already free
+              64  usage error
+              69  the lock may still be stored on nodes that failed
+              74  the output could not be written
+              75  the lock was not released, because another client holds it or you didn't
+                  confirm. Also used if RESOURCE is free but you may have meant another
+                  lock: a permit of a semaphore with that name, a lock whose name is
+                  displayed the same way, or a lock that RESOURCE matches with *
             """)
 
     @Argument(help: ArgumentHelp("The lock to release.", valueName: "resource"))
     var resource: String
 
-    @Option(help: ArgumentHelp("The holder's token; - reads it from standard input.", valueName: "token"))
+    @Option(help: ArgumentHelp("The holder's lock token. Use - to read it from standard input.", valueName: "token"))
     var token: String?
 
-    @Flag(help: "Take the lock from any holder.")
+    @Flag(help: "Release the lock no matter who holds it.")
     var force = false
 
-    @Flag(help: "With --force, do not ask.")
+    @Flag(help: "Skip the confirmation for --force.")
     var yes = false
 
     @Flag(help: "Print JSON.") var json = false

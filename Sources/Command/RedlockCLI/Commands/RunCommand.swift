@@ -13,23 +13,22 @@ struct RunCommand: ParsableCommand, Sendable {
         abstract: "Run a command while holding a lock.",
         usage: "redlock run RESOURCE ... [OPTIONS] -- COMMAND [ARGUMENTS]",
         discussion: """
-            Waits for the lock, runs COMMAND, and releases the lock when COMMAND ends. Put a pipe or > \
-            inside -c '...', or your shell runs it even without the lock.
+            Acquires the lock, runs COMMAND, and releases the lock when COMMAND exits. Put pipes and redirections inside -c '...'. \
+            Otherwise, your shell runs them even if the lock isn't acquired.
 
-            The lock is extended while COMMAND runs. If that fails, COMMAND gets SIGTERM, and SIGKILL \
-            after the grace, before another client can get the lock. When redlock ends COMMAND, its \
-            descendants end too, with exceptions such as a daemon. Signals such as SIGTERM are \
-            passed on to COMMAND's process group.
+            The lock is renewed while COMMAND runs. If renewal fails, COMMAND gets SIGTERM, then SIGKILL after a grace period, before the \
+            lock expires. Its descendants are terminated too, with exceptions such as daemons. Signals such as SIGTERM are forwarded to \
+            COMMAND's process group.
 
-            COMMAND finds the lock's name in REDLOCK_RESOURCE, and a number that grows with each holder \
-            in REDLOCK_FENCING_TOKEN. Let your storage reject a write with a smaller token than it has \
-            seen: nothing else stops a frozen process.
+            COMMAND gets the lock's name in REDLOCK_RESOURCE, and a number that increases with each holder in REDLOCK_FENCING_TOKEN. Have \
+            your data store reject any token below the highest it has seen. Nothing else stops a stalled process from writing after it has \
+            lost the lock.
 
-            With --try and --once-per, a job that cron starts on several machines runs once in each \
-            period, and redlock jobs shows how it ended.
+            To deduplicate a cron job across machines, use --try and --once-per. The job then runs once per period, and redlock jobs shows \
+            the result.
 
-            After a node's first use, restart or failover, its votes do not count for a while. redlock \
-            waits through that pause, even with --try, unless --wait or --wait-for-nodes sets a limit.
+            A node can't vote for a while after its first use, a restart or a failover. redlock waits for this pause to end, even with \
+            --try, unless you set --wait or --wait-for-nodes.
 
             See CommandLine.md and Cron.md in /usr[/local]/share/doc/redlock/manual.
 
@@ -41,39 +40,39 @@ struct RunCommand: ParsableCommand, Sendable {
               redlock run prod --try -- sh -c 'put --fence $REDLOCK_FENCING_TOKEN x.html'
 
             EXIT STATUS
-              That of COMMAND, 128+N if signal N killed it, or
-              64   wrong usage
-              70   COMMAND was ended, because the lock was lost or --at-most was
-                   over. With --on-lost ignore: COMMAND ended after the lock
-              75   the lock was not obtained: it is held or in its cooldown
-                   (--on-held changes this status), or too few nodes vote
-              126  COMMAND cannot be run
+              The status of COMMAND, 128+N if it was killed by signal N, or:
+              64   usage error
+              70   the lock was lost or --at-most was exceeded, so COMMAND was terminated.
+                   With --on-lost ignore: the lock was lost before COMMAND exited
+              75   the lock was not acquired, because too few nodes can vote, or because
+                   it is held or in a cooldown (--on-held changes the status for these two)
+              126  COMMAND could not be executed
               127  COMMAND was not found
             """)
 
     @Argument(
-        help: ArgumentHelp("The lock to hold, or several. On Linux, the names can have up to 128 KiB together.", valueName: "resource"))
+        help: ArgumentHelp("One or more locks to hold. On Linux, the names can total up to 128 KiB.", valueName: "resource"))
     var words: [String]
 
     @Flag(
         name: .shortAndLong,
-        help: "Share the lock with other commands that use --shared. For commands that only read. They get no fencing token.")
+        help: "Hold a read lock, which other commands with --shared can hold too. Readers get no fencing token.")
     var shared = false
 
-    @Option("Let this many commands run at the same time, each with its own REDLOCK_SLOT", SemaphoreNames.permitCounts)
+    @Option("Use a semaphore: this many commands can run concurrently, each with its own REDLOCK_SLOT", SemaphoreNames.permitCounts)
     var permits: Int?
 
-    @Flag(name: [.customShort("n"), .customLong("try")], help: "Do not wait if the lock is taken. Nodes are still waited for.")
+    @Flag(name: [.customShort("n"), .customLong("try")], help: "Don't wait if the lock is held. Still waits for unavailable nodes.")
     var once = false
 
     @Option(
-        .shortAndLong, duration: "How long to wait for the lock: 10m, a number of seconds, or forever. (default: 10s)",
+        .shortAndLong, duration: "How long to wait for the lock: a duration such as 10m, seconds, or forever. (default: 10s)",
         read: Self.wait)
     var wait: Duration?
 
     @Option(
         duration:
-            "How long to wait while too few nodes vote, for example until the network is up. (default: as --wait; 10s with --try)",
+            "How long to wait if too few nodes can vote, such as during boot. (default: same as --wait, or 10s with --try)",
         read: Duration.waitArgument)
     var waitForNodes: Duration?
 
@@ -85,12 +84,12 @@ struct RunCommand: ParsableCommand, Sendable {
     @Flag(
         name: .shortAndLong,
         help: """
-            Say nothing if the lock is taken, and do not warn of an unconfirmed release or of the nodes' settings, except \
-            throwaway=true. Errors are still printed.
+            Print nothing if the lock is held, and suppress warnings about an unconfirmed release and about node settings other \
+            than throwaway=true. Errors are still printed.
             """)
     var quiet = false
 
-    @Flag(help: "Do not warn of nodes that may evict locks. With --quiet, only nodes that have evicted keys are named.")
+    @Flag(help: "Don't warn about nodes that may evict locks. --quiet alone still warns about nodes that have evicted keys.")
     var noEvictionWarning = false
 
     @Option(duration: "How long the lock stays held if this machine dies. (default: 30s, or --max-ttl if less)")
@@ -98,11 +97,11 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Option(
         duration:
-            "Keep the lock taken for this long after COMMAND started, even if it ends sooner or fails: 55m, 23h, 6d.",
+            "Keep the lock unavailable for this long after COMMAND starts (a cooldown), even if it fails. Examples: 55m, 23h, 6d.",
         read: Duration.cooldownArgument)
     var atLeast: Duration?
 
-    @Option(duration: "How often cron starts the job: 5m, 1h, 24h. Keep the lock taken until shortly before the next start.")
+    @Option(duration: "The job's cron period, such as 5m, 1h or 24h. The lock stays unavailable until shortly before the next start.")
     var oncePer: Duration?
 
     @Option(
@@ -110,43 +109,43 @@ struct RunCommand: ParsableCommand, Sendable {
             "With --once-per, a local time at which cron starts the job. (default: 00:00; required above 1h)", valueName: "hh:mm"))
     var at: String?
 
-    @Option(duration: "End COMMAND after this long, as if the lock were lost, and release the lock.")
+    @Option(duration: "Terminate COMMAND after this long, as if the lock had been lost, and release the lock.")
     var atMost: Duration?
 
     @Option(
         help: ArgumentHelp(
-            "What COMMAND gets when the lock is lost: SIGTERM and then SIGKILL, only SIGKILL, or nothing. With ignore, it may run beside the next holder.",
+            "What to do if the lock is lost. term sends SIGTERM and then SIGKILL, and kill sends only SIGKILL. ignore sends nothing, so COMMAND may overlap with the next holder.",
             valueName: "what"))
     var onLost = LossPolicy.term
 
     @Option(
         duration:
-            "The time from SIGTERM to SIGKILL: for COMMAND when the lock is lost, and for programs that it leaves after a signal. (default: 5s, or a quarter of the ttl if less)"
+            "The grace period between SIGTERM and SIGKILL. Applies to COMMAND if the lock is lost, and to processes that it leaves behind after a signal. (default: 5s, or 25% of the TTL if less)"
     )
     var grace: Duration?
 
     @Option(
         name: [.customShort("c"), .customLong("command")],
         help: ArgumentHelp(
-            "Let $SHELL, or else /bin/sh, run this line, as flock -c does. It takes the place of -- COMMAND.", valueName: "line"))
+            "Run this line with $SHELL (or /bin/sh if unset), like flock -c. Use it instead of -- COMMAND.", valueName: "line"))
     var line: String?
 
-    @Flag(help: "Take no fencing token. The nodes then do less work for each lock.")
+    @Flag(help: "Don't request a fencing token. This reduces the load on the nodes.")
     var noFencing = false
 
     @Flag(
         help: """
-            Leave REDLOCK_NODES, the other REDLOCK_ variables and the passwords in COMMAND's environment, for an inner redlock. \
-            Options, such as --config, are not passed on.
+            Keep REDLOCK_NODES, the other REDLOCK_ variables and passwords in COMMAND's environment, so that COMMAND can call \
+            redlock itself. Options such as --config are not passed on.
             """)
     var passNodes = false
 
     @Option(
         help: ArgumentHelp(
-            "The name that inspect and list show as the holder. (default: COMMAND@host:pid)", valueName: "text"))
+            "The holder name shown by inspect and list. (default: COMMAND@host:pid)", valueName: "text"))
     var name: String?
 
-    @Flag(help: "Do not show a name.")
+    @Flag(help: "Don't publish a holder name.")
     var noName = false
 
     @OptionGroup(title: "Nodes") var nodes: NodeOptions

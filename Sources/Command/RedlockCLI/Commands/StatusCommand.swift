@@ -7,20 +7,24 @@ import RedlockNode
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show the state of the nodes, and whether locks can be taken.",
+        abstract: "Show node health, and whether locks can be acquired.",
         usage: "redlock status [OPTIONS]",
         discussion: """
-            Takes a lock of its own on all nodes at once, and releases it. So a node that votes here also votes for \
-            redlock run. RTT is the best of a few round trips. A node that may evict locks, or hides what clients \
-            must check, still votes, but gets a warning.
+            Acquires and releases a test lock on all nodes concurrently, so a node that votes here also votes for redlock run. RTT is the \
+            fastest of a few round trips. A node that may evict locks, or that hides information that clients need to check, still votes \
+            but gets a warning.
 
-            A node is paused while its votes do not count. A server that has restarted may have forgotten locks that \
-            are still held, so it is paused until they must have expired. This is the quarantine, whose length \
-            follows from --max-ttl.
+            A node is "paused" while clients ignore its votes. There are two kinds of pause:
 
-            A node that fails over is shown with its current primary. It is paused at first use and after a failover, \
-            until the locks of a former primary must have ended. This failover pause begins when the first client \
-            finds the new primary, and that client may be this command.
+              Quarantine      A restarted server may have forgotten locks that are still
+                              held, so it can't vote until they have expired. The length
+                              of the quarantine depends on --max-ttl.
+              Failover pause  A Sentinel, Cluster or managed node can't vote at first use
+                              or after a failover, until any locks on the old primary have
+                              expired. The pause starts when the first client discovers
+                              the new primary. That client may be this command.
+
+            For a failover-capable node, the output also shows the current primary.
 
             EXAMPLES
               redlock status
@@ -28,32 +32,34 @@ struct StatusCommand: AsyncParsableCommand {
               redlock status --watch --interval 5s
 
             JSON
-              verdict      available or unavailable: whether locks can be taken
-              quorum       how many nodes hold a lock together
+              verdict      available or unavailable: whether locks can be acquired
+              quorum       the number of nodes needed to hold a lock
               counts       nodes, answering, voting
-              nodes        for each: node, state, round_trip_us, flavour, version, role,
-                           mode, uptime_ms, quarantine_ms, reason, eviction_warning,
-                           warnings; if it fails over: primary, run_id, epoch,
-                           pause_ms, pause_cause, last_failover (heir or paused),
-                           no_heir_cause, no_heir_reason; for a voter: slot
-              odd_clients  clients whose settings differ from the others', so that two can
-                           hold the same lock; for each kind: clients, differences
-              The state is votes, quarantined, unfit or unreachable. An unfit node answers
-              but cannot vote: a replica, a Sentinel, part of a Cluster, a server listed
-              twice, not Redis, out of memory, slower than clients wait for a vote, or one
-              that rejects this user. Keys without a value are left out. With --watch,
-              there is one object a line. A paused node has the state quarantined and,
-              if it fails over, the pause_cause first_use or failover.
+              nodes[]      node, state, round_trip_us, flavour, version, role, mode,
+                           uptime_ms, quarantine_ms, reason, eviction_warning, warnings.
+                           Failover-capable nodes add primary, run_id, epoch, pause_ms,
+                           pause_cause (first_use or failover), no_heir_cause,
+                           no_heir_reason, and last_failover, which is paused, or heir if
+                           no pause was needed. Cluster voters add slot
+                state      votes, quarantined (either kind of pause), unreachable or
+                           unfit. An unfit node responds but can't vote, because it is a
+                           replica, a Sentinel, part of a Cluster, listed twice, not
+                           Redis, out of memory or too slow, or it rejects this user
+              odd_clients  groups of clients whose settings differ from the rest, which
+                           could let two clients hold one lock: clients, differences
+              Keys without a value are omitted. --watch prints one object per line.
 
             EXIT STATUS
-              0   a quorum of the nodes votes    69  it does not: no lock can be taken
-              64  wrong usage                    74  the output could not be written
+              0   a quorum of nodes can vote
+              64  usage error
+              69  too few nodes can vote, so no lock can be acquired
+              74  the output could not be written
             """)
 
-    @Flag(help: "Repeat until Ctrl-C: in place on a terminal, otherwise one line each time.")
+    @Flag(help: "Refresh until Ctrl-C. If the output isn't a terminal, print one line per refresh.")
     var watch = false
 
-    @Option(duration: "With --watch, how often to look. (default: 1s)")
+    @Option(duration: "The refresh interval for --watch. (default: 1s)")
     var interval: Duration?
 
     @Flag(help: "Print JSON.") var json = false

@@ -6,73 +6,81 @@ import RedlockNode
 struct WatchCommand: AsyncParsableCommand, Sendable {
     static let configuration = CommandConfiguration(
         commandName: "watch",
-        abstract: "Watch nodes and locks: top for locks.",
+        abstract: "Monitor nodes and locks live, like top.",
         usage: "redlock watch [PATTERN] [OPTIONS]",
         discussion: """
-            Shows the nodes with their last round trips, the locks, grants and losses per second, \
-            and the latest events. If standard output is not a terminal, it prints one line for each \
-            event. It changes no lock. Like any client, it records a new primary of a node that fails \
-            over, which can start that node's failover pause.
+            Shows a live view of the nodes and their recent round-trip times, the locks, grants and losses per second, and recent events. \
+            If standard output isn't a terminal, watch prints one line per event instead. STATE is the verdict described in redlock help \
+            inspect, WAIT is the number of waiters, and HELD is the time since watch first saw the holder.
 
-            Keys: q quit, s sort (state, name, ttl, held, grants), r reverse, / filter by a part of \
-            the name, esc clear the filter, arrows or j k scroll, space freeze the screen.
+              q             quit
+              s             change the sort order: state, name, ttl, held, grants
+              r             reverse the sort order
+              /, Esc        filter by part of the name, clear the filter
+              arrows, j, k  scroll
+              Space         freeze the screen
 
-            Quote the PATTERN: * is any text, ? one byte, [ab] one of these bytes. Every string key counts as a lock. \
-            So if the nodes store other keys, give a PATTERN or --prefix. For a semaphore, write 'NAME#*'.
+            Quote PATTERN to protect it from your shell. * matches any text, ? matches one byte, and [ab] matches one of the listed bytes. \
+            For a semaphore, use 'NAME#*'. Every string key is treated as a lock, so pass PATTERN or --prefix if the nodes also store \
+            other data.
 
-            In each --interval, the command searches at most 100,000 keys of a node, for at most half of that time or \
-            500 ms, and reads at most --limit locks. It says so if there are more, or if too few nodes can be read. It \
-            may miss locks that last less than --interval, so the true rates may be higher. A lock that begins during \
-            a search may count only from the next search. STATE is the verdict of redlock inspect, WAIT the number of \
-            clients that wait, and HELD the time since this command first saw the holder.
+            watch samples the nodes once per --interval, so it can miss locks that are held for less than that, and the real rates may be \
+            higher. A lock acquired during a scan may not be counted until the next scan. In each interval, watch scans at most 100,000 \
+            keys per node, scans for at most half the interval or 500 ms, and reads at most --limit locks. It tells you if it reaches a \
+            limit, or if too few nodes can be read.
 
-            A loss needs evidence, for which the command reads a lock again just before its ttl is over. The losses are:
+            watch counts a lock as lost only if it has evidence. To get that evidence, it reads each lock again just before the TTL \
+            expires. A lease ends with one of these events:
 
-              expired      the key stayed to the end of its ttl: its holder has died,
-                           is frozen or cut off, or has not extended it
-              lost         it was released by force, or its holder still extends it
-                           on fewer nodes than a quorum
+              released  The key disappeared well before its TTL expired, because it was
+                        released or deleted.
+              expired   A loss. The key remained until its TTL expired, because the holder
+                        crashed, stalled, was partitioned, or didn't renew the lock.
+              lost      A loss. The lock was released by force, or its holder is still
+                        renewing it on fewer nodes than a quorum.
+              ended     Anything else. Not counted as a loss, although it may be one.
 
-            A key that is gone well before its ttl is over was released, or deleted. Any other end is called ended, \
-            and does not count as a loss, although it may be one. That includes a reader that dies before it is seen to \
-            extend its share, because one that ends within its --at-least leaves the same keys. It also includes a key \
-            that expires while this command is held up, as by a node that has just fallen silent. Whether a lock was \
-            lost while too few nodes answered, only the clients' metrics and logs know.
+            For example, a reader that crashes before watch has seen it renew is reported as ended, because a reader that finishes within \
+            its --at-least time leaves the same keys. So is a key that expires while watch is delayed, such as by a node that has just \
+            stopped responding. To find out whether locks were lost while too few nodes responded, check the clients' metrics and logs.
+
+            This command never changes a lock. Like any client, however, it records a new primary when it finds one, which can start that \
+            node's failover pause.
 
             EXAMPLES
               redlock watch 'orders/*'
               redlock watch --json | jq -c 'select(.event | IN("expired", "lost"))'
 
             JSON
-              One object a line. An event has event, at, resource, holder, holder_name,
-              fencing_token, node, detail; in a cooldown also cooldown (true), ran_at.
-              The end of a lock names its former holder, and comes before the next grant.
-              Each reader has events of its own, whose holder is "shared".
-              of a lock    held, granted, cooldown (released within --at-least),
-                           released, expired, lost, ended, contended (its votes are
-                           split)
-              of a node    votes, quarantined, unfit, unreachable, unseen (its user may
-                           not look at locks)
-              Each --interval ends with the event summary, which has at, nodes, voting,
-              quorum, held, cooldowns (among the held), waiting (clients), contended
-              (split locks), unknown, grants_per_s, losses_per_s, complete (false if there
-              may be unread locks). Keys without a value are left out.
+              One object per line, with the keys event, at, resource, holder, holder_name,
+              fencing_token, node and detail. A cooldown adds cooldown (true) and ran_at.
+              An event that ends a lease names the previous holder, and precedes the next
+              grant. Each reader gets separate events, in which holder is "shared".
+              lock events  held, granted, cooldown (released within --at-least), released,
+                           expired, lost, ended, contended (the votes are split)
+              node events  votes, quarantined, unfit, unreachable, unseen (this user isn't
+                           allowed to read locks)
+              summary      ends each interval, and has at, nodes, voting, quorum, held,
+                           cooldowns (included in held), waiting (number of clients),
+                           contended (number of split locks), unknown, grants_per_s,
+                           losses_per_s, complete (false if locks may have been missed)
+              Keys without a value are omitted.
 
             EXIT STATUS
-              0   quit, or --count reached           74  the output could not be written
-              64  wrong usage                        128+N  ended by signal N
+              0   quit, or --count reached           74     the output could not be written
+              64  usage error                        128+N  terminated by signal N
             """)
 
     @Argument(help: ArgumentHelp("The locks to watch, as a glob pattern.", valueName: "pattern"))
     var pattern = "*"
 
-    @Option(duration: "How often to look. (default: 1s)")
+    @Option(duration: "The sampling interval. (default: 1s)")
     var interval: Duration?
 
-    @Option("Stop after looking this many times", 1...1_000_000_000)
+    @Option("Exit after this many samples", 1...1_000_000_000)
     var count: Int?
 
-    @Option("How many locks to watch at most", 1...10_000)
+    @Option("The maximum number of locks to watch", 1...10_000)
     var limit = 1000
 
     @Flag(help: "Print JSON.") var json = false

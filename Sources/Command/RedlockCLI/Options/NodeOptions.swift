@@ -9,41 +9,41 @@ import RedlockNode
 struct NodeOptions: ParsableArguments, Sendable {
     @Option(
         help: ArgumentHelp(
-            "A node, redis://host:port. Repeat it for each. (default: from --config, REDLOCK_NODES or REDLOCK_CONFIG)",
+            "A node's URL, such as redis://host:port. Repeat for each node. (default: from --config, REDLOCK_NODES or REDLOCK_CONFIG)",
             valueName: "url"))
     var node: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "A YAML or JSON file with nodes, max-ttl, prefix, passwords, TLS. It replaces the whole default file. (default: REDLOCK_CONFIG)",
+            "A YAML or JSON file with settings such as nodes, max-ttl, prefix, passwords and TLS. The default file is then ignored. (default: REDLOCK_CONFIG)",
             valueName: "file"),
         completion: .file())
     var config: String?
 
     @Option(
         help: ArgumentHelp(
-            "Put before RESOURCE to make the key; the same in all clients. (default: from --config, REDLOCK_PREFIX or REDLOCK_CONFIG, or none)",
+            "The key prefix, which is prepended to RESOURCE. Must be the same in all clients. (default: from --config, REDLOCK_PREFIX or REDLOCK_CONFIG, or none)",
             valueName: "text"))
     var prefix: String?
 
     @Option(
         help: ArgumentHelp(
-            "The longest ttl that any client uses; the same in all clients. The longer it is, the longer a node is paused after a restart or a failover. (default: 60s)",
+            "The longest TTL that any client uses. Must be the same in all clients. A higher value lengthens the pause after a restart or failover. (default: 60s)",
             valueName: "duration"))
     var maxTtl: String?
 
     @Option(
         help: ArgumentHelp(
-            "Each node's address follows a primary that fails over, and leads to a former one for at most this long. (default: REDLOCK_FAILOVER, or no failover)",
+            "Treat each node as an endpoint that fails over. The value is the longest time for which an endpoint can still route new connections to the old primary after another client has reached the new primary. If it is too low, two clients can hold the same lock. (default: REDLOCK_FAILOVER, or no failover)",
             valueName: "duration"))
     var failover: String?
 
-    @Flag(help: "Count the votes of nodes right after a restart. Risk: two clients can hold the same lock.")
+    @Flag(help: "Count a node's votes immediately after it restarts. Unsafe: two clients can hold the same lock.")
     var noQuarantine = false
 
     @Option(
         help: ArgumentHelp(
-            "How long a node may take to connect, and for each answer. (default: 3s; run: 1s, and 500ms for an answer)",
+            "The timeout for connecting to a node, and for each response. (default: 3s; for run, 1s to connect and 500ms per response)",
             valueName: "duration"))
     var timeout: String?
 
