@@ -1,5 +1,5 @@
 name: Something does not work
-description: A lock that is lost, refused or given twice, an error you do not understand, or a wrong sentence in the documentation.
+description: Report a lost lock, a lock with two holders, an unexpected error, or a mistake in the documentation.
 body:
   - type: textarea
     id: happened
@@ -18,10 +18,10 @@ body:
     id: versions
     attributes:
       label: Versions
-      description: Of swift-redlock, Swift, the operating system, and Redis or Valkey.
+      description: The versions of swift-redlock, Swift, the operating system, and Redis or Valkey.
     validations: {required: true}
   - type: textarea
     id: reproduce
     attributes:
-      label: How can we see it?
+      label: Steps to reproduce
       description: A few lines of code, or the seed and command that `redlock-chaos` printed.
