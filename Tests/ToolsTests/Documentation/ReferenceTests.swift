@@ -60,10 +60,10 @@ import Testing
         }
     }
 
-    /// `4. `attempt` in `LeaseMachine+Acquire.swift`: …`: the way of an acquire through the code.
+    /// `7. `attempt` in `LeaseMachine+Acquire.swift`: …`: the way of an acquire through the code.
     @Test func functionsOfAnAcquireExist() throws {
         let rows = try Repository.text("Sources/Redlock/Redlock.docc/Architecture.md").matches(of: /\n\d+\. (`.*?`) in (`.*?`):/)
-        #expect(rows.count == 15)
+        #expect(rows.count == 24)
         for row in rows {
             let files = row.2.matches(of: /`(.*?)`/).map { file in Repository.files.first { $0.name == file.1 }?.text ?? "" }
             for function in row.1.matches(of: /`(.*?)`/) {
