@@ -1,7 +1,8 @@
-# A lock service for development, on one machine: docker compose -f development.yaml up
+# Three lock servers on one machine, for development. Start them with: docker compose -f development.yaml up
 #
-# The service `admit` lets the new nodes vote at once. The volume remembers that this was done, so the votes of restarted nodes are ignored
-# as usual. `docker compose down -v` deletes everything, and the next `up` is a new deployment.
+# The `admit` service ends the quarantine of the new nodes, so that they grant locks immediately. It does this only once,
+# and records that in a volume, so nodes that restart later are quarantined as usual.
+# To start over with a new deployment, run `docker compose down -v`, which deletes all data.
 services:
   lock1: {image: "redis:8.2", command: redis-server --save "" --appendonly yes, ports: ["127.0.0.1:7001:6379"]}
   lock2: {image: "redis:8.2", command: redis-server --save "" --appendonly yes, ports: ["127.0.0.1:7002:6379"]}

@@ -1,4 +1,5 @@
-# Five nodes on Kubernetes. The secret `redlock` has their redis.conf, and the files for TLS: the article on deploying nodes shows them.
+# Five independent lock servers on Kubernetes. Before you apply this manifest, create the `redlock` secret with redis.conf
+# and any TLS files. See DeployingNodes.md#kubernetes.
 apiVersion: v1
 kind: Service
 metadata: {name: redlock}
@@ -8,7 +9,8 @@ spec:
   selector: {app: redlock}
   ports: [{port: 6379}]
 ---
-# Don't delete a pod by force while its machine may only be cut off. Its server could still run, and two servers would then have one name.
+# Don't force-delete a pod if its host might only be partitioned. The old server may keep running. Two servers would then
+# have the same name, and both could grant the same lock.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: redlock}
@@ -26,8 +28,9 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector: {matchLabels: {app: redlock}}
       initContainers:
-        # If the clock were set while Redis runs, locks could end early. So chrony on the machines needs `makestep 1 3` and `rtcsync`.
-        # On Azure, it has `makestep 1.0 -1`, which sets the clock at any time.
+        # Waits until the host's clock is synchronized, because a clock jump while Redis is running can expire locks early.
+        # Configure chrony on the hosts with `makestep 1 3` and `rtcsync`. Azure uses `makestep 1.0 -1`, which can step the
+        # clock at any time.
         - name: clock
           image: redis:8.2-alpine
           command:
@@ -37,13 +40,14 @@ spec:
       containers:
         - name: redis
           image: redis:8.2-alpine
-          # Not `command`: that would skip the image's entrypoint, and Redis would run as root.
+          # Use `args` instead of `command`, which would skip the image's entrypoint and run Redis as root.
           args: [redis-server, /etc/redlock/redis.conf]
           ports: [{containerPort: 6379}]
           readinessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 70}
           volumeMounts:
             - {name: config, mountPath: /etc/redlock}
-            # The entrypoint gives /data to the user redis only if it has no other files, and a volume's root has lost+found.
+            # Mount a subdirectory, because the root of a volume contains lost+found. The entrypoint makes the redis user the
+            # owner of /data only if that directory contains no unrelated files.
             - {name: data, mountPath: /data, subPath: redis}
       volumes: [{name: config, secret: {secretName: redlock}}]
   volumeClaimTemplates:

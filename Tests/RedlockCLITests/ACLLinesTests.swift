@@ -15,8 +15,8 @@ extension EndToEnd {
             logins = article.blocks("", below: "ACL permissions")
         }
 
-        /// The page's user that may only look.
-        private var viewer: String { String(article.blocks("", below: "A user that may only look").joined().dropLast()) }
+        /// The page's read-only user.
+        private var viewer: String { String(article.blocks("", below: "Read-only user").joined().dropLast()) }
 
         /// The page's three users, with the `rights` appended: that of its redis.conf, the minimal one, and one for a prefix.
         private func users(adding rights: [String]) throws -> [String] {

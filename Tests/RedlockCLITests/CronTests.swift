@@ -284,7 +284,7 @@ extension EndToEnd {
                 let steps = try PrintedSteps("Run a job again", in: "Cron.md")
                 let release = try steps.command("redlock release", ["NAME": "nightly-report"])
                 #expect(try await program.start(Array(release.dropFirst()) + ["--yes"]).end.status == 0)
-                try steps.read("Run the crontab's command")
+                try steps.read("Run the command from the crontab")
                 #expect(try await program.start(line + ["echo", "ran"]).end.output == "ran\n")
             }
         }

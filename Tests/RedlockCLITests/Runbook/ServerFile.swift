@@ -68,7 +68,7 @@ extension RedisServer {
         }
         let conversion = try steps.command("CONFIG SET")
         #expect(try await send(conversion, login: login) == "OK")
-        try steps.read("3. Wait until the first file is written")
+        try steps.read("3. Wait until the append-only file is written")
         try await patiently("the first file is written") { try await showsFirstFile(login: login) }
         try edit("appendonly", to: steps.line("appendonly"))
     }
