@@ -106,12 +106,12 @@ ASSUMPTIONS = [
     Assumption(
         'A plain node has one server process at a time, which is never a replica.',
         ['A1', 'a node restarts'],
-        [Stated('A1', 'no replica is promoted'), Stated('A1', 'no proxy or host name switches'),
+        [Stated('A1', 'no replica is promoted'), Stated('A1', 'no proxy or hostname switches'),
          Stated('A3', 'as the runbook says')]),
     Assumption(
         'An admitted node, or first term, has forgotten no vote and no fencing token.',
         ['an operator admits a new node', 'lookup', 'plain_node_starts'],
-        [Stated('A3', 'is new and replaces none'), Tested('QuarantineTests', 'has to be admitted anew')]),
+        [Stated('A3', "new and doesn't replace"), Tested('QuarantineTests', 'has to be admitted anew')]),
 
     # --- Terms ---
     Assumption(
@@ -143,7 +143,7 @@ ASSUMPTIONS = [
         'A server whose data were replaced is in a new term: its INFO shows the promotion for longer than W.',
         ['replica_changes', 'B2 for repl-backlog-ttl'],
         [Tested('ReplicaTests', 'ignored by old and new clients'), Stated('B2', '`repl-backlog-ttl`'),
-         Stated('B2', 'hide their replication id')]),
+         Stated('B2', 'hide their replication ID')]),
     Assumption(
         'No key leaves a term that goes on voting, although a slot migrates key by key.',
         ['node.py', 'server_stops'],
@@ -188,5 +188,5 @@ ASSUMPTIONS = [
     Assumption(
         'A single address does not lead to a promoted copy of a former term shortly after it has led to a later term.',
         ['B6 for a single address'],
-        [Stated('B6', 'Behind a single address')]),
+        [Stated('B6', 'Behind a single endpoint')]),
 ]
