@@ -104,7 +104,7 @@ extension EndToEnd {
                 let old = OtherData(on: server, login: login)
                 try await old.store()
 
-                let steps = try PrintedSteps("In Redis", in: "Fencing.md")
+                let steps = try PrintedSteps("Fencing in Redis", in: "Fencing.md")
                 try steps.read("[turn on persistence](DeployingNodes.md#persistence)")
                 try await server.turnOnPersistence(login: login)
                 let syncing = try steps.command("CONFIG SET")

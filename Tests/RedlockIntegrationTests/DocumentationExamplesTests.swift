@@ -48,14 +48,14 @@ import Configuration
             let bank = Bank()
             // example: TakingLocks
             let redlock = try Redlock(nodes: nodes, logger: logger)
-            let left = try await redlock.withLock("stock/42") { lease in
-                let left = try await shop.stock(fencingToken: lease.fencingToken) - 1
-                try await shop.setStock(left, fencingToken: lease.fencingToken)
-                return left
+            let remaining = try await redlock.withLock("stock/42") { lease in
+                let stock = try await shop.stock(fencingToken: lease.fencingToken)
+                try await shop.setStock(stock - 1, fencingToken: lease.fencingToken)
+                return stock - 1
             }
             await redlock.shutdown()
             // end
-            #expect(left == 9)
+            #expect(remaining == 9)
             let again = try Redlock(configuration: .test(nodes))
             try await rates(again, bank)
             await again.shutdown()
@@ -237,7 +237,7 @@ import Configuration
         }
     }
 
-    private struct Catalogue {
+    private struct Catalog {
         func prices() async throws -> [Int] { [1] }
         func raisePrices(fencingToken: UInt64) async throws {}
     }
@@ -252,13 +252,13 @@ import Configuration
     @Test func `each lock type`() async throws {
         let fleet = try await TestFleet()
         let redlock = try Redlock(configuration: fleet.configuration)
-        let catalogue = Catalogue()
+        let catalog = Catalog()
         let bank = Bank()
         let printers = ["a", "b", "c"]
         // example: LockTypes
-        let prices = try await redlock.withLock("catalogue", .shared) { try await catalogue.prices() }
-        try await redlock.withLock("catalogue") { lease in
-            try await catalogue.raisePrices(fencingToken: lease.fencingToken)
+        let prices = try await redlock.withLock("catalog", .shared) { try await catalog.prices() }
+        try await redlock.withLock("catalog") { lease in
+            try await catalog.raisePrices(fencingToken: lease.fencingToken)
         }
         try await redlock.withLock(["account/1", "account/2"]) { lease in
             try await bank.transfer(from: 1, to: 2, fencingToken: lease.fencingToken)
@@ -296,7 +296,9 @@ import Configuration
             let text = try Repository.text(document)
             let shown = blocks(text, from: { $0 == "```swift" }, to: "```")
             #expect(!shown.isEmpty)
-            for line in shown.joined() where !line.hasPrefix("import Redlock") {
+            // A manifest cannot be compiled in a test, so `DeveloperExamplesTests` gives it to SwiftPM.
+            let programs = shown.filter { !$0.contains("import PackageDescription") }
+            for line in programs.joined() where !line.hasPrefix("import Redlock") {
                 #expect(compiled.contains(line), "\(document): \(line)")
             }
         }

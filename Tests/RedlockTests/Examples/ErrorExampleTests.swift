@@ -18,7 +18,7 @@ import Testing
         func switchOnCode() async throws {
             // example: TakingLocks
             do throws(RedlockError) {
-                let lease = try await redlock.acquire("orders/42", ttl: .seconds(10), waiting: .seconds(5))
+                let lease = try await redlock.acquire("orders/42", waiting: .seconds(5))
                 await lease.release()
             } catch {
                 switch error.code {

@@ -15,7 +15,7 @@ func sendInvoices(_ invoices: Backend, logger: Logger) async throws {
             failure = error
         }
     }
-    if let failure { throw failure }  // the job is retried, for the invoices that are still unsent
+    if let failure { throw failure }  // the retry picks up the invoices that are still unsent
     // end
 }
 
@@ -101,7 +101,7 @@ func sendInvoices(_ invoices: Backend, logger: Logger) async throws {
         let button = Shared<Button?>(nil)
         let process = try ExampleProcess(fleet) { redlock in
             // example: ScheduledJobs
-            let report = { @Sendable in  // for the button; returns nil if a report is being written already
+            let report = { @Sendable in  // the manual trigger; returns nil if a report is already being written
                 try await redlock.withLockIfAvailable("report") { try await writeReport() }
             }
             // end

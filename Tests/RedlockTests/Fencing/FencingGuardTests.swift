@@ -65,42 +65,6 @@ import Testing
         #expect(error.description == #"the access to "r" with fencing token 33 is refused: 34 has been seen"#)
     }
 
-    /// `Fixtures/sql` runs the page's SQL, for which `raiseFence` stands.
-    @Test func `the manual's check passes only a holder whose token the database has returned for each of its locks`() async throws {
-        try await inEachOrder(seeds: 0..<1) { fleet in
-            let redlock = try Redlock(configuration: fleet.configuration)
-            let lease = try await redlock.acquire(["account/2", "account/1"])
-            let fences = Mutex<[String: Int64]>([:])
-            @Sendable func raiseFence(of resource: String, to token: Int64) async throws -> Int64 {
-                fences.withLock { fences in
-                    let fence = max(fences[resource] ?? 1, token)
-                    fences[resource] = fence
-                    return fence
-                }
-            }
-            @Sendable func check() async throws {
-                // example: Fencing
-                for resource in lease.resources {
-                    let fence: Int64 = try await raiseFence(of: resource, to: lease.fencingToken)
-                    guard fence == lease.fencingToken else {
-                        throw StaleFencingToken(resource: resource, token: lease.fencingToken, largest: UInt64(exactly: fence))
-                    }
-                }
-                // end
-            }
-            try await check()
-            let successor = try await raiseFence(of: "account/2", to: bind(lease.fencingToken) + 1)
-            let error = await #expect(throws: StaleFencingToken.self) { try await check() }
-            #expect(error?.resource == "account/2")
-            #expect(error?.largest == UInt64(successor))
-            await lease.release()
-            await redlock.shutdown()
-        }
-    }
-
-    /// Takes a parameter as PostgresNIO does: only of a type that PostgreSQL has, so no `UInt64`.
-    private func bind(_ value: some SignedInteger) -> Int64 { Int64(value) }
-
     @Test func `a write that fails still raises the fence`() throws {
         struct Trouble: Error {}
         let guardian = FencingGuard()

@@ -133,7 +133,7 @@ import Testing
         // example: TestingYourService
         try await TestFleet.inVirtualTime(skipsIdleTime: true) { fleet in
             let redlock = try Redlock(configuration: fleet.configuration)
-            await fleet.take("orders/42")  // another client has the lock
+            await fleet.take("orders/42")  // another client holds the lock
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("orders/42", waiting: .seconds(30)) {}
             }

@@ -173,8 +173,8 @@ import Testing
             let redlock = try Redlock(configuration: fleet.configuration)
             await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("orders/42") {
-                    await fleet.take("orders/42")  // another client has the lock now
-                    await fleet.advance(by: .seconds(10))  // the client notices that, and cancels this body
+                    await fleet.take("orders/42")  // another client takes over the lock
+                    await fleet.advance(by: .seconds(10))  // the client detects the loss and cancels this closure
                     try await service.charge()
                 }
             }
@@ -182,17 +182,19 @@ import Testing
         // end
     }
 
-    private struct Shop {
+    // example: TestingYourService
+    struct FakeShop {
         private let guardian = FencingGuard()
 
         func setStock(_ amount: Int, fencingToken: UInt64) async throws { try guardian.write("stock", fencingToken: fencingToken) {} }
     }
+    // end
 
     @Test func `a write that comes too late, as the article shows it`() async throws {
         try await TestFleet.inVirtualTime { fleet in
             let redlock = try Redlock(configuration: fleet.configuration)
             let other = try Redlock(configuration: fleet.configuration)
-            let shop = Shop()
+            let shop = FakeShop()
             do {
                 // example: TestingYourService
                 try await redlock.withLock("stock") { lease in

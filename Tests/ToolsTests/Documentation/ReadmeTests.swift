@@ -13,6 +13,11 @@ import Testing
         #expect(commands == ["./cluster.sh demo", "./cluster.sh test"])
     }
 
+    @Test func `the first screen has an example and both commands`() {
+        let screen = readme.split(separator: "\n", omittingEmptySubsequences: false).prefix(35).joined(separator: "\n")
+        #expect(["redlock.withLock(", "./cluster.sh demo", "./cluster.sh test"].filter { !screen.contains($0) } == [])
+    }
+
     @Test func `every article of the manual is linked`() {
         let manual = Repository.files.filter { $0.path.hasPrefix("Sources/Redlock/Redlock.docc/") && $0.name.hasSuffix(".md") }
         // A page whose title is a symbol belongs to the API reference.

@@ -9,7 +9,7 @@ import ServiceLifecycle
     static let logger = Logger(label: "shop")
 
     static func main() async {
-        // An error that leaves `main` would crash the process.
+        // Catch all errors, because throwing from `main` would crash the process.
         do { try await serve(ConfigReader(provider: EnvironmentVariablesProvider())) } catch {
             logger.critical("\(error)")
             exit(1)
@@ -31,7 +31,7 @@ import ServiceLifecycle
         let server = Application(
             router: shop.router, configuration: .init(address: .hostname("127.0.0.1", port: port)), logger: logger)
 
-        // Services shut down in reverse order, so the clients outlive their users.
+        // Services shut down in reverse order, so the lock clients outlive the services that use them.
         var group = ServiceGroupConfiguration(
             services: [requestLocks, jobLocks, reminders, server, readiness], gracefulShutdownSignals: [.sigterm],
             logger: logger)
@@ -39,7 +39,7 @@ import ServiceLifecycle
         try await ServiceGroup(configuration: group).run()
     }
 
-    /// Returns once the ledger answers. From then on, the guard reconnects by itself.
+    /// Retries until the ledger responds. After the first connection, the guard reconnects automatically.
     private static func waitForLedger(at url: String) async throws -> RedisFencingGuard {
         while true {
             do { return try await RedisFencingGuard(url) } catch {

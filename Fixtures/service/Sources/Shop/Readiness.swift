@@ -12,7 +12,7 @@ final class Readiness: Service {
 
     var status: HTTPResponse.Status {
         if isLeaving.load(ordering: .relaxed) { return .serviceUnavailable }
-        // A pause hits all processes alike, so this one may as well tell callers when to come back.
+        // Stay ready during a pause. No other process can acquire locks either, and this one can tell callers when to retry.
         if let outage = redlock.outage, outage.retryAfter == nil { return .serviceUnavailable }
         return .ok
     }
@@ -20,6 +20,6 @@ final class Readiness: Service {
     func run() async throws {
         try await gracefulShutdown()
         isLeaving.store(true, ordering: .relaxed)
-        try await Task.sleep(for: .seconds(3))  // until the load balancer has noticed
+        try await Task.sleep(for: .seconds(3))  // keep serving until the load balancer stops sending requests
     }
 }

@@ -1,15 +1,15 @@
 import Redlock
 
 extension RedlockConfiguration {
-    /// The settings of a second client on the same nodes, for the locks of request handlers.
+    /// The configuration for the client that request handlers use. It connects to the same nodes as the job client.
     var forRequests: RedlockConfiguration {
         var configuration = self
-        configuration.maxTTL = .seconds(10)  // keeps the pause after a failover short
-        configuration.keyPrefix = "{requests}" + keyPrefix  // the braces are the hash tag that a Cluster needs
-        configuration.connection.clientName = "shop-requests"  // tells the clients apart, in metrics and for `redlock doctor`
-        configuration.waiting = .seconds(5)  // how long a request waits behind others for the same order
-        configuration.waitingForNodes = .zero  // without a quorum, requests fail at once
-        configuration.waitsThroughShutdown = true  // waiting requests are still served during a shutdown
+        configuration.maxTTL = .seconds(10)  // keeps the failover pause short
+        configuration.keyPrefix = "{requests}" + keyPrefix  // the braces form the hash tag that Redis Cluster requires
+        configuration.connection.clientName = "shop-requests"  // identifies this client in metrics and in `redlock doctor`
+        configuration.waiting = .seconds(5)  // how long a request waits for other requests for the same order
+        configuration.waitingForNodes = .zero  // fail immediately during an outage
+        configuration.waitsThroughShutdown = true  // keep serving waiting requests during a graceful shutdown
         return configuration
     }
 }

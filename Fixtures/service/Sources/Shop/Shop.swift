@@ -2,19 +2,19 @@ import Hummingbird
 import Logging
 import Redlock
 
-/// A shop where each order is paid once.
+/// A shop that charges each order only once.
 struct Shop: Sendable {
     let redlock: Redlock
     let readiness: Readiness
     let ledger: any Ledger
-    /// Charges the customer. The bank deduplicates by order, so a repeated call is harmless.
+    /// Charges the customer. The bank deduplicates charges by order number, so repeating a call is safe.
     let charge: @Sendable (_ order: UInt64) async throws -> Void
 
     var router: Router<BasicRequestContext> {
         let router = Router()
         router.get("ready") { _, _ in readiness.status }
         router.post("orders/:order/payment") { _, context in
-            // Parsing gives each order one lock and one key, however the caller spells it. Anything but a number gets a 400.
+            // Parse the number so that "42" and "042" use the same lock and ledger key. Invalid input gets a 400 response.
             try await pay(context.parameters.require("order", as: UInt64.self), logger: context.logger)
         }
         return router
@@ -41,7 +41,7 @@ struct Shop: Sendable {
     }
 }
 
-/// The record of paid orders. A ledger rejects reads and writes with a stale fencing token.
+/// Records which orders are paid. A ledger must reject reads and writes that have a stale fencing token.
 protocol Ledger: Sendable {
     func get(_ key: String, fencingToken: UInt64) async throws -> String?
     func set(_ key: String, to value: String, fencingToken: UInt64) async throws

@@ -3,7 +3,7 @@ import Synchronization
 
 @testable import Shop
 
-/// A ledger in memory.
+/// An in-memory ledger. Tests use it because `RedisFencingGuard` doesn't work with a `TestFleet`.
 final class MemoryLedger: Ledger {
     let isDown = Atomic(false)
     private let guardian = FencingGuard()
@@ -11,7 +11,7 @@ final class MemoryLedger: Ledger {
 
     init(_ contents: [String: String] = [:]) { entries = Mutex(contents) }
 
-    /// Lets a test look without a token, because a read with a token raises the fence.
+    /// The stored entries. Unlike `get`, reading this property doesn't raise any fence.
     var contents: [String: String] { entries.withLock { $0 } }
 
     func get(_ key: String, fencingToken: UInt64) async throws -> String? {

@@ -11,7 +11,7 @@ import Testing
         let redlock = try Redlock(configuration: fleet.configuration)
         let ledger = MemoryLedger()
         let shop = Shop(redlock: redlock, readiness: Readiness(redlock), ledger: ledger) { order in
-            await fleet.take("orders/\(order)")  // another client has the lock now
+            await fleet.take("orders/\(order)")  // another client takes over the lock
             await fleet.advance(by: .seconds(10))  // this client detects the loss
             try Task.checkCancellation()
         }

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Shop
 
-/// Payments with bad input, and while something that they need fails.
+/// Tests payments with invalid input, and while the ledger, the bank or the lock nodes are failing.
 @Suite struct PaymentTests {
     private let log = InMemoryLogHandler()
     private let ledger = MemoryLedger(["1001": "another program's value"])
@@ -78,7 +78,7 @@ import Testing
 
     private var warnings: [String] { log.entries.filter { $0.level >= .warning }.map { "\($0.message)" } }
 
-    /// Runs `test` in virtual time. Its second argument requests a payment, and returns the answer's status.
+    /// Runs `test` in virtual time. `test` receives the fleet, and a function that requests a payment and returns the HTTP status.
     private func withShop(
         bank: @escaping @Sendable (_ order: String) throws -> Void = { _ in },
         test: @escaping @Sendable (TestFleet, (_ order: String) async throws -> HTTPResponse.Status) async throws -> Void

@@ -13,7 +13,7 @@ import Testing
             let charges = Counter()
             let shop = Shop(redlock: redlock, readiness: Readiness(redlock), ledger: MemoryLedger()) { _ in
                 charges.add()
-                try await fleet.clock.sleep(for: .milliseconds(5))  // the bank takes a moment
+                try await fleet.clock.sleep(for: .milliseconds(5))  // simulates the bank's latency
             }
             try await Application(router: shop.router).test(.router) { client in
                 let answers = try await withThrowingTaskGroup { group in
@@ -36,11 +36,11 @@ import Testing
             let shop = Shop(redlock: requestLocks, readiness: Readiness(requestLocks), ledger: MemoryLedger()) { _ in }
             let sent = Counter()
             let reminders = Reminders(redlock: try Redlock(configuration: configuration)) {
-                try await fleet.clock.sleep(for: .seconds(62))  // longer than the ttl, with the failover in between
+                try await fleet.clock.sleep(for: .seconds(62))  // outlasts the TTL, and spans the failover
                 sent.add()
             }
             async let _ = reminders.run()
-            await fleet.advance(by: .seconds(80))  // the second prefix pauses at its first use
+            await fleet.advance(by: .seconds(80))  // waits out the pause at the first use of the requests' key prefix
             try await fleet.failOver(node: 1)
             await fleet.advance(by: .seconds(1))
 
@@ -55,7 +55,7 @@ import Testing
             }
             await fleet.advance(by: .seconds(45))
             #expect(sent.count == 1, "no other run can have begun during the pause")
-            await fleet.advance(by: .seconds(20))  // the worker stores its outcome after the pause, and only then can end
+            await fleet.advance(by: .seconds(20))  // the worker can't exit until the pause ends and it has stored its outcome
         }
     }
 

@@ -6,11 +6,11 @@ import Testing
 
 @testable import Shop
 
-/// Each test runs `main` in a process of its own, in real time, with a simulated node in the place of the ledger.
+/// Each test runs `main` in a separate process, in real time. A simulated node stands in for the ledger, which these tests never read.
 @Suite struct StartTests {
     @Test func `a process that starts while the ledger is down waits for it`() async {
         await #expect(processExitsWith: .success) {
-            alarm(120)  // ends this process if it hangs
+            alarm(120)  // terminates this process if it hangs
             let log = InMemoryLogHandler()
             LoggingSystem.bootstrap { _ in log }
             let fleet = try await TestFleet(nodes: 2)

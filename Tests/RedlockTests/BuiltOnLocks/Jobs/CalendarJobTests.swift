@@ -131,7 +131,7 @@ import Testing
             @Sendable func writeReport() async throws { reports.withLock { $0 += 1 } }
             @Sendable func withLimit() async throws {
                 // example: ScheduledJobs
-                let limits = Redlock.JobLimits(startWithin: .seconds(2 * 3600))  // never later than 05:00, also when first deployed
+                let limits = Redlock.JobLimits(startWithin: .seconds(2 * 3600))  // never start after 05:00, even on the first deployment
                 try await redlock.every(.day(at: "03:00", in: "Europe/Berlin"), "report", limits: limits) { try await writeReport() }
                 // end
             }
