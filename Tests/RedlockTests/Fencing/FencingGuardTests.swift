@@ -1,6 +1,4 @@
 import Redlock
-import RedlockTesting
-import Synchronization
 import TestSupport
 import Testing
 
