@@ -1,18 +1,20 @@
 public import Foundation
 public import Redlock
 
-/// The local times at which a periodic job is due, such as each day at 03:00 in Berlin.
+/// The local times at which a scheduled job is due, such as every day at 03:00 in Berlin.
 ///
 /// ```swift
 /// try await redlock.every(.day(at: "03:00", in: "Europe/Berlin"), "report") { try await writeReport() }
 /// ```
 ///
-/// Each of these times begins a period, which lasts until the next one. A time that a change of summer time skips comes
-/// later by the length of the gap, so 02:30 becomes 03:30. A time that occurs twice counts the first time.
+/// Each scheduled time starts a period, which lasts until the next scheduled time.
 ///
-/// Dates are those of the Gregorian calendar. The machine's own locale and time zone play no part.
+/// If a daylight saving time change skips a scheduled time, that time is postponed by the length of the gap, so 02:30
+/// becomes 03:30. If a time occurs twice, only the first occurrence counts.
 ///
-/// Creating a schedule never fails. `every` and ``period(containing:)`` throw if it is impossible.
+/// Schedules use the Gregorian calendar, and ignore the machine's locale and time zone.
+///
+/// Creating a schedule never fails. If the schedule is invalid, `every` and ``period(containing:)`` throw an error.
 public struct CalendarSchedule: Hashable, Sendable {
     /// The days on which a job is due.
     enum Days: Hashable, Sendable {
@@ -32,37 +34,40 @@ public struct CalendarSchedule: Hashable, Sendable {
     let time: String
     let timeZone: String
 
-    /// Each day at a local time.
+    /// Returns a schedule for every day at a local time.
     ///
     /// - Parameters:
-    ///   - time: Hours and minutes, from `"00:00"` to `"23:59"`.
-    ///   - timeZone: A name from the IANA database, such as `"Europe/Berlin"`, or `"UTC"` or `"GMT"`. Other abbreviations
-    ///     are refused, because they are ambiguous.
+    ///   - time: The hour and minute, from `"00:00"` to `"23:59"`.
+    ///   - timeZone: An IANA time zone name such as `"Europe/Berlin"`, or `"UTC"` or `"GMT"`. Other abbreviations are
+    ///     rejected, because they are ambiguous.
     public static func day(at time: String, in timeZone: String) -> CalendarSchedule {
         CalendarSchedule(days: .all, time: time, timeZone: timeZone)
     }
 
-    /// Monday to Friday at a local time, which is written as for ``day(at:in:)``. Friday's period lasts until Monday.
+    /// Returns a schedule for Monday through Friday at a local time, in the format of ``day(at:in:)``. Friday's period
+    /// lasts until Monday.
     public static func weekday(at time: String, in timeZone: String) -> CalendarSchedule {
         week(on: [.monday, .tuesday, .wednesday, .thursday, .friday], at: time, in: timeZone)
     }
 
-    /// Each of these days of the week at a local time, which is written as for ``day(at:in:)``.
+    /// Returns a schedule for the given days of the week at a local time, in the format of ``day(at:in:)``.
     public static func week(on days: Set<Weekday>, at time: String, in timeZone: String) -> CalendarSchedule {
         CalendarSchedule(days: .ofWeek(days), time: time, timeZone: timeZone)
     }
 
-    /// One day of each month at a local time, which is written as for ``day(at:in:)``.
+    /// Returns a schedule for one day of each month at a local time, in the format of ``day(at:in:)``.
     ///
-    /// `day` is 1 to 31. A month that is too short uses its last day, so 31 means the last day of every month.
+    /// `day` must be from 1 to 31. If a month doesn't have that day, its last day is used, so 31 means the last day of
+    /// every month.
     public static func month(onDay day: Int, at time: String, in timeZone: String) -> CalendarSchedule {
         CalendarSchedule(days: .ofMonth(day), time: time, timeZone: timeZone)
     }
 
-    /// Returns the period that contains `date`: from the latest scheduled time that is not after it, up to the next one.
+    /// Returns the period that contains `date`. The period starts at the latest scheduled time that isn't after `date`,
+    /// and ends at the next scheduled time.
     ///
-    /// - Throws: `RedlockError` with `invalidConfiguration` if the schedule is impossible, or `date` is outside of the years
-    ///   1970 to 9999.
+    /// - Throws: `RedlockError` with `invalidConfiguration` if the schedule is invalid, or if `date` is outside the
+    ///   years 1970 to 9999.
     public func period(containing date: Date) throws(RedlockError) -> Range<Date> {
         let times = try ScheduledTimes(self)
         guard ScheduledTimes.supportedDates.contains(date) else {

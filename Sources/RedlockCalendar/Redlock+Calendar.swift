@@ -1,25 +1,27 @@
 public import Redlock
 
 extension Redlock {
-    /// Runs `body` once for each time of a calendar schedule, in one of the processes that make this call.
+    /// Runs a closure once for each time in a calendar schedule, in only one of the processes that make this call.
     ///
     /// ```swift
     /// try await redlock.every(.day(at: "03:00", in: "Europe/Berlin"), "report") { try await writeReport() }
     /// ```
     ///
-    /// Apart from where periods begin, this is the `every` of the module `Redlock`, with the same retries and guarantees. The
-    /// nodes' clocks say what time it is.
+    /// This method has the same retries and guarantees as `every` in the `Redlock` module, and differs only in when
+    /// periods start. The current time comes from the nodes' clocks.
     ///
     /// - Parameters:
-    ///   - schedule: The times at which the job's periods begin.
-    ///   - name: The name of the job, which is also the name of the lock that a run holds.
-    ///   - limits: How late a run may start, and how many attempts a period gets. Without them, a job that is deployed at noon
-    ///     runs at once, because the current period has no completed run.
-    ///   - ttl: How long the nodes keep the lock if a process dies during a run. By default 30 s, or `maxTTL` if that is less.
-    ///   - options: How the lease is kept. By default, it extends itself. Set `maximumHold` to cancel a run that hangs.
-    ///   - body: The work. It receives the `JobRun`, and may omit that parameter. A body that returns counts as completed, so
-    ///     it must throw if it stops early.
-    /// - Throws: `RedlockError` with `invalidConfiguration`, as for an unknown time zone, or with `shutDown`.
+    ///   - schedule: The times at which the job's periods start.
+    ///   - name: The name of the job, which is also the name of the lock that each run holds.
+    ///   - limits: How late a run may start, and the maximum number of attempts per period. Without limits, a nightly
+    ///     job that you first deploy at noon runs immediately, because the current period has no completed run.
+    ///   - ttl: How long the nodes keep the lock if a process crashes during a run. Defaults to 30 s, or to `maxTTL` if
+    ///     that is less.
+    ///   - options: The lease options. By default, the lease renews automatically. Set `maximumHold` to cancel a run
+    ///     that hangs.
+    ///   - body: The closure to run. It receives the `JobRun`, but can omit the parameter. Returning normally marks the
+    ///     run as completed, so throw if you stop early.
+    /// - Throws: `RedlockError` with `invalidConfiguration`, for example for an unknown time zone, or with `shutDown`.
     public func every(
         _ schedule: CalendarSchedule, _ name: String, limits: JobLimits = JobLimits(), ttl: Duration? = nil,
         options: LeaseOptions = .extending,
@@ -30,9 +32,10 @@ extension Redlock {
         try await runJob(name, on: jobSchedule, ttl: ttl, options: options, body: body)
     }
 
-    /// Runs a `body` without parameters once for each time of a calendar schedule, in one of the processes that make this call.
+    /// Runs a closure that takes no parameters once for each time in a calendar schedule, in only one of the processes
+    /// that make this call.
     ///
-    /// The parameters, errors and guarantees are those of the `every` whose body receives the `JobRun`.
+    /// For the parameters, errors and guarantees, see the overload of `every` whose closure receives the `JobRun`.
     @_disfavoredOverload
     public func every(
         _ schedule: CalendarSchedule, _ name: String, limits: JobLimits = JobLimits(), ttl: Duration? = nil,

@@ -8,11 +8,11 @@ extension TestFleet {
     @available(*, deprecated, message: "use restart(node:), which counts from 1, as error messages do")
     public func restart(_ index: Int) async throws { try await restart(node: index + 1) }
 
-    /// Freezes the node with this zero-based index.
+    /// Suspends the node with this zero-based index.
     @available(*, deprecated, message: "use pause(node:), which counts from 1, as error messages do")
     public func pause(_ index: Int) async { await pause(node: index + 1) }
 
-    /// Resumes the frozen node with this zero-based index.
+    /// Resumes the suspended node with this zero-based index.
     @available(*, deprecated, message: "use resume(node:), which counts from 1, as error messages do")
     public func resume(_ index: Int) async { await resume(node: index + 1) }
 

@@ -12,10 +12,12 @@ public import Foundation
 extension TestFleet {
     /// Runs a test in virtual time, with a new fleet whose clock the test controls.
     ///
-    /// ``advance(by:)`` moves the clock. Leases then expire, quarantines end and lock bodies are cancelled, within
-    /// milliseconds of real time and in a deterministic order. Clients and fleets that `body` creates also use virtual time.
+    /// Call ``advance(by:)`` to move the clock. Leases then expire, quarantines end, and closures are cancelled, in a
+    /// deterministic order and within milliseconds of real time. Any clients and fleets that you create inside `body`
+    /// also use virtual time.
     ///
-    /// `Task.sleep` still takes real time. Let your code sleep on an injected clock, and pass it ``clock`` in tests:
+    /// `Task.sleep` still takes real time. Have your code sleep on an injected clock instead, and pass it ``clock`` in
+    /// tests:
     ///
     /// ```swift
     /// struct Poller {
@@ -25,24 +27,29 @@ extension TestFleet {
     /// let poller = Poller(clock: fleet.clock)
     /// ```
     ///
-    /// The test, its child tasks and the bodies of locks run on one thread. `@MainActor` and whatever works on threads of its own, such as a
-    /// server or a database, take real time. Await such work inside ``withClockStopped(_:)``.
+    /// The test, its child tasks and the closures of its locks all run on one thread. Work on `@MainActor` or on other
+    /// threads, such as a server or a database driver, takes real time. Await that work inside
+    /// ``withClockStopped(_:)``.
     ///
-    /// While the test runs, the kit installs the runtime's `swift_task_enqueueGlobal_hook`. Jobs of other threads are
-    /// forwarded to the previous hook, which is restored when the last test in virtual time ends.
+    /// While the test runs, this method installs the Swift runtime's `swift_task_enqueueGlobal_hook`. Jobs from other
+    /// threads are forwarded to the previous hook, which is restored when the last virtual-time test ends.
     ///
     /// - Parameters:
-    ///   - nodes: the number of nodes: 5 by default, and 32 at most.
-    ///   - start: what the wall clocks of nodes and clients show when the test begins, in the years 1971 to 2099. By default,
+    ///   - nodes: The number of nodes, up to 32. Defaults to 5.
+    ///   - start: The initial wall-clock time of the nodes and clients, in the years 1971 to 2099. Defaults to
     ///     2027-01-15 08:00 UTC.
-    ///   - skipsIdleTime: what the clock does while all tasks wait. If true, it jumps to the next timer, so a wait for a lock costs almost no
-    ///     real time. If false, it follows real time, which suits code that uses `Task.sleep` or other threads.
-    ///   - seed: with 0, tasks run in the order in which they become ready. Any other seed shuffles the tasks that are ready, and the messages
-    ///     on different connections. The same seed gives the same order.
-    ///   - limit: how long the test may wait in real time, and how long a busy task may keep the clock from moving.
-    ///   - body: the test, which receives the fleet.
-    /// - Returns: what `body` returns.
-    /// - Throws: what `body` throws, or an error that says what the test waits for, that a task spins, or how the fleet was misused.
+    ///   - skipsIdleTime: What the clock does while all tasks are waiting. If true, the clock jumps to the next timer,
+    ///     so waiting for a lock takes almost no real time. If false, the clock follows real time, which suits code
+    ///     that uses `Task.sleep` or other threads.
+    ///   - seed: The seed for task ordering. With 0, tasks run in the order in which they become ready. Any other seed
+    ///     shuffles the ready tasks, and the messages on different connections. The same seed always gives the same
+    ///     order.
+    ///   - limit: The maximum real time that the test may spend waiting, and that a busy task may keep the clock from
+    ///     advancing.
+    ///   - body: The test, which receives the fleet.
+    /// - Returns: The result of `body`.
+    /// - Throws: Any error from `body`. Also an error that describes the problem if the test is stuck waiting, a task
+    ///   is spinning, or the fleet was misused.
     @concurrent public static func inVirtualTime<Value: Sendable>(
         nodes: Int = 5, startingAt start: Date? = nil, skipsIdleTime: Bool = false, seed: Int = 0, waiting limit: Duration = .seconds(10),
         _ body: @escaping @Sendable (TestFleet) async throws -> Value
@@ -59,12 +66,14 @@ extension TestFleet {
     /// The start date of a test that chooses none, in seconds since 1970.
     private static let defaultStart = 1_800_000_000.0
 
-    /// Advances virtual time by `span`, and returns when every timer and message that is due by then has been processed.
+    /// Advances virtual time by `span`, and returns once every timer and message that is due by then has been
+    /// processed.
     ///
-    /// Until the last two minutes of the span, clients check idle nodes once a minute instead of every two seconds. So a
-    /// day of periodic jobs takes seconds.
+    /// Simulating a day of scheduled jobs takes only seconds, because clients check idle nodes once a minute instead of
+    /// every two seconds, except during the last two minutes of the span.
     ///
-    /// Outside of ``inVirtualTime(nodes:startingAt:skipsIdleTime:seed:waiting:_:)``, this call sleeps for `span` in real time.
+    /// Outside of ``inVirtualTime(nodes:startingAt:skipsIdleTime:seed:waiting:_:)``, this call sleeps for `span` in
+    /// real time.
     public func advance(by span: Duration) async {
         if let thread {
             await thread.advance(by: span)
@@ -73,10 +82,12 @@ extension TestFleet {
         }
     }
 
-    /// Advances only ``clock``, for tests that span days or weeks. Tasks that sleep on it wake at their deadlines, in order.
+    /// Advances only ``clock``, for tests that span days or weeks. Tasks that are sleeping on that clock wake at their
+    /// deadlines, in order.
     ///
-    /// No time passes for clients and nodes: nothing expires, no wait for a lock ends, and the leader stays the leader. So the cost is
-    /// that of your code alone, while ``advance(by:)`` also runs every extension and every poll of a waiting client.
+    /// No time passes for clients and nodes, so no lease expires, no wait for a lock times out, and the leader doesn't
+    /// change. Only your own code runs, whereas ``advance(by:)`` also runs every renewal and every poll of a waiting
+    /// client.
     ///
     /// Outside of virtual time, this call sleeps for `span` in real time.
     public func fastForward(by span: Duration) async {
@@ -87,25 +98,28 @@ extension TestFleet {
         }
     }
 
-    /// Runs work that takes real time, such as a query or a call on `@MainActor`, without letting virtual time advance by itself.
+    /// Runs work that takes real time, such as a database query or a call on `@MainActor`, without letting virtual time
+    /// advance automatically.
     ///
-    /// The test's result then does not depend on how long the work takes. ``advance(by:)`` still moves the clock. Outside of virtual time, this
-    /// only runs `body`.
+    /// This keeps the test's result independent of how long the work takes. You can still move the clock with
+    /// ``advance(by:)``. Outside of virtual time, this method simply runs `body`.
     public func withClockStopped<Value, Failure>(_ body: () async throws(Failure) -> Value) async throws(Failure) -> Value {
         thread?.stopClock()
         defer { thread?.startClock() }
         return try await body()
     }
 
-    /// How far ``clock`` has moved since the test began. Outside of virtual time, the real time since the fleet was created.
+    /// How far ``clock`` has advanced since the test started. Outside of virtual time, this is the real time since the
+    /// fleet was created.
     public var elapsed: Duration {
         guard let thread else { return createdAt.duration(to: .now) }
         return .nanoseconds(thread.sleepers.now(at: thread.now))
     }
 
-    /// The true date and time, which the nodes' clocks show unless the test has stepped them.
+    /// The current date and time in the test. The nodes' clocks show this time unless you have stepped them.
     ///
-    /// ``advance(by:)`` moves it, and ``fastForward(by:)`` does not. Outside of virtual time, it is this machine's time.
+    /// ``advance(by:)`` moves the date, but ``fastForward(by:)`` doesn't. Outside of virtual time, this is the
+    /// machine's time.
     public var date: Date {
         guard let thread else { return Date() }
         // Dividing the whole time would round, and put some midnights into the day before.
@@ -113,30 +127,32 @@ extension TestFleet {
         return Date(timeIntervalSince1970: Double(seconds) + Double(nanoseconds) / 1e9)
     }
 
-    /// The clock that ``advance(by:)`` moves, to inject into code that sleeps. Outside of virtual time, a `ContinuousClock`.
+    /// The clock that ``advance(by:)`` moves. Inject it into code that sleeps. Outside of virtual time, this is a
+    /// `ContinuousClock`.
     public var clock: any Clock<Duration> { thread.map { VirtualClock(thread: $0) } ?? ContinuousClock() }
 
-    /// Freezes a client, as if its process were paused: it extends no lease and cancels no lock body until
-    /// ``resume(_:)-(Redlock)``.
+    /// Suspends a client, as if its process had stalled. The client renews no leases and cancels no closures until you
+    /// call ``resume(_:)-(Redlock)``.
     ///
-    /// The code that uses the client keeps running, so a test can act as a stale holder while another client has the lock.
-    /// The client must have been created in virtual time; otherwise the test fails.
+    /// The code that uses the client keeps running, so your test can act as a stale holder while another client holds
+    /// the lock. The client must have been created in virtual time, or the test fails.
     ///
-    /// A call of a frozen client cannot return. So that the test can end, the client resumes by itself if a call waits for it
-    /// while nothing advances the clock, sleeps on it or waits for a lock: after five virtual minutes with `skipsIdleTime`,
-    /// and otherwise after a tenth of `waiting`.
+    /// A call on a suspended client can't return. To keep the test from hanging, the client resumes automatically if
+    /// one of its calls is waiting and nothing else is advancing the clock, sleeping on it, or waiting for a lock. This
+    /// happens after five virtual minutes with `skipsIdleTime`, and otherwise after 10% of the test's `waiting` limit.
     public func pause(_ redlock: Redlock) async { await onClient(redlock) { $0.freeze() } }
 
-    /// Resumes a client that was frozen. The client immediately processes the timers and replies that it has missed.
+    /// Resumes a suspended client. The client immediately processes the timers and replies that it missed.
     public func resume(_ redlock: Redlock) async { await onClient(redlock) { $0.resume() } }
 
-    /// Kills a client, as if its process had crashed: its connections break, and it releases and stores nothing any more.
+    /// Kills a client, as if its process had crashed. Its connections break, and it can no longer release locks or
+    /// store anything.
     ///
-    /// Its locks stay on the nodes until they expire, and a run of a periodic job is left without an outcome. Swift cannot
-    /// kill a task, so the client's bodies are cancelled, and its calls end as after a shutdown. To restart the process,
-    /// create a new client.
+    /// The client's locks stay on the nodes until they expire, and any running scheduled job is left without an
+    /// outcome. Because Swift can't kill a task, the client's closures are cancelled instead, and its calls end as they
+    /// would after a shutdown. To simulate restarting the process, create a new client.
     ///
-    /// The client must have been created in virtual time; otherwise the test fails.
+    /// The client must have been created in virtual time, or the test fails.
     public func kill(_ redlock: Redlock) async {
         guard await onClient(redlock, { $0.kill() }) else { return }
         await redlock.shutdown(grace: .zero)

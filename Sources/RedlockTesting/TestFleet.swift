@@ -14,12 +14,12 @@ import Musl
 import Glibc
 #endif
 
-/// A group of simulated Redis nodes inside the test's process, for testing services that use a `Redlock` client.
+/// A group of simulated, in-process Redis nodes for testing services that use a `Redlock` client.
 ///
-/// The nodes speak the Redis protocol, so a test uses the real client and needs no `redis-server`. In real time, they
-/// listen on ports of 127.0.0.1. Each fleet has its own nodes, so tests can run in parallel.
+/// The nodes speak the Redis protocol, so your test uses the real client but doesn't need `redis-server`. In real time,
+/// the nodes listen on ports of 127.0.0.1. Each fleet has its own nodes, so tests can run in parallel.
 ///
-/// In ``inVirtualTime(nodes:startingAt:skipsIdleTime:seed:waiting:_:)``, the test moves the clock:
+/// Inside ``inVirtualTime(nodes:startingAt:skipsIdleTime:seed:waiting:_:)``, your test controls the clock:
 ///
 /// ```swift
 /// try await TestFleet.inVirtualTime { fleet in
@@ -35,10 +35,11 @@ import Glibc
 /// }
 /// ```
 ///
-/// Nodes are numbered from 1. A call with any other number fails a test in virtual time. In real time, the call prints an error and kills all
-/// nodes of the fleet, so that the test gets no more locks.
+/// Nodes are numbered from 1. In virtual time, passing an invalid node number fails the test. In real time, the call
+/// prints an error and kills all of the fleet's nodes, so that the test can't acquire any more locks.
 ///
-/// > Note: The nodes implement only the commands that locks need, and persist nothing.
+/// > Note: The nodes implement only the commands that locks need, and persist nothing. In particular,
+/// > `RedisFencingGuard` doesn't work on a fleet.
 public final class TestFleet: Sendable {
     private let nodes: [InProcessNode]
     /// When the fleet was created, for ``elapsed`` in real time.
@@ -46,10 +47,10 @@ public final class TestFleet: Sendable {
     /// The thread that runs the test in virtual time. Nil for a fleet in real time, whose nodes use sockets.
     let thread: VirtualThread?
 
-    /// Starts a fleet of empty nodes. The nodes are not quarantined, so their votes count immediately.
+    /// Starts a fleet of empty nodes. The nodes aren't quarantined, so their votes count immediately.
     ///
-    /// - Parameter count: the number of nodes: 5 by default, and 32 at most.
-    /// - Throws: if no port can be opened.
+    /// - Parameter count: The number of nodes, up to 32. Defaults to 5.
+    /// - Throws: An error if no port can be opened.
     public init(nodes count: Int = 5) async throws {
         let numbers = 0..<min(max(count, 1), NodeSet.capacity)
         thread = VirtualThread.current
@@ -65,7 +66,7 @@ public final class TestFleet: Sendable {
 
     deinit { for node in nodes { node.stop() } }
 
-    /// The URLs of the fleet's nodes, for building a client configuration of your own.
+    /// The URLs of the fleet's nodes. Use them to build your own client configuration.
     public var urls: [String] { nodes.map(\.url) }
 
     /// A client configuration for the fleet's nodes, with long timeouts so that a busy machine does not fail the test.
@@ -79,26 +80,27 @@ public final class TestFleet: Sendable {
 
     // MARK: Locks
 
-    /// Assigns a lock to a fictitious other client on all nodes, even if a real client holds it.
+    /// Gives a lock to a simulated other client on all nodes, even if a real client holds it.
     ///
-    /// The current holder notices the loss at its next extension: within a third of its ttl, if its lease extends itself.
+    /// The current holder notices the loss at its next renewal. With automatic renewal, that happens within a third of
+    /// its TTL.
     ///
     /// - Parameters:
-    ///   - resource: the name of the lock, as your code writes it. The name may also begin with the client's `keyPrefix`.
-    ///   - duration: how long the other client keeps the lock, unless you call ``free(_:)``.
+    ///   - resource: The name of the lock, as your code passes it. The name may also include the client's `keyPrefix`.
+    ///   - duration: How long the other client keeps the lock, unless you call ``free(_:)`` first.
     public func take(_ resource: String, for duration: Duration = .seconds(60)) async {
         let ttl = max(Nanoseconds(duration).wholeMilliseconds, 1)
         let otherClient = LockToken(high: .random(in: .min ... .max), low: .random(in: .min ... .max))
         await onAllNodes { $0.take(resource, for: otherClient, milliseconds: ttl) }
     }
 
-    /// Force-releases a lock on all nodes, even if a client holds it, or ends its cooldown. The longest-waiting client then
-    /// gets the lock.
+    /// Releases a lock by force on all nodes, or ends its cooldown. The first waiter in the queue then acquires the
+    /// lock.
     public func free(_ resource: String) async {
         await onAllNodes { $0.free(resource) }
     }
 
-    /// Returns how many of the fleet's nodes store the key of the lock `resource`, for any holder.
+    /// Returns the number of nodes that store the key of the lock `resource`, regardless of the holder.
     public func nodes(holding resource: String) async -> Int {
         await onAllNodes { $0.storesLock(resource) }.count { $0 }
     }
@@ -115,11 +117,11 @@ public final class TestFleet: Sendable {
 
     // Nodes are numbered from 1, as in error messages and in `cluster.sh`.
 
-    /// Kills a node, counted from 1. Its connections break, new ones are refused, and it loses its keys.
+    /// Kills a node (numbered from 1). Its connections break, it refuses new connections, and it loses its keys.
     public func kill(node number: Int) async { await on(number) { $0.kill() } }
 
-    /// Restarts a killed node, counted from 1. As with a real node, clients quarantine it for a little longer than
-    /// `maxTTL`: see "Restarts and failovers" in the manual.
+    /// Restarts a killed node (numbered from 1). As with a real node, clients quarantine it for slightly longer than
+    /// `maxTTL`. See "Restarts and failovers" in the manual.
     public func restart(node number: Int) async throws {
         guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()
@@ -127,12 +129,15 @@ public final class TestFleet: Sendable {
         await settle()
     }
 
-    /// Fails a node over, counted from 1: its connections break, and a promoted replica that lacks all locks takes its address.
+    /// Simulates an unplanned failover of a node (numbered from 1). Its connections break, and a promoted replica that
+    /// is missing all locks takes over its endpoint.
     ///
-    /// Set `failover` in the client's configuration, as for a managed Redis. The node then grants no locks for a little
-    /// longer than `failover` + `maxTTL` + W, where W is a quarter of `maxTTL` and at most 5 s. If it is the only node, a
-    /// holder keeps its lock if it can wait for `failover` + W with its next extension. A client without the setting never
-    /// counts the votes of a promoted replica.
+    /// Set `failover` in the client's configuration, as you would for a managed service. A client without this setting
+    /// never counts the votes of a promoted replica.
+    ///
+    /// After the failover, the node grants no locks for slightly longer than `failover` + `maxTTL` + W, where W is a
+    /// quarter of `maxTTL` and at most 5 s. If it is the only node, a holder keeps its lock as long as its next renewal
+    /// can be delayed by `failover` + W.
     ///
     /// ```swift
     /// try await TestFleet.inVirtualTime(nodes: 1, skipsIdleTime: true) { fleet in
@@ -147,8 +152,8 @@ public final class TestFleet: Sendable {
     /// }
     /// ```
     ///
-    /// For an outage before the promotion, call ``kill(node:)`` or ``pause(node:)`` first. Unlike a real node, a node of a
-    /// fleet does not pause at its first use. It does for a second `keyPrefix`.
+    /// To simulate an outage before the promotion, call ``kill(node:)`` or ``pause(node:)`` first. Unlike a real node,
+    /// a fleet's node has no failover pause at first use, although it does pause when you use a second `keyPrefix`.
     public func failOver(node number: Int) async throws {
         guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()
@@ -156,13 +161,13 @@ public final class TestFleet: Sendable {
         await settle()
     }
 
-    /// Fails a node over as an operator does for an upgrade: a replica with all locks takes its address, and the former primary
-    /// follows it.
+    /// Simulates a planned failover, as for an upgrade. A replica with all locks takes over the node's endpoint, and
+    /// the old primary becomes its replica.
     ///
-    /// Set `failover` in the client's configuration, well below `maxTTL`. A client that was connected before then proves the new
-    /// primary to be an *heir*, so locks go on without a pause.
+    /// Set `failover` in the client's configuration to a value well below `maxTTL`. A client that was connected before
+    /// the failover can then verify that the new primary has every lock, so locking continues without a pause.
     ///
-    /// - Parameter number: the node, counted from 1. It must be running.
+    /// - Parameter number: The node, numbered from 1. It must be running.
     public func failOverAsPlanned(node number: Int) async throws {
         guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()
@@ -173,31 +178,33 @@ public final class TestFleet: Sendable {
         await settle()
     }
 
-    /// Freezes a node, counted from 1. The node accepts connections, but executes no command until ``resume(node:)``.
+    /// Suspends a node (numbered from 1). The node accepts connections, but executes no commands until you call
+    /// ``resume(node:)``.
     public func pause(node number: Int) async { await on(number) { $0.isFrozen = true } }
 
-    /// Resumes a frozen node, counted from 1. The node executes the commands that arrived while it was frozen.
+    /// Resumes a suspended node (numbered from 1). The node executes the commands that arrived while it was suspended.
     public func resume(node number: Int) async { await on(number) { $0.resume() } }
 
-    /// Delays all future replies of a node, counted from 1, by `duration`. Pass `.zero` to remove the delay.
+    /// Delays all future replies from a node (numbered from 1) by `duration`. Pass `.zero` to remove the delay.
     public func delay(node number: Int, by duration: Duration) async {
         let delay = TimeAmount.nanoseconds(max(Nanoseconds(duration).count, 0))
         await on(number) { $0.delay = delay }
     }
 
-    /// Deletes all keys on a node, counted from 1, as `FLUSHALL` does.
+    /// Deletes all keys on a node (numbered from 1), like `FLUSHALL`.
     public func wipe(node number: Int) async { await on(number) { $0.wipe() } }
 
-    /// Steps the wall clock of a node, counted from 1: forward, or back if `step` is negative. Steps add up.
+    /// Makes the wall clock of a node (numbered from 1) jump forward, or backward if `step` is negative. Multiple steps
+    /// add up.
     ///
-    /// As in Redis, the node's keys then expire that much earlier or later, and clients quarantine a node whose clock has
-    /// jumped far ahead. A step that takes the clock outside of the years 1971 to 2099 fails the test.
+    /// As in Redis, the node's keys then expire that much earlier or later. Clients quarantine a node whose clock has
+    /// jumped far ahead. The test fails if a step moves the clock outside the years 1971 to 2099.
     public func stepClock(node number: Int, by step: Duration) async {
         guard let node = await node(number) else { return }
         await stepClocks(of: [node], by: step)
     }
 
-    /// Steps the wall clocks of all nodes as ``stepClock(node:by:)`` does. Periodic jobs follow these clocks.
+    /// Makes the wall clocks of all nodes jump, like ``stepClock(node:by:)``. Scheduled jobs follow these clocks.
     public func stepClocks(by step: Duration) async { await stepClocks(of: nodes, by: step) }
 
     private func stepClocks(of nodes: [InProcessNode], by step: Duration) async {

@@ -5,9 +5,9 @@
 // messages.
 
 extension Redlock {
-    /// Runs a `body` without parameters while holding a lock, and releases the lock when the body ends.
+    /// Acquires a lock, runs a closure that takes no parameters, and releases the lock.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withLock(_:_:ttl:waiting:options:_:)-(String,_,_,_,_,(Redlock.Lease)->Result)``.
     @_disfavoredOverload
     public func withLock<Result>(
@@ -18,9 +18,9 @@ extension Redlock {
         try await withLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a `body` without parameters while holding the locks on all `resources`, and then releases them.
+    /// Acquires locks on multiple resources, runs a closure that takes no parameters, and releases the locks.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withLock(_:_:ttl:waiting:options:_:)-([String],_,_,_,_,(Redlock.Lease)->Result)``.
     @_disfavoredOverload
     public func withLock<Result>(
@@ -31,9 +31,9 @@ extension Redlock {
         try await withLock(resources, mode, ttl: ttl, waiting: waiting, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a `body` without parameters under an exclusive lock if the lock is free, and otherwise returns nil.
+    /// Runs a closure that takes no parameters under an exclusive lock, or returns nil if the lock is held.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withLockIfAvailable(_:ttl:options:_:)-(String,_,_,(Redlock.Lease)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withLockIfAvailable<Result>(
@@ -43,9 +43,10 @@ extension Redlock {
         try await withLockIfAvailable(resource, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a `body` without parameters if the lock is available in the given mode, and otherwise returns nil.
+    /// Runs a closure that takes no parameters under a lock, or returns nil if the lock isn't available in the given
+    /// mode.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withLockIfAvailable(_:_:ttl:options:_:)-(String,_,_,_,(Redlock.Lease)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withLockIfAvailable<Result>(
@@ -55,9 +56,9 @@ extension Redlock {
         try await withLockIfAvailable(resource, mode, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a `body` without parameters under exclusive locks if all `resources` are free, and otherwise returns nil.
+    /// Runs a closure that takes no parameters under multiple exclusive locks, or returns nil if any of them is held.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withLockIfAvailable(_:ttl:options:_:)-([String],_,_,(Redlock.Lease)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withLockIfAvailable<Result>(
@@ -67,9 +68,10 @@ extension Redlock {
         try await withLockIfAvailable(resources, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a `body` without parameters if all `resources` are available in the given mode, and otherwise returns nil.
+    /// Runs a closure that takes no parameters under multiple locks, or returns nil if any of them isn't available in
+    /// the given mode.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withLockIfAvailable(_:_:ttl:options:_:)-([String],_,_,_,(Redlock.Lease)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withLockIfAvailable<Result>(
@@ -79,9 +81,9 @@ extension Redlock {
         try await withLockIfAvailable(resources, mode, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a short `body` without parameters while holding a lock, and lets it finish even if the lock is lost.
+    /// Runs a short closure that takes no parameters under a lock, and lets it finish even if the lock is lost.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withUninterruptedLock(_:_:ttl:waiting:options:_:)-(_,_,_,_,_,(Redlock.Lease)->Result)``.
     @_disfavoredOverload
     public func withUninterruptedLock<Result: ~Copyable>(
@@ -91,10 +93,9 @@ extension Redlock {
         try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { _ in try await body(()) }
     }
 
-    /// Takes part in a leader election, and runs a `body` without parameters each time this process is elected.
+    /// Joins a leader election, and runs a closure that takes no parameters each time this process is elected.
     ///
-    /// The parameters, errors and guarantees are those of
-    /// ``lead(_:ttl:options:_:)-(_,_,_,(Redlock.LeaderTerm)->Void)``.
+    /// For the parameters, errors and guarantees, see ``lead(_:ttl:options:_:)-(_,_,_,(Redlock.LeaderTerm)->Void)``.
     @_disfavoredOverload
     public func lead(
         _ resource: String, ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -103,9 +104,9 @@ extension Redlock {
         try await lead(resource, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a `body` without parameters once in each period, in one of the processes that make this call.
+    /// Runs a closure that takes no parameters once per period, in only one of the processes that make this call.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``every(_:_:offset:ttl:options:_:)-(_,_,_,_,_,(Redlock.JobRun)->Void)``.
     @_disfavoredOverload
     public func every(
@@ -115,9 +116,9 @@ extension Redlock {
         try await every(period, name, offset: offset, ttl: ttl, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a `body` without parameters once in each period, within limits on how late and how often it is tried.
+    /// Runs a closure that takes no parameters once per period, with limits on how late and how often it is attempted.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``every(_:_:offset:limits:ttl:options:_:)-(_,_,_,_,_,_,(Redlock.JobRun)->Void)``.
     @_disfavoredOverload
     public func every(
@@ -130,9 +131,9 @@ extension Redlock {
 }
 
 extension RedlockSemaphore {
-    /// Runs a `body` without parameters while holding a permit, and releases the permit when the body ends.
+    /// Acquires a permit, runs a closure that takes no parameters, and releases the permit.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withPermit(ttl:waiting:options:_:)-(_,_,_,(RedlockSemaphore.Permit)->Result)``.
     @_disfavoredOverload
     public func withPermit<Result>(
@@ -142,9 +143,9 @@ extension RedlockSemaphore {
         try await withPermit(ttl: ttl, waiting: waiting, options: options) { _ in try await body(()) }
     }
 
-    /// Runs a `body` without parameters if a permit is free, and otherwise returns nil.
+    /// Runs a closure that takes no parameters while holding a permit, or returns nil if no permit is available.
     ///
-    /// The parameters, errors and guarantees are those of
+    /// For the parameters, errors and guarantees, see
     /// ``withPermitIfAvailable(ttl:options:_:)-(_,_,(RedlockSemaphore.Permit)->Result)``.
     @discardableResult @_disfavoredOverload
     public func withPermitIfAvailable<Result>(

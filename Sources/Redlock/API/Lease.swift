@@ -3,18 +3,19 @@ import RedlockNode
 import Synchronization
 
 extension Redlock {
-    /// A lock that you hold for a limited time.
+    /// Your claim on a lock, which is valid for a limited time.
     ///
-    /// `withLock` passes a lease to its body and releases it afterwards. Release a lease from `acquire` or `tryAcquire`
-    /// yourself, with ``release()``. A lease that is deallocated while held is released in the background, and a
-    /// warning is logged. A lease can be used from several tasks.
+    /// `withLock` passes a lease to your closure, and releases it afterward. If you get a lease from `acquire` or
+    /// `tryAcquire`, you must call ``release()`` yourself. If a lease is deallocated while it is held, the client
+    /// releases it in the background and logs a warning. You can use a lease from multiple tasks.
     ///
-    /// **Guaranteed:** while ``isValid`` is true, no other client holds the lock, unless all holders share it.
-    /// <doc:Guarantees> lists the assumptions behind that.
+    /// **Guaranteed:** while ``isValid`` is true, no other client holds the lock, unless all holders are in shared
+    /// mode. <doc:Guarantees> lists the assumptions that this depends on.
     ///
-    /// **Not guaranteed:** exclusion after a forced release by an operator, which the lease notices only at its next
-    /// extension. Nor that a write arrives while the lease is valid, because a process can be frozen between the check
-    /// and the write. Only storage that checks the ``fencingToken`` is safe against both.
+    /// **Not guaranteed:** mutual exclusion after an operator releases the lock by force, because the lease doesn't
+    /// notice until its next renewal. There is also no guarantee that a write arrives while the lease is valid, because
+    /// your process can stall between checking the lease and writing. To be safe in both cases, have your data store
+    /// check the ``fencingToken``.
     ///
     /// ## Topics
     ///
@@ -77,34 +78,35 @@ extension Redlock {
 // MARK: - State
 
 extension Lease {
-    /// The name of the locked resource, without the key prefix. For a lease on several, the first of ``resources``.
+    /// The name of the locked resource, without the key prefix. For a multi-resource lock, this is the first of
+    /// ``resources``.
     public var resource: String { record.resource }
 
     /// Whether the lock is held exclusively or shared with other holders.
     public var mode: LockMode { record.isShared ? .shared : .exclusive }
 
-    /// Whether you hold the lock at this moment. If not, another client may hold it, so stop the work.
+    /// Whether you currently hold the lock. If this is false, stop the work, because another client may hold the lock.
     ///
-    /// The check is local. It reads a clock that keeps counting while the machine is suspended.
+    /// The check is local, and sends no request. It uses a clock that keeps running while the machine is suspended.
     public var isValid: Bool {
         let now = record.coordinator.environment.now()
         return record.isValid(at: now) && parts.allSatisfy { $0.record.isValid(at: now) }
     }
 
-    /// How long the lease stays valid if it is not extended; zero if it has ended.
+    /// How long the lease remains valid unless it is renewed, or zero if it has ended.
     public var remainingValidity: Duration {
         let now = record.coordinator.environment.now()
         guard isValid else { return .zero }
         return max(earliest(\.validUntil) - now, .zero).duration
     }
 
-    /// The time at which the lease ends unless it is extended.
+    /// The time at which the lease expires unless it is renewed.
     ///
-    /// Read it again instead of storing it: extensions move it later, and while the system slews its clock, a distant
-    /// instant can arrive late by up to a twelfth of the distance.
+    /// Read this property each time you need it, instead of storing the value. Renewals move it later. Also, while the
+    /// system is slewing its clock, a future instant can arrive late by up to 1/12 of the remaining time.
     public var validUntil: ContinuousClock.Instant { continuousClockInstant(of: \.validUntil) }
 
-    /// The time by which you must have stopped the work: ``validUntil`` minus the safety margin. Extensions move it
+    /// The time by which your work must have stopped: ``validUntil`` minus the safety margin. Renewals move this time
     /// later.
     public var mustStopBy: ContinuousClock.Instant { continuousClockInstant(of: \.stopAt) }
 
@@ -122,20 +124,20 @@ extension Lease {
         return reference.advanced(by: timeLeft.duration)
     }
 
-    /// A number that is larger for every new holder of this lock, with which storage can reject writes of earlier
-    /// holders.
+    /// A number that increases with each new holder of this lock. Your data store can use it to reject stale writes
+    /// from earlier holders.
     ///
-    /// Send it with every write to the protected storage. The storage must reject a token that is smaller than the
-    /// largest it has seen: <doc:Fencing> shows how, and <doc:Guarantees> says under which assumptions tokens rise.
+    /// Send the token with every write, and have the data store reject any token that is lower than the highest it has
+    /// seen. <doc:Fencing> shows how, and <doc:Guarantees> lists the assumptions under which tokens increase.
     ///
-    /// Extensions do not change the token. It is 0 if fencing is off, or if the lock was acquired in
-    /// ``LockMode/shared`` mode.
+    /// Renewing the lease doesn't change the token. The token is 0 if fencing is disabled, or if the lock was acquired
+    /// in ``LockMode/shared`` mode.
     public var fencingToken: UInt64 { record.fence }
 
-    /// Waits until the holder must stop its work, and returns the reason.
+    /// Waits until you must stop your work, and returns the reason.
     ///
-    /// The call returns at ``mustStopBy`` at the latest, even without a network. The lease is never extended after
-    /// that.
+    /// The call returns no later than ``mustStopBy``, even if the network is down. After that, the lease is never
+    /// renewed again.
     ///
     /// - Returns: The reason for the loss, or nil if the lease was released or the waiting task was cancelled.
     public func waitForLoss() async -> LeaseLoss? {
@@ -146,21 +148,23 @@ extension Lease {
 // MARK: - Extending
 
 extension Lease {
-    /// Extends the lease, so that the nodes keep the lock for `ttl` from now.
+    /// Renews the lease, so that the nodes keep the lock for `ttl` from now.
     ///
-    /// The call sends one request for each resource to all nodes, and waits for at most
-    /// ``RedlockConfiguration/attemptTimeout``. If another extension is under way, the call first waits for that one.
+    /// The call sends one request per resource to all nodes, and waits for at most
+    /// ``RedlockConfiguration/attemptTimeout``. If another renewal is in progress, the call waits for that renewal
+    /// first.
     ///
-    /// **Guaranteed:** the lease never gets shorter. After any error but `lost`, it is still valid until its previous
-    /// end.
+    /// **Guaranteed:** renewing never shortens the lease. After any error other than `lost`, the lease remains valid
+    /// until its previous expiration time.
     ///
-    /// - Parameter ttl: 10 ms to `maxTTL`. The default is the ttl with which the lock was acquired. If
-    ///   ``RedlockConfiguration/usesScripts`` is off, that original ttl is always used, and a longer one is an error.
+    /// - Parameter ttl: The new TTL, from 10 ms to `maxTTL`. Defaults to the TTL that the lock was acquired with. If
+    ///   ``RedlockConfiguration/usesScripts`` is disabled, the original TTL is always used, and passing a longer one is
+    ///   an error.
     /// - Throws: ``RedlockError`` with one of these codes:
-    ///   - `lost` if the lease has ended or was taken away, or if its holder was already told to stop.
-    ///   - `contended` if some nodes store another client's value. Worth retrying at once.
-    ///   - `unreachable` if too few nodes confirmed the extension. Worth retrying at once.
-    ///   - `invalidConfiguration` if `ttl` cannot be used.
+    ///   - `lost` if the lease has ended or was removed, or if you have already been signaled to stop.
+    ///   - `contended` if some nodes store another client's value. You can retry immediately.
+    ///   - `unreachable` if too few nodes confirmed the renewal. You can retry immediately.
+    ///   - `invalidConfiguration` if `ttl` is invalid.
     ///   - `shutDown` if the client was shut down.
     public func extend(to ttl: Duration? = nil) async throws(RedlockError) {
         var newTTL = record.ttl
@@ -175,15 +179,16 @@ extension Lease {
         try result.get()
     }
 
-    /// Converts an exclusive lock into a shared one, without releasing it in between.
+    /// Converts an exclusive lock to a shared lock, without releasing it in between.
     ///
-    /// Stop changing the protected resource before you call this, because other clients may read it at any moment from
-    /// then on. The lease stays valid throughout, and is extended by the ttl with which it was acquired. A shared lock
-    /// cannot be upgraded: release it and acquire it again.
+    /// Finish changing the protected resource before you call this method, because other clients may start reading it
+    /// at any moment afterward. The lease remains valid throughout, and is renewed with its original TTL.
     ///
-    /// - Throws: `invalidConfiguration` if ``RedlockConfiguration/usesScripts`` is off, in which case the lock stays
-    ///   exclusive; and the errors of ``extend(to:)``. After those, the lease counts as shared, but other clients may
-    ///   have to wait until its next successful extension.
+    /// You can't upgrade a shared lock. Release it and acquire it again instead.
+    ///
+    /// - Throws: `invalidConfiguration` if ``RedlockConfiguration/usesScripts`` is disabled, in which case the lock
+    ///   stays exclusive. Otherwise, the same errors as ``extend(to:)``. After one of those errors, you must treat the
+    ///   lease as shared, but other readers may have to wait until its next successful renewal.
     public func downgrade() async throws(RedlockError) {
         try record.coordinator.configuration.requireScripts(for: "a shared lock", otherwise: "keep the lock alone")
         record.share()
@@ -201,12 +206,15 @@ extension Lease {
 
     /// Releases the lock.
     ///
-    /// The call returns when a quorum of the nodes has confirmed, and after ``RedlockConfiguration/attemptTimeout`` at
-    /// the latest. The release continues in the background for the remaining nodes, even if the calling task is
-    /// cancelled. Release a lost lease too: that deletes the keys that it still has, so the next holder need not wait
-    /// for them to expire. A second release does nothing.
+    /// The call returns when a quorum of nodes has confirmed the release, or after
+    /// ``RedlockConfiguration/attemptTimeout`` at the latest. The release continues in the background on the remaining
+    /// nodes, even if the calling task is cancelled. Releasing a lease a second time does nothing.
     ///
-    /// More than 64 locks are released only as fast as the nodes answer, so that other leases can be extended meanwhile.
+    /// Release a lease even if you have lost it. That deletes its remaining keys, so the next holder doesn't have to
+    /// wait for them to expire.
+    ///
+    /// If the lease covers more than 64 locks, the client releases them only as fast as the nodes respond, so that
+    /// other leases can still be renewed in the meantime.
     public func release() async { await release(isUnused: false) }
 
     /// Releases a lock that was acquired but never used. The lock is freed at once, even if

@@ -1,8 +1,8 @@
 extension Redlock {
-    /// The reason why the holder of a lease must stop its work, as ``Lease/waitForLoss()`` reports it.
+    /// The reason why a holder must stop its work, as returned by ``Lease/waitForLoss()``.
     ///
-    /// Compare a loss with the static values, such as ``unreachable``. Its ``description`` may add details of the
-    /// incident.
+    /// Compare a loss with the static values, such as ``unreachable``. Its ``description`` may include details about
+    /// the incident.
     ///
     /// ## Topics
     ///
@@ -40,17 +40,18 @@ extension Redlock {
 }
 
 extension LeaseLoss {
-    /// The nodes refused an extension: the lock's keys were evicted, deleted or overwritten, or it was released by force.
+    /// The nodes rejected a renewal, because the lock's keys were evicted, deleted or overwritten, or because the lock
+    /// was released by force.
     ///
-    /// Another client may already hold the lock, so ``Lease/isValid`` becomes false at once.
+    /// Another client may already hold the lock, so ``Lease/isValid`` becomes false immediately.
     public static let refused = LeaseLoss(.refused)
-    /// Too few nodes confirmed an extension before the holder had to stop.
+    /// Too few nodes confirmed a renewal before the holder had to stop.
     public static let unreachable = LeaseLoss(.unreachable)
-    /// The process was frozen, or its machine was suspended, until it was too late to extend the lease.
+    /// The process stalled, or its machine was suspended, until it was too late to renew the lease.
     public static let paused = LeaseLoss(.paused)
-    /// The lease stopped extending itself because it had reached ``LeaseOptions/maximumHold``.
+    /// Automatic renewal stopped because the lease reached ``LeaseOptions/maximumHold``.
     public static let maximumHold = LeaseLoss(.maximumHold)
-    /// The lease does not extend itself, and its holder did not extend it in time.
+    /// Automatic renewal is off for this lease, and its holder didn't renew it in time.
     public static let notExtended = LeaseLoss(.notExtended)
     /// The client was shut down while the lease was held.
     public static let shutDown = LeaseLoss(.shutDown)
@@ -67,6 +68,6 @@ extension LeaseLoss {
     /// Hashes the reason, and ignores the details of the incident.
     public func hash(into hasher: inout Hasher) { hasher.combine(reason) }
 
-    /// A readable explanation of the loss, with the details of the incident if they are known.
+    /// A human-readable explanation of the loss, including any known details about the incident.
     public var description: String { detail ?? reason.rawValue }
 }

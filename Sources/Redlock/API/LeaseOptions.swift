@@ -1,5 +1,5 @@
 extension Redlock {
-    /// Options for one call: how its lease is extended, fenced and released.
+    /// Per-call options that control how a lease is renewed, fenced and released.
     ///
     /// ## Topics
     ///
@@ -28,50 +28,57 @@ extension Redlock {
     /// - ``atLeast``
     /// - ``waitsForRelease``
     public struct LeaseOptions: Sendable, Hashable {
-        /// Whether the lease is extended automatically, every third of its ttl, until it is released.
+        /// Whether the client renews the lease automatically until it is released. Renewals occur after every third of
+        /// the TTL.
         public var extendsItself: Bool
-        /// How long after the grant the lease may still extend itself. By default (nil), there is no limit.
+        /// How long after acquisition the client keeps renewing the lease automatically. By default (nil), there is no
+        /// limit.
         ///
-        /// The holder is told to stop when the last extension runs out, which can be almost one ttl after this limit.
+        /// The holder is signaled to stop when the last renewal runs out, which can be almost a full TTL after this
+        /// limit.
         public var maximumHold: Duration?
-        /// How long before the end of the lease its holder is told to stop. By default (nil), a tenth of the ttl.
+        /// How long before the lease expires its holder is signaled to stop. By default (nil), this is 10% of the TTL.
         ///
-        /// Make it as long as your code needs to stop. It must be shorter than the lease's validity, which is the ttl
-        /// minus the drift allowance.
+        /// Set the margin to the time that your code needs to stop. It must be shorter than the lease's validity, which
+        /// is the TTL minus the drift allowance.
         public var safetyMargin: Duration?
-        /// Whether the lease has a fencing token. By default (nil), ``RedlockConfiguration/fencing`` decides.
+        /// Whether the lease gets a fencing token. By default (nil), ``RedlockConfiguration/fencing`` applies.
         public var fencing: Bool?
 
-        /// How long after the grant the lock stays taken, even if it is released sooner. By default (nil), a release
-        /// frees the lock at once.
+        /// The minimum time after acquisition for which the lock stays unavailable, even if you release it sooner. By
+        /// default (nil), releasing makes the lock available immediately.
         ///
-        /// A release does not wait for the time to pass: the nodes keep the key. For an exclusive lock, the time may be
-        /// hours or days, whatever `maxTTL` is. For a shared lock, it can be at most `maxTTL`.
+        /// Releasing doesn't wait for this time to pass. Instead, the nodes keep the key for the rest of the time,
+        /// which is called a *cooldown*. For an exclusive lock, the time can be hours or days, regardless of `maxTTL`.
+        /// For a shared lock, it can be at most `maxTTL`.
         ///
-        /// If the process dies or loses the lease before the release, the lock stays taken for this time or for
-        /// `maxTTL`, whichever is shorter: a shorter ttl is raised to that. <doc:EdgeCases#Cooldowns> says what else can make
-        /// the nodes forget the lock.
+        /// If the process crashes or loses the lease before releasing it, the lock stays unavailable for this time or
+        /// for `maxTTL`, whichever is shorter. To achieve that, the client raises a shorter TTL to that value. See
+        /// <doc:EdgeCases#Cooldowns> for other situations in which the nodes can forget a cooldown.
         public var atLeast: Duration?
 
-        /// How long the call waits for the end of an outage, in which too few nodes can vote. By default (nil),
-        /// ``RedlockConfiguration/waitingForNodes`` decides.
+        /// How long the call waits during an outage, when too few nodes can vote. By default (nil),
+        /// ``RedlockConfiguration/waitingForNodes`` applies.
         ///
-        /// `lead` ignores this option, and waits for the nodes forever.
+        /// `lead` ignores this option, and waits for the nodes indefinitely.
         public var waitingForNodes: Duration?
 
-        /// Whether `withLock` returns only after a quorum has confirmed the release. By default (nil),
-        /// ``RedlockConfiguration/waitsForRelease`` decides.
+        /// Whether `withLock` waits for a quorum to confirm the release before it returns. By default (nil),
+        /// ``RedlockConfiguration/waitsForRelease`` applies.
         public var waitsForRelease: Bool?
 
-        /// Whether a call may reuse the lease of an enclosing `withLock` that already holds the same lock.
+        /// Whether a call may reuse the lease of an enclosing `withLock` that already holds the same lock. Defaults to
+        /// false.
         ///
-        /// This applies to calls with a body and a single resource. It is off by default, and a nested `withLock` then
-        /// throws `nested`, because it would wait for itself forever.
+        /// Without this option, a nested `withLock` on the same resource throws `nested`, because it would deadlock.
+        /// The option applies only to calls that take a closure and lock a single resource.
         ///
-        /// The lock is released when all bodies have ended. Nested calls that run concurrently share the lease, and do
-        /// not exclude each other. If the lease has ended, the inner call throws `lost` without running its body.
+        /// The lock is released when all of the closures have finished. Nested calls that run concurrently share the
+        /// lease, and don't exclude each other. If the lease has already ended, the inner call throws `lost` without
+        /// running its closure.
         ///
-        /// The lease keeps the outer call's ttl and options. If the inner call's options ask for more, a warning is logged.
+        /// The lease keeps the outer call's TTL and options. If the inner call's options request more than that, the
+        /// client logs a warning.
         public var reentrant: Bool
 
         /// Creates lease options. Each parameter sets the property of the same name.
@@ -92,22 +99,22 @@ extension Redlock {
 }
 
 extension LeaseOptions {
-    /// Options for a lease that you extend yourself, with ``Lease/extend(to:)``. A lease on several resources extends
-    /// itself even with these options.
+    /// Options for a lease that you renew yourself, with ``Lease/extend(to:)``. A multi-resource lease renews
+    /// automatically even with these options.
     public static let manual = LeaseOptions(extendsItself: false)
-    /// Options for a lease that extends itself until it is released.
+    /// Options for a lease that renews automatically until it is released.
     public static let extending = LeaseOptions(extendsItself: true)
-    /// Options for a `withLock` that may reuse the lease of an enclosing one: see ``reentrant-swift.property``. A new
-    /// lease extends itself.
+    /// Options for a `withLock` call that may reuse the lease of an enclosing call, as described in
+    /// ``reentrant-swift.property``. If the call acquires a new lease, that lease renews automatically.
     public static let reentrant = LeaseOptions(extendsItself: true, reentrant: true)
     /// The default options of `acquire` and `tryAcquire` for a single lock or permit: manual if the caller gave a ttl.
     static func usual(ttl: Duration?) -> LeaseOptions { ttl == nil ? .extending : .manual }
 
-    /// Options for a lease that extends itself, and whose lock stays taken for a minimum time even if it is released
-    /// sooner.
+    /// Options for a lease that renews automatically, and whose lock stays unavailable for a minimum time even if you
+    /// release it sooner.
     ///
-    /// Use them for a job that must run once, although many machines start it at the same time by their own clocks.
+    /// Use these options to deduplicate a job that many machines start at about the same time.
     ///
-    /// - Parameter atLeast: How long after the grant the lock stays taken: see ``atLeast``.
+    /// - Parameter atLeast: How long after acquisition the lock stays unavailable. See ``atLeast``.
     public static func extending(atLeast: Duration) -> LeaseOptions { LeaseOptions(extendsItself: true, atLeast: atLeast) }
 }

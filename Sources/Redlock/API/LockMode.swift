@@ -1,9 +1,10 @@
 extension Redlock {
-    /// Whether a lock is held by one holder alone, as for a writer, or shared, as for readers.
+    /// The mode in which a read-write lock is held: exclusive for a writer, or shared for readers.
     public enum LockMode: Sendable, Hashable {
-        /// No other holder has the lock at the same time, in either mode.
+        /// Nobody else can hold the lock at the same time, in either mode.
         case exclusive
-        /// Other holders may have the lock at the same time, if all of them share it. Use it for work that only reads.
+        /// Other holders can hold the lock at the same time, as long as they are all in shared mode. Use this mode for
+        /// read-only work.
         case shared
     }
 }

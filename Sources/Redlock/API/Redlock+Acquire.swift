@@ -1,33 +1,35 @@
 extension Redlock {
     /// Acquires a lock, waiting for it if necessary, and returns a lease that you must release.
     ///
-    /// > Important: Passing a `ttl` turns automatic extension off, unlike in `withLock`. The lease then ends after that
-    /// > ttl unless you call ``Lease/extend(to:)``. Add `options: .extending` to have both.
+    /// > Important: Passing a `ttl` turns automatic renewal off, unlike in `withLock`. The lease then expires after
+    /// > that TTL unless you call ``Lease/extend(to:)``. To set a TTL and keep automatic renewal, also pass
+    /// > `options: .extending`.
     ///
-    /// **Guaranteed:** when this returns, the lock is held, and ``Lease/remainingValidity`` says for how long. When
-    /// this throws, the lock is not held, and a rollback is sent to every node that may have stored the key, even one
-    /// that did not answer. A key that the rollback misses expires with its ttl. Waiting clients get the lock in the
-    /// order of their requests, to within a few milliseconds: see <doc:TakingLocks#Waiting>.
+    /// **Guaranteed:** if the call returns, you hold the lock for ``Lease/remainingValidity``. If the call throws, you
+    /// don't hold the lock, and the client sends a rollback to every node that may have stored the key, including nodes
+    /// that didn't respond. Any key that the rollback misses expires after its TTL. Waiters acquire the lock in FIFO
+    /// order, to within a few milliseconds (see <doc:TakingLocks#Waiting>).
     ///
     /// - Parameters:
-    ///   - resource: The name to lock: 1 to 65,536 bytes of UTF-8, including the key prefix.
-    ///   - mode: Whether to hold the lock exclusively, which is the default, or to share it: see <doc:LockTypes>.
-    ///   - ttl: How long the nodes keep the lock if nobody extends or releases it: 10 ms to `maxTTL`, in whole
-    ///     milliseconds. By default 30 s, or `maxTTL` if that is less.
-    ///   - waiting: How long to wait while another client holds the lock, or while nodes are down. The default is
-    ///     ``RedlockConfiguration/waiting``. With `.zero`, the call tries once, and unlike `tryAcquire` gives a client
-    ///     that is still connecting only half an attempt timeout. Slow nodes can add a few attempt timeouts to this time
-    ///     (<doc:Guarantees>), and ``RedlockConfiguration/waitingForNodes`` gives outages a limit of their own.
-    ///   - options: How the lease is kept. The default is `.extending` without a `ttl`, and `.manual` with one.
-    /// - Returns: The lease on the lock.
+    ///   - resource: The name of the lock. Including the key prefix, it must be 1 to 65,536 bytes of UTF-8.
+    ///   - mode: `.exclusive` (the default) or `.shared`. See <doc:LockTypes>.
+    ///   - ttl: How long the nodes keep the lock unless it is renewed or released, from 10 ms to `maxTTL`, in whole
+    ///     milliseconds. Defaults to 30 s, or to `maxTTL` if that is less.
+    ///   - waiting: How long to wait while another client holds the lock or nodes are down. Defaults to
+    ///     ``RedlockConfiguration/waiting``. Slow nodes can add a few attempt timeouts to this time (see
+    ///     <doc:Guarantees>), and ``RedlockConfiguration/waitingForNodes`` sets a separate limit for outages. With
+    ///     `.zero`, the call tries once. Unlike `tryAcquire`, it then waits only half an attempt timeout for a client
+    ///     that is still connecting.
+    ///   - options: The lease options. Defaults to `.extending` if you omit `ttl`, and to `.manual` if you pass one.
+    /// - Returns: The lease.
     /// - Throws: ``RedlockError`` with one of these codes:
-    ///   - `contended` if another client held the lock until the wait ended. Worth retrying.
-    ///   - `unreachable` if too few nodes could vote. Worth retrying when they are back.
-    ///   - `expired` if the grant came so late that the ttl was used up. Use a longer ttl.
-    ///   - `nested` if a `withLock` around this call holds the lock.
-    ///   - `cancelled` if the task was cancelled, or if its `ServiceGroup` began to shut down.
+    ///   - `contended` if the wait timed out while another client held the lock. You can retry later.
+    ///   - `unreachable` if too few nodes could vote. Retry when the nodes are back.
+    ///   - `expired` if the lock was granted so late that its TTL had run out. Use a longer TTL.
+    ///   - `nested` if an enclosing `withLock` holds the lock.
+    ///   - `cancelled` if the task was cancelled, or its `ServiceGroup` started to shut down.
     ///   - `shutDown` if the client was shut down.
-    ///   - `invalidConfiguration` if an argument cannot be used.
+    ///   - `invalidConfiguration` if an argument is invalid.
     public func acquire(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions? = nil
@@ -35,26 +37,31 @@ extension Redlock {
         try await acquirer.acquire(try acquirer.request(resource, mode, ttl: ttl, waiting: waiting, options ?? .usual(ttl: ttl)))
     }
 
-    /// Tries once to acquire a lock without waiting for its holder, and returns a lease that you must release.
+    /// Tries to acquire a lock without waiting for its holder, and returns a lease that you must release.
     ///
-    /// The call takes one round trip if the lock is free. If it is refused, a second one checks that the lock has a holder.
-    /// If several clients split the votes so that none has a quorum, they retry until one has the lock, and throw
-    /// `unreachable` if that takes too long. The attempt is postponed while the client is still connecting, or sends more
-    /// requests than its nodes can handle. After ``RedlockConfiguration/waiting``, a postponed call throws `unreachable`. If
-    /// ``RedlockConfiguration/waitingForNodes`` is set, the call also waits that long for an outage to end.
+    /// Acquiring an uncontended lock takes one round trip. If the nodes refuse the request, a second round trip
+    /// confirms that the lock has a holder. The call can take longer in these situations:
     ///
-    /// **Guaranteed:** when this returns a lease, the lock is held. Otherwise it is not held, and a rollback is sent
-    /// to every node that may have stored the key.
+    /// * If competing clients split the votes so that none has a quorum, they retry until one of them wins. If that
+    ///   takes too long, the call throws `unreachable`.
+    /// * If the client is still connecting, or is sending more requests than the nodes can handle, the attempt is
+    ///   postponed. It throws `unreachable` after ``RedlockConfiguration/waiting``.
+    /// * If ``RedlockConfiguration/waitingForNodes`` is set, the call waits up to that long for an outage to end.
+    ///
+    /// **Guaranteed:** if the call returns a lease, you hold the lock. Otherwise, you don't hold the lock, and the
+    /// client sends a rollback to every node that may have stored the key.
     ///
     /// - Parameters:
-    ///   - resource: The name to lock: 1 to 65,536 bytes of UTF-8, including the key prefix.
-    ///   - mode: Whether to hold the lock exclusively, which is the default, or to share it: see <doc:LockTypes>.
-    ///   - ttl: How long the nodes keep the lock if nobody extends or releases it: 10 ms to `maxTTL`. By default 30 s,
-    ///     or `maxTTL` if that is less.
-    ///   - options: How the lease is kept. The default is `.extending` without a `ttl`, and `.manual` with one.
-    /// - Returns: The lease, or nil if the lock has a holder, which may be a `withLock` around this call. A shared lock
-    ///   is also refused while another client waits for exclusive access.
-    /// - Throws: The errors of ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``, except `contended` and `nested`.
+    ///   - resource: The name of the lock. Including the key prefix, it must be 1 to 65,536 bytes of UTF-8.
+    ///   - mode: `.exclusive` (the default) or `.shared`. See <doc:LockTypes>.
+    ///   - ttl: How long the nodes keep the lock unless it is renewed or released, from 10 ms to `maxTTL`. Defaults to
+    ///     30 s, or to `maxTTL` if that is less.
+    ///   - options: The lease options. Defaults to `.extending` if you omit `ttl`. If you pass a `ttl`, the default is
+    ///     `.manual`, which turns automatic renewal off.
+    /// - Returns: The lease, or nil if the lock is held, even if the holder is an enclosing `withLock`. In shared mode,
+    ///   the result is also nil while another client is waiting for exclusive access.
+    /// - Throws: The same errors as ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``, except `contended` and
+    ///   `nested`.
     public func tryAcquire(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Lease? {

@@ -19,13 +19,13 @@ public import ServiceLifecycle
 /// This conformance needs the package trait `ServiceLifecycle`, which is on by default. Without the trait, the
 /// dependency is not built either.
 extension Redlock: Service {
-    /// Runs the client as a service: waits until its `ServiceGroup` shuts down or the task is cancelled, and then calls
+    /// Runs the client as a service. Waits until the `ServiceGroup` shuts down or the task is cancelled, and then calls
     /// ``shutdown(grace:)``.
     ///
-    /// A group in which a service has failed cancels all others at once. So after a cancellation, the client stays
-    /// connected until each running body has released its lock, or its lease has run out.
+    /// If one service in a group fails, the group immediately cancels all the others. After a cancellation, the client
+    /// therefore stays connected until every running closure has released its lock or its lease has expired.
     ///
-    /// The client also works before this is called, and if it is never called.
+    /// Calling this method is optional, and you can use the client before it is called.
     public func run() async {
         // Cancellation ends the wait, too.
         try? await gracefulShutdown()

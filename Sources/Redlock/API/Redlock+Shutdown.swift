@@ -1,21 +1,23 @@
 import RedlockCore
 
 extension Redlock {
-    /// Shuts the client down: refuses new calls, stops the holders of its locks, and closes the connections.
+    /// Shuts down the client: rejects new calls, stops the holders of its locks, and closes the connections.
     ///
-    /// Calls that wait for a lock throw `shutDown`. Holders are told to stop as if their leases were lost, so the
-    /// bodies of `withLock` are cancelled, and no lease is extended any more. Holders have `grace` to finish, or until
-    /// their validity ends if that comes first. Every lock that they release is free for other clients at once.
+    /// Calls that are waiting for a lock throw `shutDown`. The client stops renewing leases, and signals holders to
+    /// stop as if their leases had been lost, which cancels `withLock` closures. Holders must finish within `grace`, or
+    /// before their lease expires if that is sooner. Each lock that they release is immediately available to other
+    /// clients.
     ///
-    /// The call returns as soon as all holders have finished, and at the latest after `grace` plus one attempt timeout.
-    /// A lock that is still held then stays on the nodes, so that its holder is protected until the validity ends.
-    /// Release the leases that you got from `acquire` first, or the shutdown waits for them.
+    /// The call returns as soon as all holders have finished, or after `grace` plus one attempt timeout at the latest.
+    /// Any lock that is still held at that point stays on the nodes, so its holder remains protected until the lease
+    /// expires. Release any leases from `acquire` before you call this method, or the shutdown waits for them.
     ///
-    /// The log handler then gets up to a quarter of a second for the client's last lines, so that the program can exit.
+    /// Finally, the client gives the log handler up to 250 ms to write its last messages, so that your program can exit
+    /// right afterward.
     ///
-    /// You may call this more than once. The grace period that ends first applies.
+    /// You can call this method more than once. The grace period that ends first applies.
     ///
-    /// - Parameter grace: How long holders have to finish. 5 s by default.
+    /// - Parameter grace: How long holders have to finish. Defaults to 5 s.
     public func shutdown(grace: Duration = .seconds(5)) async { await shutdown(grace: grace, awaitingBodies: false) }
 
     /// Shuts the client down. With `awaitingBodies`, running bodies have until their validity ends, whatever `grace` is.

@@ -1,33 +1,35 @@
 import RedlockCore
 
 extension Redlock {
-    /// Who had a lock when a quorum of the nodes was asked.
+    /// The state of a lock, as reported by a quorum of nodes.
     ///
-    /// A name is the ``RedlockConfiguration/holderName`` of a client, and nil if it has none. Any program can store any
-    /// name, so escape it before you show it.
+    /// Each name is a client's ``RedlockConfiguration/holderName``, or nil if that client has none. Escape names before
+    /// you display them, because any program can store any text as a name.
     public enum LockStatus: Sendable, Hashable {
-        /// Nobody held the lock. It may have been changing hands.
+        /// Nobody held the lock. It may have been passing from one holder to the next.
         case free
-        /// One client held the lock exclusively, or another program's key had its name.
+        /// One client held the lock exclusively, or another program's key had the same name.
         case held(by: String?)
         /// One or more readers held the lock.
         case shared
-        /// The named client had released the lock, but ``LeaseOptions/atLeast`` still kept it taken.
+        /// The named client had released the lock, but the lock was still in a cooldown set by
+        /// ``LeaseOptions/atLeast``.
         case coolingDown(after: String?)
     }
 
-    /// Reads whether a lock is held, and by whom. Nothing is written.
+    /// Returns whether a lock is held, and by whom. This call writes nothing to the nodes.
     ///
     /// ```swift
     /// if case .held(let name) = try await redlock.status(of: "import") { print("running on \(name ?? "some machine")") }
     /// ```
     ///
-    /// **The answer may be stale** when you get it, and a dead holder shows until its ttl ends. Use it for people and
-    /// dashboards. To work only if a lock is free, call `withLockIfAvailable`.
+    /// **The result may already be stale** when you receive it, and a crashed holder is reported until its TTL expires.
+    /// Use it only for display, such as in dashboards. To do work only if a lock is available, call
+    /// `withLockIfAvailable`.
     ///
     /// - Parameter resource: The name of the lock.
-    /// - Throws: `unreachable` in an outage, or if the answer depends on a node that is down; `cancelled`, `shutDown` or
-    ///   `invalidConfiguration`.
+    /// - Throws: `unreachable` during an outage, or if the result depends on a node that is down. Also `cancelled`,
+    ///   `shutDown` or `invalidConfiguration`.
     public func status(of resource: String) async throws(RedlockError) -> LockStatus {
         let key = try runtime.configuration.key(resource)
         return try await StatusReader(runtime: runtime, resource: resource).statuses(of: [key])[0]
@@ -35,24 +37,25 @@ extension Redlock {
 }
 
 extension RedlockSemaphore {
-    /// What a semaphore's permits were doing when a quorum of the nodes was asked. The counts add up to
+    /// The state of a semaphore's permits, as reported by a quorum of nodes. The counts add up to
     /// ``RedlockSemaphore/permits``.
     public struct Usage: Sendable, Hashable {
-        /// How many permits had a holder, or were being handed to a waiting call.
+        /// The number of permits that were held, or were being handed to a waiter.
         public let inUse: Int
-        /// How many permits were released, but still kept taken by `atLeast`.
+        /// The number of permits that had been released, but were still in a cooldown set by `atLeast`.
         public let coolingDown: Int
-        /// How many permits nobody had.
+        /// The number of available permits.
         public let free: Int
     }
 
-    /// Reads how many permits are in use, in all processes. Nothing is written.
+    /// Returns how many permits are in use across all processes. This call writes nothing to the nodes.
     ///
-    /// **The answer may be stale** when you get it, and a dead holder counts until its ttl ends. Use it for people and
-    /// dashboards. To work only if a permit is free, call `withPermitIfAvailable`.
+    /// **The result may already be stale** when you receive it, and a crashed holder is counted until its TTL expires.
+    /// Use it only for display, such as in dashboards. To do work only if a permit is available, call
+    /// `withPermitIfAvailable`.
     ///
-    /// - Throws: `unreachable` in an outage, or if the answer depends on a node that is down; `cancelled`, `shutDown` or
-    ///   `invalidConfiguration`.
+    /// - Throws: `unreachable` during an outage, or if the result depends on a node that is down. Also `cancelled`,
+    ///   `shutDown` or `invalidConfiguration`.
     public func usage() async throws(RedlockError) -> Usage {
         try validatePermits()
         let keys = try (0..<permits).map { slot throws(RedlockError) in try runtime.configuration.key(lockName(of: slot)) }

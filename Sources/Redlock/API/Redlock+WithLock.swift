@@ -1,43 +1,43 @@
 extension Redlock {
-    /// Runs `body` while holding a lock, and releases the lock when the body ends.
+    /// Acquires a lock, runs a closure, and releases the lock when the closure finishes.
     ///
-    /// The lease is extended automatically while the body runs, whether or not you pass a `ttl`. If the lease cannot
-    /// be kept, the body's task is cancelled at ``Lease/mustStopBy``, while the lock is still valid. A local timer does
-    /// that, so it works without a network.
+    /// The lease renews automatically while the closure runs, whether or not you pass a `ttl`. If the lease can't be
+    /// renewed, the closure's task is cancelled at ``Lease/mustStopBy``, while the lock is still valid. This uses a
+    /// local timer, so it works even if the network is down.
     ///
-    /// The body runs in a task of its own, on the caller's actor if it captures that actor or that is a global one.
-    /// Cancelling the caller cancels the body.
+    /// The closure runs in its own task. It runs on the caller's actor if that is a global actor, or if the closure
+    /// captures the actor. Cancelling the calling task also cancels the closure.
     ///
-    /// A body that stops early must throw, because a result that it returns in time counts as a success. Cancellation
-    /// ends a `for await` loop without an error, so follow such a loop with `try Task.checkCancellation()`.
+    /// If your closure stops early, it must throw, because any result that it returns in time counts as a success.
+    /// Cancellation ends a `for await` loop without throwing, so follow the loop with `try Task.checkCancellation()`.
     ///
-    /// > Important: `lost` can be thrown after the body has done all of its work, if the lease ended before the body
-    /// > returned. The error means that the work was not protected, not that it did not happen. Retry only work that is
-    /// > safe to repeat.
+    /// > Important: `lost` doesn't mean that the work didn't happen. If the lease ends before the closure returns, the
+    /// > call throws `lost` even though the closure may have done all of its work. Retry only idempotent work.
     ///
-    /// **Guaranteed:** the body is cancelled before another client can get the lock, with the exceptions below. The
-    /// call returns a result only if the body finished while the lease was valid, or if the body released the lease
-    /// itself and continued without it.
+    /// **Guaranteed:** the closure is cancelled before another client can acquire the lock, with the exceptions below.
+    /// The call returns a result only if the closure finished while the lease was valid, or if the closure released the
+    /// lease itself and continued without it.
     ///
-    /// **Not guaranteed:** cancellation in time after a forced release. `redlock release --force` frees the lock at
-    /// once, and the holder notices only at its next extension. Nor can a body be stopped in time if it ignores
-    /// cancellation, or if its process is frozen. For writes that must never come late, pass ``Lease/fencingToken`` to
-    /// the storage.
+    /// **Not guaranteed:** timely cancellation after a forced release. `redlock release --force` frees the lock
+    /// immediately, and the holder doesn't notice until its next renewal. The client also can't stop a closure that
+    /// ignores cancellation, or whose process has stalled. To rule out stale writes, have your data store check
+    /// ``Lease/fencingToken``.
     ///
     /// - Parameters:
-    ///   - resource: The name to lock.
-    ///   - mode: Whether to hold the lock exclusively, which is the default, or to share it: see <doc:LockTypes>.
-    ///   - ttl: How long the nodes keep the lock if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL`
-    ///     if that is less. The ttl does not limit how long the body may run.
-    ///   - waiting: How long to wait for the lock. The default is ``RedlockConfiguration/waiting``. Keep it plus the
-    ///     body within 80 % of your request timeout.
-    ///   - options: How the lease is kept. By default, it extends itself. Use `.reentrant` inside another `withLock` on
-    ///     the same resource.
-    ///   - body: The work to do under the lock. It receives the lease, and may omit that parameter.
-    /// - Returns: The result of `body`.
-    /// - Throws: The error of `body`; the errors of ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``; `lost` if
-    ///   the lease was lost before the body finished; and `shutDown` if ``shutdown(grace:)`` cancelled the body. If the
-    ///   body fails after it was told to stop, the call always throws one of the last two, with the body's error as
+    ///   - resource: The name of the lock.
+    ///   - mode: `.exclusive` (the default) or `.shared`. See <doc:LockTypes>.
+    ///   - ttl: How long the nodes keep the lock if this process crashes, from 10 ms to `maxTTL`. Defaults to 30 s, or
+    ///     to `maxTTL` if that is less. The TTL doesn't limit how long the closure can run.
+    ///   - waiting: How long to wait for the lock. Defaults to ``RedlockConfiguration/waiting``. Keep this time plus
+    ///     the closure's running time within 80% of your request timeout.
+    ///   - options: The lease options. By default, the lease renews automatically. Use `.reentrant` inside another
+    ///     `withLock` on the same resource.
+    ///   - body: The closure to run while holding the lock. It receives the lease, but can omit the parameter.
+    /// - Returns: The closure's result.
+    /// - Throws: Any error from the closure, and the same errors as
+    ///   ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``. Also `lost` if the lease was lost before the closure
+    ///   finished, and `shutDown` if ``shutdown(grace:)`` cancelled the closure. If the closure throws after it was
+    ///   signaled to stop, the call always throws `lost` or `shutDown`, with the closure's error in
     ///   ``RedlockError/underlyingError``.
     public func withLock<Result>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -49,24 +49,27 @@ extension Redlock {
         return try await bodies.run(in: scope, body)
     }
 
-    /// Runs `body` under an exclusive lock if the lock is free, and returns nil without waiting if it has a holder.
+    /// Runs a closure under an exclusive lock, or returns nil without waiting if the lock is held.
     ///
     /// ```swift
     /// let rates = try await redlock.withLockIfAvailable("rates") { try await bank.rates() }
     /// ```
     ///
-    /// The call acquires the lock as ``tryAcquire(_:_:ttl:options:)-(String,_,_,_)`` does. It then extends the lease
-    /// and cancels the body as `withLock` does, with the same guarantees. In a condition, put the body inside the
-    /// parentheses: `if let rates = try await redlock.withLockIfAvailable("rates", { … }) { … }`.
+    /// The call acquires the lock like ``tryAcquire(_:_:ttl:options:)-(String,_,_,_)``. It then renews the lease and
+    /// cancels the closure like `withLock`, with the same guarantees.
+    ///
+    /// In an `if` condition, put the closure inside the parentheses:
+    /// `if let rates = try await redlock.withLockIfAvailable("rates", { … }) { … }`.
     ///
     /// - Parameters:
-    ///   - resource: The name to lock.
-    ///   - ttl: How long the nodes keep the lock if this process dies. By default 30 s, or `maxTTL` if that is less.
-    ///   - options: How the lease is kept. By default, it extends itself, whether or not you pass a `ttl`.
-    ///   - body: The work to do under the lock.
-    /// - Returns: The result of `body`, or nil if the lock has a holder, in which case the body has not run.
-    /// - Throws: The errors of `withLock`, including `lost` after the body has done its work. A `contended` error
-    ///   always comes from the body.
+    ///   - resource: The name of the lock.
+    ///   - ttl: How long the nodes keep the lock if this process crashes. Defaults to 30 s, or to `maxTTL` if that is
+    ///     less.
+    ///   - options: The lease options. By default, the lease renews automatically, whether or not you pass a `ttl`.
+    ///   - body: The closure to run while holding the lock.
+    /// - Returns: The closure's result, or nil if the lock is held. If the lock is held, the closure doesn't run.
+    /// - Throws: The same errors as `withLock`, including `lost` after the closure has done its work. This method
+    ///   throws `contended` only if the closure does.
     @discardableResult
     public func withLockIfAvailable<Result>(
         _ resource: String, ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -76,18 +79,19 @@ extension Redlock {
     }
 
     // `mode` has no default, because Swift would match a body inside the parentheses to that parameter.
-    /// Runs `body` if the lock is available in the given mode, and returns nil without waiting if it is not.
+    /// Runs a closure under a lock, or returns nil without waiting if the lock isn't available in the given mode.
     ///
     /// - Parameters:
-    ///   - resource: The name to lock.
-    ///   - mode: Whether to hold the lock exclusively or to share it. A shared lock is available unless another client
-    ///     holds it exclusively or waits to do so.
-    ///   - ttl: How long the nodes keep the lock if this process dies. By default 30 s, or `maxTTL` if that is less.
-    ///   - options: How the lease is kept. By default, it extends itself, whether or not you pass a `ttl`.
-    ///   - body: The work to do under the lock.
-    /// - Returns: The result of `body`, or nil if the lock is not available, in which case the body has not run.
-    /// - Throws: The errors of `withLock`, including `lost` after the body has done its work. A `contended` error
-    ///   always comes from the body.
+    ///   - resource: The name of the lock.
+    ///   - mode: `.exclusive` or `.shared`. A lock is available in shared mode unless another client holds it
+    ///     exclusively, or is waiting to do so.
+    ///   - ttl: How long the nodes keep the lock if this process crashes. Defaults to 30 s, or to `maxTTL` if that is
+    ///     less.
+    ///   - options: The lease options. By default, the lease renews automatically, whether or not you pass a `ttl`.
+    ///   - body: The closure to run while holding the lock.
+    /// - Returns: The closure's result, or nil if the lock isn't available. In that case, the closure doesn't run.
+    /// - Throws: The same errors as `withLock`, including `lost` after the closure has done its work. This method
+    ///   throws `contended` only if the closure does.
     @discardableResult
     public func withLockIfAvailable<Result>(
         _ resource: String, _ mode: LockMode, ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -105,35 +109,39 @@ extension Redlock {
 
     // This is not an overload of `withLock`, because Swift would choose between the two by what the closure captures. A
     // small change to a body could then silently turn off its cancellation.
-    /// Runs a short `body` while holding a lock, and lets the body finish even if the lock is lost.
+    /// Runs a short closure while holding a lock, and lets the closure finish even if the lock is lost.
     ///
-    /// Use it for work of a few milliseconds that would not stop halfway anyway. The body runs in the caller's task,
-    /// which saves creating one, and lets it use and return values that are not `Sendable` or not copyable. For longer
-    /// work, use `withLock`, which cancels its body after a loss. Cancelling the caller interrupts this body too.
+    /// Use this method for work that takes a few milliseconds and couldn't be stopped halfway anyway. For longer work,
+    /// use `withLock`, which cancels its closure if the lock is lost.
+    ///
+    /// The closure runs in the calling task. This avoids creating a task, and lets the closure use and return values
+    /// that are non-`Sendable` or noncopyable. It also means that cancelling the calling task still interrupts the
+    /// closure.
     ///
     /// ```swift
     /// let left = try await redlock.withUninterruptedLock("stock/42") { _ in try await stock.takeOne() }
     /// ```
     ///
-    /// **Guaranteed:** the body begins only while the lease is valid, and the call returns a result only if the lease
-    /// was valid until the body ended or released it.
+    /// **Guaranteed:** the closure starts only while the lease is valid. The call returns a result only if the lease
+    /// stayed valid until the closure finished or released it.
     ///
-    /// **Not guaranteed:** mutual exclusion, if the call throws `lost` after the body has run. The work is done then,
-    /// and another client may have worked at the same time. Pass ``Lease/fencingToken`` to the storage if that must not
-    /// happen.
+    /// **Not guaranteed:** mutual exclusion, if the call throws `lost` after running the closure. In that case, the
+    /// work has been done, and another client may have been working at the same time. If that is unacceptable, have
+    /// your data store check ``Lease/fencingToken``.
     ///
     /// - Parameters:
-    ///   - resource: The name to lock.
-    ///   - mode: Whether to hold the lock exclusively, which is the default, or to share it: see <doc:LockTypes>.
-    ///   - ttl: How long the nodes keep the lock if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL`
-    ///     if that is less.
-    ///   - waiting: How long to wait for the lock. The default is ``RedlockConfiguration/waiting``. Keep it plus the
-    ///     body within 80 % of your request timeout.
-    ///   - options: How the lease is kept. By default, it extends itself, whether or not you pass a `ttl`.
-    ///   - body: The work to do under the lock.
-    /// - Returns: The result of `body`.
-    /// - Throws: The error of `body`; the errors of ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``; and `lost`
-    ///   or `shutDown` if the lease ended before the body finished, or if the body failed after it was told to stop.
+    ///   - resource: The name of the lock.
+    ///   - mode: `.exclusive` (the default) or `.shared`. See <doc:LockTypes>.
+    ///   - ttl: How long the nodes keep the lock if this process crashes, from 10 ms to `maxTTL`. Defaults to 30 s, or
+    ///     to `maxTTL` if that is less.
+    ///   - waiting: How long to wait for the lock. Defaults to ``RedlockConfiguration/waiting``. Keep this time plus
+    ///     the closure's running time within 80% of your request timeout.
+    ///   - options: The lease options. By default, the lease renews automatically, whether or not you pass a `ttl`.
+    ///   - body: The closure to run while holding the lock.
+    /// - Returns: The closure's result.
+    /// - Throws: Any error from the closure, and the same errors as
+    ///   ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``. Also `lost` or `shutDown` if the lease ended before
+    ///   the closure finished, or if the closure threw after it was signaled to stop.
     public func withUninterruptedLock<Result: ~Copyable>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending, _ body: (Lease) async throws -> Result

@@ -4,10 +4,10 @@ import RedlockCore
 package import RedlockNode
 import Synchronization
 
-/// A client for distributed locks over N independent Redis or Valkey nodes.
+/// A client for distributed locks on one or more independent Redis or Valkey nodes.
 ///
-/// A client holds a lock when a quorum, more than half of the nodes, has stored its key. The lock is valid for its ttl,
-/// minus the time spent acquiring it and an allowance for clock drift. <doc:Guarantees> says what that promises.
+/// A client holds a lock once a quorum (more than half of the nodes) has stored its key. The lock is valid for its TTL,
+/// minus the time spent acquiring it and an allowance for clock drift. See <doc:Guarantees> for details.
 ///
 /// ```swift
 /// let nodes = ["redis://10.0.0.1", "redis://10.0.0.2", "redis://10.0.0.3"]
@@ -18,10 +18,10 @@ import Synchronization
 /// await redlock.shutdown()
 /// ```
 ///
-/// The client connects in the background and never stops reconnecting, so a node that is down rejoins when it comes
-/// back. One client can be shared by any number of tasks.
+/// You can share one client among any number of tasks. The client connects in the background and keeps reconnecting, so
+/// a node that goes down rejoins automatically when it comes back.
 ///
-/// <doc:TakingLocks> says which call to use.
+/// To choose a locking method, see <doc:TakingLocks>.
 public final class Redlock: Sendable {
     let runtime: ClientRuntime
     let acquirer: LockAcquirer
@@ -29,18 +29,18 @@ public final class Redlock: Sendable {
 
     var bodies: BodyRunner { BodyRunner(runtime: runtime) }
 
-    /// Creates a client, which connects in the background and does not wait for the nodes.
+    /// Creates a client. The initializer returns immediately, and the client connects to the nodes in the background.
     ///
-    /// Metrics and traces go to the backends that the process has bootstrapped at this moment. <doc:Monitoring> lists the
-    /// metrics and spans.
+    /// Bootstrap your metrics and tracing backends before you create the client, because it uses the backends that are
+    /// configured at that moment. <doc:Monitoring> lists the metrics and spans.
     ///
     /// - Parameters:
-    ///   - configuration: The nodes, and settings that have defaults.
-    ///   - logger: Receives problems with nodes as errors and warnings. Its handler may block without delaying a lease.
-    ///   - eventLoopGroup: The threads on which the client works; by default, the library's own. No code may block the
-    ///     threads of a group that you supply, because no lease is extended meanwhile. Shut down the client before the
-    ///     group.
-    /// - Throws: ``RedlockError`` with `invalidConfiguration`; the message says what to change.
+    ///   - configuration: The nodes and other settings.
+    ///   - logger: The logger for errors and warnings about the nodes. Its handler can block without delaying a lease.
+    ///   - eventLoopGroup: The threads that the client runs on. By default, the library uses its own. If you supply a
+    ///     group, never block its threads, because no lease is renewed while they are blocked. Shut down the client
+    ///     before the group.
+    /// - Throws: ``RedlockError`` with `invalidConfiguration`. The message explains what to change.
     public convenience init(
         configuration: RedlockConfiguration, logger: Logger = Logger(label: "redlock"),
         eventLoopGroup: (any EventLoopGroup)? = nil
@@ -48,14 +48,15 @@ public final class Redlock: Sendable {
         try self.init(configuration, logger: logger, on: eventLoopGroup, in: .current, isObserved: true)
     }
 
-    /// Creates a client with the default settings, which connects in the background and does not wait for the nodes.
+    /// Creates a client with default settings. The initializer returns immediately, and the client connects to the
+    /// nodes in the background.
     ///
     /// - Parameters:
-    ///   - nodes: The URLs of the nodes. <doc:YourRedis> says which URL to write.
-    ///   - logger: Receives problems with nodes as errors and warnings.
-    ///   - eventLoopGroup: The threads on which the client works, which must never be blocked; by default, the
-    ///     library's own.
-    /// - Throws: ``RedlockError`` with `invalidConfiguration`; the message says what to change.
+    ///   - nodes: The node URLs. See <doc:YourRedis> to choose the right URL for each node.
+    ///   - logger: The logger for errors and warnings about the nodes.
+    ///   - eventLoopGroup: The threads that the client runs on, which you must never block. By default, the library
+    ///     uses its own.
+    /// - Throws: ``RedlockError`` with `invalidConfiguration`. The message explains what to change.
     public convenience init(
         nodes: [String], logger: Logger = Logger(label: "redlock"), eventLoopGroup: (any EventLoopGroup)? = nil
     ) throws(RedlockError) {
@@ -73,33 +74,34 @@ public final class Redlock: Sendable {
         acquirer = LockAcquirer(in: runtime, isTraced: isObserved)
     }
 
-    /// An executor that runs tasks on the client's event loop, for tasks that do little but acquire and release locks.
+    /// An executor that runs tasks on the client's event loop. Use it for tasks that do little besides acquiring and
+    /// releasing locks.
     ///
-    /// Use it with `withTaskExecutorPreference(redlock.executor)`, which saves two thread switches for each request.
-    /// With several ``RedlockConfiguration/lanes``, this is the first of the event loops.
+    /// Running those tasks in `withTaskExecutorPreference(redlock.executor)` saves two thread switches per request. If
+    /// the client has multiple ``RedlockConfiguration/lanes``, the executor uses the first event loop.
     ///
-    /// > Warning: Never block this thread. While it is blocked, no lease is extended and no holder is notified of a
-    /// > loss.
+    /// > Warning: Never block this executor's thread. While it is blocked, no lease is renewed, and no holder is
+    /// > notified of a loss.
     public var executor: any TaskExecutor { runtime.coordinators[0].executor }
 
     /// The event loops of the coordinators, for tests that freeze a client.
     package var eventLoops: [any EventLoop] { runtime.coordinators.map(\.eventLoop) }
 
-    /// Counts of the grants, extensions and losses since this client was created.
+    /// The numbers of grants, renewals and losses since this client was created.
     public var statistics: RedlockStatistics {
         runtime.coordinators.reduce(RedlockStatistics()) { sum, coordinator in sum + coordinator.statistics.withLock(\.self) }
     }
 
-    /// The reason why no lock can be acquired at the moment, or nil if a quorum of the nodes can vote.
+    /// The reason why locks currently can't be acquired, or nil if a quorum of nodes can vote.
     ///
-    /// Reading it sends no request and never waits. The error is the one that a call would throw. Its text names the
-    /// nodes, what is wrong with them, for how long, and what to do. There is also an error while a new client connects,
-    /// and after ``shutdown(grace:)``.
+    /// Reading this property sends no request and never waits. The value is the error that a call would throw. Its
+    /// message lists the affected nodes, what is wrong with them and for how long, and how to fix it. The value is also
+    /// non-nil while a new client is connecting, and after ``shutdown(grace:)``.
     ///
-    /// You can use it for a readiness check. But an outage makes all your processes unready at once, so do that only if
-    /// they can do nothing without locks.
+    /// Use it in a readiness check only if your service can do nothing without locks, because an outage fails the check
+    /// on every instance at the same time.
     ///
-    /// A broken connection counts once reconnecting has failed. Nodes that go silent or refuse writes count as soon as
-    /// a call runs into them, and within three seconds if there are no calls.
+    /// A broken connection is reported once reconnecting has failed. Nodes that stop responding or reject writes are
+    /// reported as soon as a call encounters them, or within three seconds if the client is idle.
     public var outage: RedlockError? { runtime.outage }
 }

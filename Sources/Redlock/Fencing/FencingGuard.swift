@@ -1,26 +1,28 @@
 import RedlockCore
 import Synchronization
 
-/// The error of a fencing guard that rejects a read or write, because the resource has seen a larger fencing token.
+/// The error that a fencing guard throws when it rejects a read or write, because the resource has already seen a
+/// higher fencing token.
 ///
-/// Stop the work. Normally a later holder of the lock has used the resource. If new holders are rejected too, follow
-/// <doc:Runbook#A-fence-refuses-every-holder>. An access without a fencing token is also rejected with this error.
+/// Stop the work when you get this error. It usually means that a later holder of the lock has already used the
+/// resource. If new holders are rejected too, follow <doc:Runbook#A-fence-refuses-every-holder>. A guard also throws
+/// this error for an access without a fencing token.
 public struct StaleFencingToken: Error, Sendable, Hashable, CustomStringConvertible {
     /// The name of the resource whose access was rejected.
     public let resource: String
-    /// The fencing token of the rejected access; 0 if it had none.
+    /// The fencing token of the rejected access, or 0 if it had none.
     public let token: UInt64
-    /// The largest fencing token that the resource has seen, if it is known.
+    /// The highest fencing token that the resource has seen, if known.
     public let largest: UInt64?
 
-    /// Creates the error, for a fencing guard of your own.
+    /// Creates the error, for use in your own fencing guard.
     public init(resource: String, token: UInt64, largest: UInt64?) {
         self.resource = resource
         self.token = token
         self.largest = largest
     }
 
-    /// One line that says which access was rejected, and why.
+    /// A single line that describes which access was rejected, and why.
     public var description: String {
         let access = "the access to \"\(Quoting.oneLine(resource))\""
         guard token > 0 else { return "\(access) came without a fencing token; take the lock exclusively, and with fencing" }
@@ -29,10 +31,10 @@ public struct StaleFencingToken: Error, Sendable, Hashable, CustomStringConverti
     }
 }
 
-/// Protects a resource in this process from writes of holders whose lease has ended.
+/// Protects a resource within this process from stale writes by holders whose lease has ended.
 ///
-/// The guard remembers the largest ``Redlock/Lease/fencingToken`` of each resource, and rejects smaller ones.
-/// <doc:Fencing> explains why, and shows the same protection for Redis and SQL.
+/// The guard remembers the highest ``Redlock/Lease/fencingToken`` for each resource, and rejects lower tokens.
+/// <doc:Fencing> explains why this is necessary, and shows how to protect data in Redis and SQL databases.
 ///
 /// ```swift
 /// let guardian = FencingGuard()
@@ -64,16 +66,17 @@ public final class FencingGuard: Sendable {
 
     /// Runs `effect`, unless a later holder has already written to `resource`.
     ///
-    /// No other write through this guard can happen between the check and the effect. A holder may write any number of
-    /// times.
+    /// The check and the write are atomic with respect to other writes through this guard. A holder can write any
+    /// number of times.
     ///
     /// - Parameters:
     ///   - resource: The name of the protected resource.
     ///   - token: The writer's ``Redlock/Lease/fencingToken``.
-    ///   - effect: The write. It runs under the guard's mutex, so keep it short, and do not use the guard inside it.
+    ///   - effect: A closure that performs the write. It runs under the guard's mutex, so keep it short, and don't call
+    ///     the guard from inside it.
     /// - Returns: The result of `effect`.
-    /// - Throws: ``StaleFencingToken`` if a later holder has written, or if the token is 0; ``RedlockError`` with
-    ///   `contended` if an async write to `resource` is running; and the error of `effect`.
+    /// - Throws: ``StaleFencingToken`` if a later holder has written or the token is 0. ``RedlockError`` with
+    ///   `contended` if an async write to `resource` is in progress. Any error from `effect`.
     public func write<Result: Sendable>(
         _ resource: String, fencingToken token: UInt64, _ effect: () throws -> Result
     ) throws -> Result {
@@ -90,15 +93,16 @@ public final class FencingGuard: Sendable {
 
     /// Runs an async `effect`, unless a later holder has already written to `resource`.
     ///
-    /// Async writes to one resource run one at a time. A write that had to wait is checked again before it begins.
+    /// Async writes to the same resource run one at a time. If a write has to wait, its token is checked again before
+    /// it starts.
     ///
     /// - Parameters:
     ///   - resource: The name of the protected resource.
     ///   - token: The writer's ``Redlock/Lease/fencingToken``.
-    ///   - effect: The write, which may suspend.
+    ///   - effect: A closure that performs the write, and may suspend.
     /// - Returns: The result of `effect`.
-    /// - Throws: ``StaleFencingToken`` if a later holder has written or is waiting to, or if the token is 0;
-    ///   `CancellationError` if the task is cancelled while it waits; and the error of `effect`.
+    /// - Throws: ``StaleFencingToken`` if a later holder has written or is waiting to write, or if the token is 0.
+    ///   `CancellationError` if the task is cancelled while it waits. Any error from `effect`.
     @_disfavoredOverload  // so that a synchronous effect needs no `await`
     public func write<Result>(
         _ resource: String, fencingToken token: UInt64, _ effect: () async throws -> Result
@@ -137,11 +141,11 @@ public final class FencingGuard: Sendable {
         for waiter in waiters { waiter.finish() }
     }
 
-    /// Discards the largest token of a resource that is no longer written, to free the memory that the guard keeps for
-    /// it.
+    /// Discards the highest token for a resource that you no longer write to, which frees the memory that the guard
+    /// uses for it.
     ///
-    /// A stale writer that is still frozen can then write once more. So after the last write, wait for longer than any
-    /// process can be frozen.
+    /// Before you call this method, wait after the last write for longer than any process can stall. Once the token is
+    /// discarded, the guard would accept a stale write from a holder that is still stalled.
     public func forget(_ resource: String) {
         fences.withLock { fences in
             if fences[resource]?.hasAsyncWrite == true {

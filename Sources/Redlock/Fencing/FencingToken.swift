@@ -1,8 +1,10 @@
-/// A value that carries a fencing token: a ``Redlock/Lease``, a semaphore's permit, the term of a leader, or a job's run.
+/// A value that has a fencing token: a ``Redlock/Lease``, a semaphore permit, a leader's term or a job run.
 public protocol Fenced {
-    /// A number that is larger for every new holder, with which storage can reject writes of earlier holders.
+    /// A number that increases with each new holder. Your data store can use it to reject stale writes from earlier
+    /// holders.
     ///
-    /// The token is a `UInt64`, and is also available as an `Int64` wherever Swift expects one, as SQL drivers do.
+    /// The token is a `UInt64`. It is also available as an `Int64` wherever Swift expects that type, for example in SQL
+    /// drivers.
     var fencingToken: UInt64 { get }
 }
 
@@ -17,15 +19,15 @@ extension Fenced {
 extension Lease: Fenced {}
 
 extension RedlockSemaphore.Permit: Fenced {
-    /// A number that is larger for every new holder of this permit: see ``Redlock/Lease/fencingToken``.
+    /// A number that increases with each new holder of this permit. See ``Redlock/Lease/fencingToken``.
     ///
-    /// Each slot of a semaphore has its own sequence of tokens, so do not compare the tokens of different slots.
+    /// Don't compare tokens from different slots, because each slot of a semaphore has its own sequence of tokens.
     public var fencingToken: UInt64 { lease.fencingToken }
 }
 
 extension LeaderTerm: Fenced {
-    /// The fencing token of this leader's term of office, which is larger than that of every earlier term.
+    /// The fencing token of this leader's term, which is higher than the token of every earlier term.
     ///
-    /// Send it with every write of the leader, as ``Lease/fencingToken`` describes.
+    /// Send it with every write that the leader makes, as described in ``Lease/fencingToken``.
     public var fencingToken: UInt64 { lease.fencingToken }
 }

@@ -1,11 +1,13 @@
 import RedlockCore
 import RedlockNode
 
-/// Protects values in a Redis server from reads and writes of holders whose lease has ended.
+/// Protects values in a Redis server from stale reads and writes by holders whose lease has ended.
 ///
-/// A script checks the fencing token and reads or writes the value in one atomic step. The server is the protected
-/// storage, not one of the lock nodes. If it forgets the largest token, old holders can write again. So it should save
-/// every write and load it again after a restart, as <doc:Fencing> describes, and it must not evict keys.
+/// The guard uses a script to check the fencing token and read or write the value atomically. It connects to the server
+/// that stores your data, not to a lock node.
+///
+/// That server must not lose the highest token, or stale holders can write again. Configure it to persist every write,
+/// as described in <doc:Fencing>, and never to evict keys.
 ///
 /// ```swift
 /// let shop = try await RedisFencingGuard("redis://shop.example:6379")
@@ -13,19 +15,23 @@ import RedlockNode
 /// try await shop.set("stock", to: "41", fencingToken: lease.fencingToken)
 /// ```
 ///
-/// ## Storage that fails over
+/// ## Data stores with failover
 ///
-/// With `?failover=`, `redis+sentinel://` or `redis+cluster://`, the guard follows the primary, in a Cluster the primary
-/// of each key. It looks up the primary again after an error, and otherwise every 5 s while it is in use. It retries for
-/// 2 s if an access has certainly not run, and never repeats one whose outcome is unknown. As for a node, a URL with
-/// fewer than three Sentinels or Cluster nodes needs `?failover=`.
+/// If the URL uses `?failover=`, `redis+sentinel://` or `redis+cluster://`, the guard follows the primary. In a
+/// Cluster, it follows the primary of each key. As with a lock node, a URL that lists fewer than three Sentinels or
+/// Cluster nodes needs `?failover=`.
 ///
-/// A failover of the storage can lose fences, because Redis replicates asynchronously. A value and its fence are
+/// The guard looks up the primary again after an error, and every 5 s while it is in use. If an access definitely
+/// didn't run, the guard retries it for 2 s. The guard never repeats an access whose outcome is unknown.
+///
+/// A failover of the data store can lose fences, because Redis replicates asynchronously. A value and its fence are
 /// replicated in one transaction, so the new primary never has a later holder's value without that holder's token.
-/// But it may lack both, and then accepts an earlier holder until a later one uses the key again. A former primary
-/// that still answers also accepts writes, which are lost, for up to 5 s plus the time in `failover=`. The guard does
-/// not pause after a failover, because no pause would bring back a lost fence. If acknowledged writes must never be
-/// lost, use storage with synchronous replication.
+/// However, the new primary may be missing both. It then accepts writes from an earlier holder until a later holder
+/// uses the key again. In addition, an old primary that still responds can accept writes for up to 5 s plus the
+/// `failover=` value, and those writes are lost.
+///
+/// The guard doesn't pause after a failover, because waiting wouldn't restore a lost fence. If you can't afford to lose
+/// acknowledged writes, use a data store with synchronous replication.
 public final class RedisFencingGuard: Sendable {
     private let storage: GuardedStorage
     private var endpoint: NodeEndpoint { storage.endpoint }
@@ -97,22 +103,25 @@ public final class RedisFencingGuard: Sendable {
     /// A variant of `script` that does nothing and replies 0 if the fence does not exist.
     private static let scriptForExistingFence = "if not redis.call('GET', KEYS[2]) then return 0 end\n" + script
 
-    /// Connects to the server that stores the protected values, given its URL.
+    /// Connects to the server that stores the protected values, using a URL.
     ///
-    /// - Parameter url: The server's URL, in one of the forms that ``RedlockConfiguration/Node/init(url:)`` lists.
-    /// - Throws: ``RedlockError`` with `invalidConfiguration` if the URL is invalid or the server may evict the largest
-    ///   token, and with `unreachable` if the server cannot be reached, refuses the login, or denies `INFO` or scripts.
+    /// - Parameter url: The server's URL, in any format that ``RedlockConfiguration/Node/init(url:)`` accepts.
+    /// - Throws: ``RedlockError`` with `invalidConfiguration` if the URL is invalid, or if the server could evict the
+    ///   highest token. The code is `unreachable` if the server can't be reached, rejects the credentials, or denies
+    ///   `INFO` or scripts.
     public convenience init(_ url: String) async throws(RedlockError) {
         try await self.init(RedlockConfiguration.Node(url: url))
     }
 
     /// Connects to the server that stores the protected values.
     ///
-    /// In a Cluster, this connects to one primary. The others are connected and checked when a key first needs them.
+    /// In a Cluster, the initializer connects to only one primary. The guard connects to and checks each of the others
+    /// when a key first needs it.
     ///
-    /// - Parameter server: The server's address, login and TLS settings.
-    /// - Throws: ``RedlockError`` with `invalidConfiguration` if the settings are invalid or the server may evict the
-    ///   largest token, and with `unreachable` if the server cannot be reached, refuses the login, or denies `INFO` or scripts.
+    /// - Parameter server: The server's endpoint, credentials and TLS settings.
+    /// - Throws: ``RedlockError`` with `invalidConfiguration` if the settings are invalid, or if the server could evict
+    ///   the highest token. The code is `unreachable` if the server can't be reached, rejects the credentials, or
+    ///   denies `INFO` or scripts.
     public init(_ server: RedlockConfiguration.Node) async throws(RedlockError) {
         let endpoint: NodeEndpoint
         do {
@@ -126,21 +135,23 @@ public final class RedisFencingGuard: Sendable {
 
     /// Sets `key` to `value`, unless a later holder has already read or written the key.
     ///
-    /// The largest token is stored under `redlock.guard:KEY`, or under `redlock.guard{KEY}` in a Cluster. A holder may
-    /// write any number of times. As with `SET`, the key loses any expiry.
+    /// The guard stores the highest token in `redlock.guard:KEY`, or in `redlock.guard{KEY}` in a Cluster. A holder can
+    /// write any number of times. Like `SET`, this method removes any expiry from the key.
     ///
     /// - Parameters:
     ///   - key: The key to write.
-    ///   - value: The new value, of at most 8 MiB less 12 bytes. A larger one could not be read back, so it is refused
-    ///     with `invalidConfiguration`.
+    ///   - value: The new value. The maximum size is 8 MiB minus 12 bytes. A larger value couldn't be read back, so it
+    ///     is rejected with `invalidConfiguration`.
     ///   - fencingToken: The writer's ``Redlock/Lease/fencingToken``.
-    /// - Throws: ``StaleFencingToken`` if a later holder has used the key, or if `fencingToken` is 0. ``RedlockError``
-    ///   with `unreachable` if the server fails or does not answer within a second; the write may have
-    ///   happened then. ``RedlockError`` with `invalidConfiguration` if `key` begins with `redlock.guard:` or
-    ///   `redlock.guard{`, if it is the key of a lock, if the server's ACL denies the access, or if another program has
-    ///   overwritten the largest token. With storage that fails over, also `unreachable` if no primary is found or the
-    ///   key's hash slot is being moved; `invalidConfiguration` if a new primary may evict the largest token; and
-    ///   `CancellationError` if the task is cancelled before a retry.
+    /// - Throws: One of these errors:
+    ///   - ``StaleFencingToken`` if a later holder has used the key, or if `fencingToken` is 0.
+    ///   - ``RedlockError`` with `unreachable` if the server fails or doesn't respond within one second. In that case,
+    ///     the write may have happened. With failover, this code is also used if no primary is found, or if the key's
+    ///     hash slot is being migrated.
+    ///   - ``RedlockError`` with `invalidConfiguration` if `key` starts with `redlock.guard:` or `redlock.guard{`, if
+    ///     `key` is a lock's key, if the server's ACL denies the access, or if another program has overwritten the
+    ///     highest token. With failover, this code is also used if a new primary could evict the highest token.
+    ///   - With failover, `CancellationError` if the task is cancelled before a retry.
     public func set(_ key: String, to value: String, fencingToken: UInt64) async throws {
         guard value.utf8.count <= RESPValue.longestBulk else {
             throw RedlockError(
@@ -151,17 +162,19 @@ public final class RedisFencingGuard: Sendable {
         _ = try await access(key, writing: value, token: fencingToken)
     }
 
-    /// Reads `key`, unless a later holder has already read or written it, and blocks all writes of earlier holders.
+    /// Reads `key`, unless a later holder has already read or written it. The read also blocks all further writes from
+    /// earlier holders.
     ///
-    /// If your new value depends on the old one, read the old one with this method. After a plain `GET`, an earlier
-    /// holder could still write in between, and its change would be lost. So the token is stored even if the key does not exist.
+    /// Use this method if the value that you will write depends on the current value. With an ordinary `GET`, an
+    /// earlier holder could still write between your read and your write, and its change would be lost. For the same
+    /// reason, the guard stores your token even if the key doesn't exist.
     ///
     /// - Parameters:
     ///   - key: The key to read.
     ///   - fencingToken: The reader's ``Redlock/Lease/fencingToken``.
-    /// - Returns: The value, or nil if the key does not exist.
-    /// - Throws: The errors of ``set(_:to:fencingToken:)``, and ``RedlockError`` with `invalidConfiguration` if the
-    ///   value is not a Redis string, or not UTF-8.
+    /// - Returns: The value, or nil if the key doesn't exist.
+    /// - Throws: The same errors as ``set(_:to:fencingToken:)``. Also ``RedlockError`` with `invalidConfiguration` if
+    ///   the value isn't a Redis string, or isn't valid UTF-8.
     public func get(_ key: String, fencingToken: UInt64) async throws -> String? {
         let reply = try await access(key, writing: nil, token: fencingToken)
         if reply == .null { return nil }
@@ -272,6 +285,6 @@ public final class RedisFencingGuard: Sendable {
 }
 
 extension RedisFencingGuard: CustomStringConvertible {
-    /// The server's URL, without password and query.
+    /// The server's URL, without the password or query parameters.
     public var description: String { endpoint.description }
 }

@@ -1,20 +1,21 @@
-/// Counts of a client's grants, extensions and losses since it was created, as ``Redlock/Redlock/statistics`` returns
-/// them.
+/// The numbers of grants, renewals and losses since a client was created, as returned by
+/// ``Redlock/Redlock/statistics``.
 public struct RedlockStatistics: Sendable, Hashable {
-    /// The number of locks that were granted. A call for several resources counts once for each lock.
+    /// The number of locks that were granted. A multi-resource call counts once for each resource.
     public internal(set) var granted: UInt64 = 0
-    /// The number of times a fencing token needed a second round trip, because the nodes proposed different numbers.
+    /// The number of times that a fencing token needed a second round trip, because the nodes proposed different
+    /// values.
     ///
-    /// This is rare. A high count means that a client's clock is wrong by more than a second, or by more than a quarter
+    /// This is rare. A high count means that a client's clock is off by more than one second, or by more than a quarter
     /// of ``RedlockConfiguration/maxTTL`` if that is less.
     public internal(set) var raised: UInt64 = 0
-    /// The number of lease extensions that succeeded.
+    /// The number of successful lease renewals.
     public internal(set) var extended: UInt64 = 0
-    /// The number of lease extensions that failed. Such a lease stays valid until its previous end, unless the nodes
-    /// refused it because the lock was taken away.
+    /// The number of failed lease renewals. After a failed renewal, the lease remains valid until its previous
+    /// expiration time, unless the nodes rejected the renewal because the lock had been removed.
     public internal(set) var failedExtensions: UInt64 = 0
-    /// The number of leases whose holder was told to stop, for any ``Redlock/Redlock/LeaseLoss``, even if it then released
-    /// the lease in time.
+    /// The number of leases whose holder was signaled to stop, for any ``Redlock/Redlock/LeaseLoss``. A lease counts
+    /// even if its holder then released it in time.
     public internal(set) var lost: UInt64 = 0
 
     init() {}

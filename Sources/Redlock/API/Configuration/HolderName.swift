@@ -2,18 +2,18 @@ import RedlockCore
 import RedlockNode
 
 extension Redlock {
-    /// The name that operators see as the holder of a client's locks.
+    /// The name that identifies a client as a lock's holder in operator tools.
     ///
-    /// `redlock inspect`, `list` and `watch` show the name, also for a client that waits for a lock. Locking never
-    /// depends on names.
+    /// `redlock inspect`, `list` and `watch` show this name for both holders and waiters. The name is informational
+    /// only, and has no effect on locking.
     ///
-    /// > Important: Anyone who can read a lock's key sees the name, and anyone who can write the key can fake one.
+    /// > Important: Anyone who can read a lock's key can see the name, and anyone who can write the key can forge it.
     ///
     /// ```swift
     /// configuration.holderName = .process("billing")  // billing@web-3:4711
     /// ```
     public struct HolderName: Sendable, Hashable, ExpressibleByStringLiteral, CustomStringConvertible {
-        /// The name as text: 1 to 128 bytes of printable UTF-8, which `Redlock.init` validates.
+        /// The text of the name. It must be 1 to 128 bytes of printable UTF-8, which `Redlock.init` validates.
         public let text: String
 
         /// Creates a holder name from any text. `Redlock.init` validates it.
@@ -27,9 +27,9 @@ extension Redlock {
 extension HolderName {
     /// Creates a holder name that identifies this process: `label@host:pid`, or `host:pid` without a label.
     ///
-    /// The result is always valid: unprintable characters become `?`, and a long label is truncated.
+    /// The result is always valid, because unprintable characters are replaced with `?` and a long label is truncated.
     ///
-    /// - Parameter label: The name of your service, for example.
+    /// - Parameter label: A label for the process, such as the name of your service.
     public static func process(_ label: String? = nil) -> HolderName {
         let hostAndPID = printable(System.hostName, atMost: 64) + ":\(System.processID)"
         let bytesLeftForLabel = LockValue.nameLimit - hostAndPID.utf8.count - "@".utf8.count

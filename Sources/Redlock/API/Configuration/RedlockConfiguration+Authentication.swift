@@ -1,35 +1,38 @@
 import RedlockNode
 
 extension RedlockConfiguration {
-    /// How a client logs in to a node: with a fixed password, or with credentials from a provider.
+    /// How a client authenticates with a node: with a fixed password, or with credentials from a provider.
     public struct Authentication: Sendable {
         let login: NodeEndpoint.Login
 
-        /// Logs in with fixed credentials.
+        /// Authenticates with fixed credentials.
         ///
         /// - Parameters:
         ///   - password: The password.
-        ///   - username: The ACL user; nil, the default, for the server's default user.
+        ///   - username: The ACL user, or nil for the server's default user.
         public static func password(_ password: String, username: String? = nil) -> Authentication {
             Authentication(login: .credentials(NodeEndpoint.Credentials(user: username, password: password)))
         }
 
-        /// Logs in with credentials that change, such as rotated passwords or a cloud's short-lived tokens.
+        /// Authenticates with credentials that change, such as rotated passwords or short-lived cloud tokens.
         ///
         /// ```swift
         /// node.authentication = .provider { try await vault.credentials(for: "locks") }
         /// ```
         ///
-        /// The client calls the provider before each connection, and reconnects if a server ends its login. The provider
-        /// may block its thread. If it throws, or takes longer than ``Connection/timeout``, the client logs a warning and
-        /// tries the last credentials. If there are none, or the server rejects them, the node counts as down, and the
-        /// client retries as after any lost connection.
+        /// The client calls the provider before it opens each connection, and reconnects if a server ends the
+        /// authenticated session. The provider is allowed to block its thread.
         ///
-        /// Each connection has at most one call of the provider running. A late call has ten more seconds before it is
-        /// cancelled, and its credentials serve the next connection.
+        /// If the provider throws or takes longer than ``Connection/timeout``, the client logs a warning and tries the
+        /// most recent credentials. If there are none, or the server rejects them, the client treats the node as down
+        /// and retries as it would after a lost connection.
         ///
-        /// - Parameter provider: Fetches the current credentials. Errors and logs name the type of its error, but never
-        ///   the error's content.
+        /// For each connection, only one call to the provider runs at a time. A call that times out gets another ten
+        /// seconds before it is cancelled. If it returns within that time, its credentials are used for the next
+        /// connection.
+        ///
+        /// - Parameter provider: A closure that fetches the current credentials. If it throws, errors and logs include
+        ///   only the type of the error, never its contents.
         public static func provider(_ provider: @escaping @Sendable () async throws -> Credentials) -> Authentication {
             let provider = UserObject(provider)
             return Authentication(
@@ -40,11 +43,11 @@ extension RedlockConfiguration {
         }
     }
 
-    /// A user name and a password, as a credentials provider returns them.
+    /// A username and password returned by a credentials provider.
     public struct Credentials: Sendable, CustomStringConvertible, CustomReflectable {
-        /// The ACL user; nil for the server's default user.
+        /// The ACL user, or nil for the server's default user.
         public var username: String?
-        /// The password, or an access token in its place.
+        /// The password or access token.
         public var password: String
 
         /// Creates credentials for an ACL user, or for the server's default user if `username` is nil.
@@ -53,7 +56,7 @@ extension RedlockConfiguration {
             self.password = password
         }
 
-        /// A placeholder that hides the credentials, because descriptions end up in logs.
+        /// A placeholder that hides the credentials, so that they don't appear in logs.
         public var description: String { "Credentials(…)" }
         /// A mirror without children, so that `dump` does not show the password.
         public var customMirror: Mirror { Mirror(self, children: []) }

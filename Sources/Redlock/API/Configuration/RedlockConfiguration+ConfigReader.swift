@@ -10,15 +10,16 @@ extension RedlockConfiguration {
     /// let redlock = try Redlock(configuration: RedlockConfiguration(configReader: config.scoped(to: "redlock")))
     /// ```
     ///
-    /// With this scope, the environment variables are those of the `redlock` command: `REDLOCK_NODES`,
-    /// `REDLOCK_PASSWORD`, `REDLOCK_MAX_TTL` and so on.
+    /// With this scope, your service reads the same environment variables as the `redlock` command, such as
+    /// `REDLOCK_NODES`, `REDLOCK_PASSWORD` and `REDLOCK_MAX_TTL`.
     ///
-    /// <doc:ChoosingSettings#All-settings> lists the keys. Only `nodes`, a list of URLs, is required. That list and the
-    /// logins are read as secrets.
+    /// The only required key is `nodes`, a list of URLs. The URLs and credentials are read as secrets. For all keys,
+    /// see <doc:ChoosingSettings#All-settings>.
     ///
-    /// - Parameter configReader: The source of the keys. Values are read once, so later changes have no effect.
-    /// - Throws: ``RedlockError`` with `invalidConfiguration` if a value cannot be used. The message names the key, and
-    ///   says what to write.
+    /// - Parameter configReader: The reader to get the settings from. Values are read once, so later changes have no
+    ///   effect.
+    /// - Throws: ``RedlockError`` with `invalidConfiguration` if a value is invalid. The message identifies the key and
+    ///   explains how to fix it.
     public init(configReader: ConfigReader) throws(RedlockError) {
         self.init(nodes: try configReader.nodes())
         for setting in Setting.all {

@@ -1,7 +1,8 @@
 package import RedlockNode
 
 extension RedlockConfiguration {
-    /// One Redis or Valkey server, or one primary that fails over: its address, and how to log in.
+    /// The endpoint and credentials of one node: a standalone Redis or Valkey server, or a Sentinel, Cluster or managed
+    /// deployment.
     ///
     /// ```swift
     /// configuration.nodes = ["lock1.internal", "lock2.internal", "lock3.internal"].map { host in
@@ -9,16 +10,16 @@ extension RedlockConfiguration {
     /// }
     /// ```
     ///
-    /// A string literal with a URL can be used wherever a node is expected. Creating a node never throws:
-    /// `Redlock.init` reports an invalid address or URL.
+    /// You can use a URL string literal wherever a node is expected. Creating a node never throws. If its hostname or
+    /// URL is invalid, `Redlock.init` reports the error.
     public struct Node: Sendable {
         /// The parsed address and login, or the reason why they are invalid, which `Redlock.init` reports.
         package var endpoint: Result<NodeEndpoint, NodeEndpointError>
 
         /// Creates a node from a URL.
         ///
-        /// <doc:YourRedis> says which kind of URL is safe for a deployment, and <doc:ChoosingSettings#URLs> lists all forms
-        /// and parameters.
+        /// See <doc:YourRedis> to choose the kind of URL that is safe for your deployment, and
+        /// <doc:ChoosingSettings#URLs> for all URL formats and parameters.
         ///
         /// - Parameter url: A URL such as `redis://host:6379`, `rediss://host?failover=20s`,
         ///   `redis+sentinel://s1,s2,s3/name` or `redis+cluster://n1,n2,n3`.
@@ -29,11 +30,11 @@ extension RedlockConfiguration {
         /// Creates a node that listens on a TCP port.
         ///
         /// - Parameters:
-        ///   - host: A host name, or an IP address without brackets.
-        ///   - port: The port; 6379 by default.
-        ///   - database: The number of the database; 0 by default.
-        ///   - authentication: How to log in; nil if the server requires no login.
-        ///   - tls: How to encrypt the connection; nil for no encryption.
+        ///   - host: A hostname, or an IP address without brackets.
+        ///   - port: The port. Defaults to 6379.
+        ///   - database: The database number. Defaults to 0.
+        ///   - authentication: The credentials, or nil if the server doesn't require authentication.
+        ///   - tls: The TLS settings, or nil for an unencrypted connection.
         public init(host: String, port: Int = 6379, database: Int = 0, authentication: Authentication? = nil, tls: TLS? = nil) {
             self.init(.host(host, port: port), database, authentication, tls)
         }
@@ -42,24 +43,25 @@ extension RedlockConfiguration {
         ///
         /// - Parameters:
         ///   - unixDomainSocketPath: The absolute path of the socket.
-        ///   - database: The number of the database; 0 by default.
-        ///   - authentication: How to log in; nil if the server requires no login.
+        ///   - database: The database number. Defaults to 0.
+        ///   - authentication: The credentials, or nil if the server doesn't require authentication.
         public init(unixDomainSocketPath: String, database: Int = 0, authentication: Authentication? = nil) {
             self.init(.unixSocket(path: unixDomainSocketPath), database, authentication, nil)
         }
 
-        /// Creates a node for the primary that Sentinels monitor.
+        /// Creates a node for a primary that is monitored by Sentinels.
         ///
         /// - Parameters:
-        ///   - sentinels: The same 3 to 16 Sentinels in all clients, each under a name or an address of its own.
-        ///   - primaryName: The name under which they monitor the primary.
-        ///   - database: The number of the database; 0 by default.
-        ///   - authentication: How to log in to the servers; nil if they require no login.
-        ///   - tls: How to encrypt the connections to the servers; nil for no encryption.
-        ///   - sentinelAuthentication: How to log in to the Sentinels; nil if they require no login.
-        ///   - sentinelTLS: How to encrypt the connections to the Sentinels; nil for the same as `tls`. Files that
-        ///     ``TLS/files(authorities:identity:serverName:)`` does not name here are those of `tls`. If only the servers
-        ///     use TLS, create the node from a URL with `sentinel_tls=false`.
+        ///   - sentinels: 3 to 16 Sentinels. All clients must list the same Sentinels, and each Sentinel needs its own
+        ///     hostname or address.
+        ///   - primaryName: The name under which the Sentinels monitor the primary.
+        ///   - database: The database number. Defaults to 0.
+        ///   - authentication: The credentials for the servers, or nil if they don't require authentication.
+        ///   - tls: The TLS settings for the servers, or nil for unencrypted connections.
+        ///   - sentinelAuthentication: The credentials for the Sentinels, or nil if they don't require authentication.
+        ///   - sentinelTLS: The TLS settings for the Sentinels, or nil to use `tls`. Any file that you omit from
+        ///     ``TLS/files(authorities:identity:serverName:)`` is taken from `tls`. To use TLS for the servers but not
+        ///     for the Sentinels, create the node from a URL with `sentinel_tls=false`.
         public init(
             sentinels: [(host: String, port: Int)], primaryName: String, database: Int = 0, authentication: Authentication? = nil,
             tls: TLS? = nil, sentinelAuthentication: Authentication? = nil, sentinelTLS: TLS? = nil
@@ -80,7 +82,8 @@ extension RedlockConfiguration {
 
         package init(_ endpoint: NodeEndpoint) { self.endpoint = .success(endpoint) }
 
-        /// How to log in to this node; nil if the server requires no login. Setting it replaces the login from the URL.
+        /// The credentials for this node, or nil if the server doesn't require authentication. Setting this property
+        /// replaces any credentials from the URL.
         public var authentication: Authentication? {
             get { (try? endpoint.get())?.login.map(Authentication.init) }
             set {
@@ -92,11 +95,13 @@ extension RedlockConfiguration {
             }
         }
 
-        /// How to log in to this node's Sentinels; nil if they require no login. Setting it replaces the login from the
-        /// URL, and has no effect on a node without Sentinels.
+        /// The credentials for this node's Sentinels, or nil if they don't require authentication.
         ///
-        /// The client connects to each Sentinel every few seconds, and calls a provider each time. So a provider should
-        /// cache its answer.
+        /// Setting this property replaces any Sentinel credentials from the URL. It has no effect on a node without
+        /// Sentinels.
+        ///
+        /// If you use a provider, cache its result. The client connects to each Sentinel every few seconds, and calls
+        /// the provider each time.
         public var sentinelAuthentication: Authentication? {
             get { (try? endpoint.get())?.sentinelAccess?.login.map(Authentication.init) }
             set {
@@ -111,10 +116,11 @@ extension RedlockConfiguration {
 }
 
 extension RedlockConfiguration.Node: ExpressibleByStringInterpolation, CustomStringConvertible {
-    /// Creates a node from a string literal with a URL, as ``init(url:)`` does.
+    /// Creates a node from a URL string literal, like ``init(url:)``.
     public init(stringLiteral url: String) { self.init(url: url) }
 
-    /// The node's URL without login and query, which is safe to log. For an invalid node, the reason why it is invalid.
+    /// The node's URL without credentials or query parameters, which is safe to log. If the node is invalid, this is
+    /// the reason instead.
     public var description: String {
         switch endpoint {
         case .success(let endpoint): endpoint.description

@@ -8,13 +8,14 @@ extension RedlockConfiguration {
 
         /// Creates TLS settings with certificates from PEM files.
         ///
-        /// The client reloads the files when they change, and keeps the previous certificates while a file is missing.
+        /// The client reloads the files when they change. While a file is missing, the client keeps using the previous
+        /// certificates.
         ///
         /// - Parameters:
-        ///   - authorities: The path of the CA certificates that may have signed the server's certificate; nil for the
-        ///     system's.
-        ///   - identity: The paths of the client's certificate and private key, if the server requires one.
-        ///   - serverName: The name that the server's certificate must have; nil for the node's host.
+        ///   - authorities: The path of the CA certificates used to verify the server, or nil for the system's trust
+        ///     store.
+        ///   - identity: The paths of the client certificate and private key, if the server requires mutual TLS.
+        ///   - serverName: The name to verify in the server's certificate, or nil for the node's hostname.
         public static func files(
             authorities: String? = nil, identity: (certificate: String, key: String)? = nil, serverName: String? = nil
         ) -> TLS {
@@ -26,15 +27,15 @@ extension RedlockConfiguration {
             return TLS(options: options)
         }
 
-        /// Creates TLS settings from a NIOSSL configuration, for everything that PEM files cannot express.
+        /// Creates TLS settings from a NIOSSL configuration. Use this method if PEM files aren't enough.
         ///
-        /// > Warning: NIOSSL calls `sslContextCallback`, the PSK callbacks and a custom private key on the client's
-        /// > event loop. They must not block, because no lease is extended meanwhile. `keyLogCallback` runs on another
-        /// > thread, and may block.
+        /// > Warning: `sslContextCallback`, the PSK callbacks and custom private keys must not block. NIOSSL calls them
+        /// > on the client's event loop, and no lease is renewed while that loop is blocked. `keyLogCallback` runs on
+        /// > another thread, and may block.
         ///
         /// - Parameters:
         ///   - configuration: A client configuration, such as `TLSConfiguration.makeClientConfiguration()`.
-        ///   - serverName: The name that the server's certificate must have; nil for the node's host.
+        ///   - serverName: The name to verify in the server's certificate, or nil for the node's hostname.
         public static func configuration(_ configuration: TLSConfiguration, serverName: String? = nil) -> TLS {
             var options = NodeEndpoint.TLSOptions()
             options.base = configuration

@@ -1,10 +1,11 @@
 import RedlockCore
 import RedlockNode
 
-/// The settings of a ``Redlock`` client. Everything but the nodes has a default.
+/// The settings of a ``Redlock`` client. Only the nodes are required.
 ///
-/// Clients that share locks must agree on some of these: see <doc:ChoosingSettings#Settings-that-all-clients-share>.
-/// That page also says when to change a default.
+/// Some settings must be the same in all clients that share locks.
+/// <doc:ChoosingSettings#Settings-that-all-clients-share> lists them, and the same page explains when to change each
+/// default.
 ///
 /// ## Topics
 ///
@@ -53,118 +54,139 @@ import RedlockNode
 /// - ``useKeys(of:)``
 /// - ``OtherLibrary``
 public struct RedlockConfiguration: Sendable {
-    /// The nodes that vote on locks: independent Redis or Valkey servers, or primaries that fail over. There may be up
-    /// to 32.
+    /// The nodes that vote on locks, up to 32. Each node is an independent standalone server, or a Sentinel, Cluster or
+    /// managed deployment.
     ///
-    /// <doc:YourRedis> says which URL to write.
+    /// See <doc:YourRedis> to choose the right URL for each node.
     public var nodes: [Node]
 
-    /// The text that is put before each resource name to form its key on the nodes: at most 1024 bytes.
+    /// The prefix that is prepended to each resource name to form its Redis key. The maximum length is 1024 bytes.
     ///
-    /// The prefix is empty by default, as in most Redlock libraries. <doc:Comparison> lists those that use one.
+    /// The prefix is empty by default, as in most Redlock libraries. <doc:Comparison> lists the libraries that use one.
     ///
-    /// If all nodes are Clusters without voters, an empty prefix stands for `{redlock}`, because their keys need a hash tag.
-    /// With voters it stays empty, so `{redlock}` would lock other keys.
+    /// Keys in a Redis Cluster need a hash tag. If every node is a Cluster without `voters`, the client therefore
+    /// replaces an empty prefix with `{redlock}`. With `voters`, an empty prefix stays empty, so a client that sets
+    /// `{redlock}` explicitly would lock different keys than a client that keeps the default.
     public var keyPrefix: String = ""
 
-    /// How much faster one machine's clock may run than another's, as a fraction. 0.01 (1 %) by default, at most 0.5.
+    /// The maximum rate at which one machine's clock may run faster than another's, as a fraction. Defaults to 0.01
+    /// (1%), and can be at most 0.5.
     ///
-    /// The validity of each lease is its ttl minus a drift allowance: this fraction of the ttl, plus 2 ms, plus a
-    /// thirteenth of the ttl. The thirteenth covers clocks that chrony slews, so slewing needs no larger factor.
+    /// Each lease is valid for its TTL minus a drift allowance. The allowance is this fraction of the TTL, plus 2 ms,
+    /// plus 1/13 of the TTL. The last part covers clock slewing by chrony, so you don't need to raise the factor for
+    /// slewing.
     public var driftFactor: Double = 0.01
 
-    /// The longest ttl that a lease may have. 60 s by default; from 10 ms to a day.
+    /// The longest TTL that a lease may have, from 10 ms to one day. Defaults to 60 s.
     ///
-    /// This value decides the length of [the quarantine](<doc:Pauses#The-quarantine>), in which a restarted node's votes are
-    /// ignored. So keep the value small, and extend leases for longer work.
+    /// Keep this value small, and rely on renewal for longer work. It determines the length of [the
+    /// quarantine](<doc:Pauses#The-quarantine>), during which clients ignore a restarted node's votes.
     public var maxTTL: Duration = .seconds(60)
 
-    /// Whether to ignore the votes of a node that has just started, until its locks must have expired. On by default.
+    /// Whether to ignore a node's votes after it starts, until any locks that it has forgotten have expired. Defaults
+    /// to true.
     ///
-    /// A restarted node may have forgotten a lock that is still held. If its vote counted, two clients could hold that
-    /// lock. No persistence rules that out, so a client without the quarantine logs a warning. To let brand-new nodes
-    /// vote at once, run `redlock admit` instead. A node whose clock is stepped forward has its votes delayed or
-    /// ignored in any case. For a development server, add `?throwaway=true` to its URL.
+    /// Leave this setting on. A restarted node may have forgotten a lock that is still held, and counting its vote
+    /// could give that lock to a second client. No persistence setting removes this risk, so the client logs a warning
+    /// if the quarantine is off.
+    ///
+    /// To let brand-new nodes vote immediately, run `redlock admit` instead. For a development server, add
+    /// `?throwaway=true` to its URL.
+    ///
+    /// Regardless of this setting, the client delays or ignores the votes of a node whose clock jumps forward.
     public var quarantinesRestartedNodes: Bool = true
 
-    /// Declares that the nodes' addresses fail over to replicas, as those of managed services do. Nil by default.
+    /// Declares that the nodes' endpoints fail over to replicas, as managed services do, and how long the old and new
+    /// primary can overlap. Defaults to nil.
     ///
-    /// The value is the longest time for which an address may still lead some clients to the former primary after it has
-    /// led another to the new one, such as the lifetime of its DNS record. It has the same effect as `?failover=` in each
-    /// URL that lacks it. No client can check this value, and one that is too short can give a lock to two holders.
-    /// URLs that list three or more Sentinels or Cluster nodes need none, and ignore it.
+    /// An endpoint doesn't switch for all clients at the same moment. After one client has reached the new primary,
+    /// another client's new connection may still be routed to the old primary, for example because of a cached DNS
+    /// record. Set this property to the longest time that this overlap can last.
+    ///
+    /// > Warning: If the value is too low, two clients can hold the same lock. The client can't verify the value.
+    ///
+    /// Setting this property is equivalent to adding `?failover=` to every URL that doesn't already have it. URLs that
+    /// list three or more Sentinels or Cluster nodes don't need the value, and ignore it.
     public var failover: Duration?
 
-    /// How long `acquire` and `withLock` wait for a lock, unless the call passes its own `waiting`. 10 s by default.
+    /// The default time that `acquire` and `withLock` wait for a lock. Defaults to 10 s, and each call can override it.
     ///
-    /// Keep it plus the body within 80 % of your request timeout (<doc:TakingLocks#Waiting>). Otherwise an overloaded lock always
-    /// goes to the call that is about to be cancelled, and hardly any body finishes.
+    /// Keep this time plus your closure's running time within 80% of your request timeout (see
+    /// <doc:TakingLocks#Waiting>). Otherwise, an overloaded lock always goes to a call that is about to be cancelled,
+    /// and almost no work completes.
     public var waiting: Duration = .seconds(10)
 
-    /// How long a call waits for the end of an outage, in which too few nodes can vote. By default (nil), an outage has
-    /// no limit of its own, and counts towards ``waiting``.
+    /// How long a call waits during an outage, when too few nodes can vote. By default (nil), outages have no separate
+    /// limit, and count toward ``waiting``.
     ///
-    /// If this is set, each outage may last this long, and ``waiting`` limits only the time spent waiting for other
-    /// holders. `tryAcquire` and `withLockIfAvailable` then wait for the nodes too, but never for a holder. `lead`
-    /// waits for both forever.
+    /// If you set this property, a call waits up to this long during each outage, and ``waiting`` limits only the time
+    /// spent waiting for other holders. `tryAcquire` and `withLockIfAvailable` then wait for the nodes too, although
+    /// they still never wait for a holder. `lead` ignores both limits, and waits indefinitely.
     ///
-    /// With `.zero`, calls throw `unreachable` at once during an outage. A new client still has ``Connection/timeout``
-    /// to connect, and a broken connection is first re-established.
+    /// With `.zero`, calls throw `unreachable` immediately during an outage. A new client still gets
+    /// ``Connection/timeout`` to connect, and the client first tries to reopen a broken connection.
     public var waitingForNodes: Duration?
 
-    /// Whether calls keep waiting for a lock after their `ServiceGroup` has begun to shut down. Off by default: waiting
-    /// calls then throw `cancelled` at once, so that the service ends soon. Calls in the run of a job wait in any case.
+    /// Whether calls keep waiting for a lock after their `ServiceGroup` starts to shut down. Defaults to false.
     ///
-    /// Turn this on for a service that must not refuse requests while a new version replaces it. The group's
-    /// `maximumGracefulShutdownDuration` then ends the waits, so keep ``waiting`` shorter than that. `lead` always
-    /// stops.
+    /// By default, waiting calls throw `cancelled` immediately, so that the service exits quickly. Enable this setting
+    /// if your service must not fail requests during a rolling deployment. The group's
+    /// `maximumGracefulShutdownDuration` then ends any remaining waits, so keep ``waiting`` shorter than that duration.
+    ///
+    /// Regardless of this setting, calls inside a scheduled job keep waiting, and `lead` stops.
     public var waitsThroughShutdown: Bool = false
 
-    /// Whether `withLock` returns only after a quorum of the nodes has confirmed the release. On by default.
+    /// Whether `withLock` waits for a quorum of nodes to confirm the release before it returns. Defaults to true.
     ///
-    /// If this is off, `withLock` returns as soon as the release is written to the connections, which saves a round
-    /// trip. The client's own next call for the lock is still handled after the release, and
-    /// ``Redlock/Redlock/shutdown(grace:)`` still waits for the confirmation. Leave this on if you notify another
-    /// process that the lock is free after `withLock` returns, because that process could find the lock still taken.
+    /// If you disable this setting, `withLock` returns as soon as it has sent the release, which saves a round trip.
+    /// The nodes still process the release before this client's next request for the lock, and
+    /// ``Redlock/Redlock/shutdown(grace:)`` still waits for the confirmation.
+    ///
+    /// Leave it enabled if you tell another process that the lock is available after `withLock` returns. Otherwise,
+    /// that process could find the lock still held.
     public var waitsForRelease: Bool = true
 
-    /// How long one attempt to acquire or extend a lock may take. 500 ms by default, and capped at half of the lease's
-    /// ttl.
+    /// The timeout for one attempt to acquire or renew a lock. Defaults to 500 ms, and is capped at half of the lease's
+    /// TTL.
     ///
-    /// An attempt ends as soon as a quorum has answered, so the timeout matters only if most nodes are slow.
+    /// An attempt ends as soon as a quorum has responded, so this timeout matters only if most nodes are slow.
     public var attemptTimeout: Duration = .milliseconds(500)
 
     /// The backoff between attempts while too few nodes answer, or while the client cannot use a lock's wait queue.
     package var backoff = Retry()
 
-    /// The timeout, the reconnection backoff and the client name of the connections to the nodes.
+    /// The connection timeout, reconnection backoff and client name.
     public var connection = Connection()
 
-    /// Whether leases have a ``Redlock/Lease/fencingToken``, unless a call's options say otherwise. On by default.
+    /// Whether leases get a ``Redlock/Lease/fencingToken``. Defaults to true, and each call can override it in its
+    /// options.
     ///
-    /// Without fencing tokens, the nodes do less work for each lock.
+    /// Disabling fencing tokens reduces the load on the nodes.
     public var fencing: Bool = true
 
-    /// Whether the client may run Lua scripts on the nodes. On by default.
+    /// Whether the client may run Lua scripts on the nodes. Defaults to true.
     ///
-    /// Turn this off only if the client's ACL user may not run `EVAL` and `SCRIPT LOAD`. Every node must then be Valkey
-    /// 8.1 or Redis 8.4, or later, and ``fencing`` must be off too. <doc:ChoosingSettings> lists what else needs
-    /// scripts. A client never falls back to this mode by itself, because it would silently lose its fencing tokens.
+    /// Disable scripts only if the client's ACL user isn't allowed to run `EVAL` and `SCRIPT LOAD`. Without scripts,
+    /// every node must run at least Valkey 8.1 or Redis 8.4, and you must also disable ``fencing``. See
+    /// <doc:ChoosingSettings> for the other features that need scripts.
+    ///
+    /// The client never falls back to this mode automatically, because you would lose fencing tokens without noticing.
     public var usesScripts: Bool = true
 
-    /// The name that operators see as the holder of this client's locks. By default, it is the host and the process id.
+    /// The name that operators see as the holder of this client's locks. Defaults to the hostname and process ID.
     ///
     /// Set it to nil to store no name. See ``Redlock/HolderName``.
     public var holderName: HolderName? = .process()
 
-    /// How many quorum coordinators share this client's locks, each on an event loop. 1 by default, at most 64.
+    /// The number of quorum coordinators that this client distributes its locks across. Defaults to 1, and can be at
+    /// most 64.
     ///
-    /// One coordinator serves tens of thousands of locks per second. Each has its own connection to every node. A
-    /// process has at most as many of the library's threads as it has cores, or 8 if that is more, and further
-    /// coordinators share them.
+    /// One coordinator handles tens of thousands of locks per second. Each coordinator runs on an event loop, and has
+    /// its own connection to every node. The library starts at most one thread per core, or eight threads on machines
+    /// with fewer cores. Any additional coordinators share those threads.
     public var lanes: Int = 1
 
-    /// Creates a configuration with the default settings from the URLs of the nodes.
+    /// Creates a configuration with default settings for the given node URLs.
     public init(nodes urls: [String]) {
         self.init(nodes: urls.map(Node.init(url:)))
     }
@@ -175,7 +197,7 @@ public struct RedlockConfiguration: Sendable {
         self.nodes = nodes
     }
 
-    /// An exponential backoff: each delay is random, and its upper bound doubles with every failure.
+    /// An exponential backoff with jitter. Each delay is random, and its upper bound doubles after every failure.
     public struct Retry: Sendable {
         /// The longest delay after the first failure. 1 ms by default.
         public var base: Duration
@@ -189,15 +211,15 @@ public struct RedlockConfiguration: Sendable {
         }
     }
 
-    /// The settings of the connections to the nodes. Each of the client's `lanes` has one connection to each node.
+    /// The settings for connections to the nodes. Each of the client's `lanes` has one connection to each node.
     public struct Connection: Sendable {
-        /// How long establishing a connection may take, including TLS and login. 1 s by default.
+        /// The timeout for establishing a connection, including TLS and authentication. Defaults to 1 s.
         public var timeout: Duration = .seconds(1)
-        /// The backoff before the client reconnects to a node that is down. By default, at most 20 ms after the first
-        /// failure, and at most 1 s after many.
+        /// The backoff for reconnecting to a node that is down. By default, the delay is at most 20 ms after the first
+        /// failure, and grows to at most 1 s.
         ///
-        /// Half of each delay is fixed, and the other half random. Raise the cap if so many clients share the nodes
-        /// that their connection attempts would overload a restarted node.
+        /// Half of each delay is fixed, and the other half is random. Raise the cap if you have so many clients that
+        /// their connection attempts would overload a restarted node.
         public var reconnect = Retry(base: .milliseconds(20), cap: .seconds(1))
         /// How long a node may leave requests unanswered before the client reconnects. The limit grows while the node
         /// is slow.
@@ -207,13 +229,13 @@ public struct RedlockConfiguration: Sendable {
         /// Extensions have four times this capacity, so new requests never crowd them out. The limit also bounds the
         /// memory that a frozen node costs.
         package var requestLimit: Int = 4096
-        /// The client's name in the server's `CLIENT LIST`: 1 to 128 ASCII characters without spaces. `redlock` by
-        /// default.
+        /// The client's name in the server's `CLIENT LIST`. It must be 1 to 128 ASCII characters without spaces, and
+        /// defaults to `redlock`.
         ///
-        /// The client appends the settings that all clients must share, so that `redlock doctor` can find a client that
-        /// differs.
+        /// Use the same name in every process of a service, because the name is also the `client` label of the metrics.
         ///
-        /// The name is also the label `client` of the metrics, so use the same one in all processes of a service.
+        /// The client appends the settings that all clients must share to this name, so that `redlock doctor` can
+        /// detect a misconfigured client.
         public var clientName: String = "redlock"
 
         /// Creates the default connection settings.

@@ -1,7 +1,7 @@
 // Deprecated names and overloads. Each one works, and forwards to its replacement.
 
 extension Redlock {
-    /// Runs `body` while holding a lock, with `atLeast` and `reentrant` as parameters. Set ``LeaseOptions/atLeast`` and
+    /// A deprecated form of `withLock` with `atLeast` and `reentrant` parameters. Set ``LeaseOptions/atLeast`` and
     /// ``LeaseOptions/reentrant-swift.property`` in `options` instead.
     @available(*, deprecated, message: "use options: .extending(atLeast: …) or .reentrant")
     @_disfavoredOverload  // so that calls without these parameters resolve to the current overload
@@ -16,7 +16,8 @@ extension Redlock {
         return try await withLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// Runs a short `body` under a lock without cancelling it after a loss. Use `withUninterruptedLock` instead.
+    /// Runs a short closure under a lock, and lets it finish even if the lock is lost. Use `withUninterruptedLock`
+    /// instead.
     @available(*, deprecated, renamed: "withUninterruptedLock(_:_:ttl:waiting:options:_:)")
     public func withLock<Result>(
         uninterrupted resource: String, _ mode: LockMode = .exclusive, ttl: Duration, waiting: Duration? = nil,
@@ -26,8 +27,8 @@ extension Redlock {
         return try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// Runs a `body` without parameters while holding a lock, with `reentrant` as a parameter. Use
-    /// `options: .reentrant` instead.
+    /// A deprecated form of `withLock` whose closure doesn't take the lease. Pass `options: .reentrant` instead of its
+    /// `reentrant` argument.
     @available(*, deprecated, message: "use options: .reentrant")
     @_disfavoredOverload
     public func withLock<Result>(
@@ -39,8 +40,7 @@ extension Redlock {
         return try await withLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// Runs a short `body` under a lock without cancelling it after a loss, with `reentrant` as a parameter. Use
-    /// `options: .reentrant` instead.
+    /// A deprecated form of `withUninterruptedLock`. Pass `options: .reentrant` instead of its `reentrant` argument.
     @available(*, deprecated, message: "use options: .reentrant")
     public func withUninterruptedLock<Result: ~Copyable>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -72,8 +72,8 @@ extension LeaseOptions {
 }
 
 extension Lease {
-    /// Waits until the lease is lost, and gives the reason; nil if it is released instead. Use ``waitForLoss()``
-    /// instead.
+    /// Waits until the lease is lost and returns the reason, or returns nil if the lease is released. Use
+    /// ``waitForLoss()`` instead.
     @available(*, deprecated, renamed: "waitForLoss()")
     public var loss: LeaseLoss? { get async { await waitForLoss() } }
 }
@@ -106,7 +106,7 @@ extension RedlockConfiguration {
 }
 
 extension RedlockConfiguration.Connection {
-    /// How long a node may leave requests unanswered before the client reconnects. 5 s by default, and longer while the
+    /// How long a node may leave requests unanswered before the client reconnects. Defaults to 5 s, and grows while the
     /// node is slow.
     @available(*, deprecated, message: "the default fits, so leave this out")
     public var stallTimeout: Duration {
@@ -114,7 +114,7 @@ extension RedlockConfiguration.Connection {
         set { longestSilence = newValue }
     }
 
-    /// How many requests for new locks may be unanswered at one node. 4096 by default.
+    /// The maximum number of unanswered requests for new locks per node. Defaults to 4096.
     @available(*, deprecated, message: "the default fits, so leave this out")
     public var inFlightLimit: Int {
         get { requestLimit }

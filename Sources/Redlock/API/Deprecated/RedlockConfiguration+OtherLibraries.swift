@@ -1,8 +1,8 @@
 extension RedlockConfiguration {
-    /// Another lock library that stores locks as this one does. Clients of both exclude each other if they use the same
-    /// nodes and keys.
+    /// Another lock library that uses a compatible key format. Its clients and this library's clients exclude each
+    /// other if they use the same nodes and keys.
     ///
-    /// <doc:Comparison> says what else to check when you mix libraries.
+    /// See <doc:Comparison> for what else to check when you mix libraries.
     @available(*, deprecated, message: "set keyPrefix, which is empty for most libraries, and redlock: for pottery and RedLock.net")
     public struct OtherLibrary: Sendable, Hashable {
         let keyPrefix: String
@@ -11,7 +11,8 @@ extension RedlockConfiguration {
         public static let nodeRedlock = OtherLibrary(keyPrefix: "")
         /// The key format of pottery for Python.
         public static let pottery = OtherLibrary(keyPrefix: "redlock:")
-        /// The key format of `redis.Redis.lock` in redis-py, which uses a single server, so that must be the only node.
+        /// The key format of `redis.Redis.lock` in redis-py. That lock uses a single server, which must be your only
+        /// node.
         public static let redisPy = OtherLibrary(keyPrefix: "")
         /// The key format of redlock-py for Python.
         public static let redlockPy = OtherLibrary(keyPrefix: "")

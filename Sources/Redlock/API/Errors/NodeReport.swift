@@ -2,34 +2,35 @@ import RedlockCore
 import RedlockNode
 
 extension Redlock {
-    /// How one node answered a failed lock request. ``RedlockError/nodes`` has a report for each node, in the
+    /// One node's response to a failed lock request. ``RedlockError/nodes`` contains a report for each node, in the
     /// configured order.
     public struct NodeReport: Sendable, Hashable, CustomStringConvertible {
-        /// How one node voted in an attempt, or why it did not.
+        /// How a node voted in an attempt, or why it didn't vote.
         public enum Outcome: String, Sendable, Hashable {
-            /// The node granted the request, but the attempt as a whole failed. If it stored a key for a new lock, it is
-            /// sent a rollback.
+            /// The node granted the request, but the attempt as a whole failed. If the node stored a key for a new
+            /// lock, the client sends it a rollback.
             case granted
             /// The node refused the request, because it stores another client's lock.
             case refused
-            /// The node could not serve the request, or its vote was ignored. The report's `reason` says why.
+            /// The node couldn't serve the request, or its vote was ignored. The report's `reason` explains why.
             case failed
-            /// The node did not answer in time, its connection broke, or its grant could not be verified. It may have stored the lock.
+            /// The node didn't respond in time, its connection broke, or its grant couldn't be verified. The node may
+            /// have stored the lock.
             case unknown
-            /// No request was sent to the node, because it was down, or because too many other nodes were.
+            /// The client sent no request to the node, because this node or too many other nodes were down.
             case notAsked
         }
 
-        /// The node's URL as configured, without password and query.
+        /// The node's configured URL, without the password or query parameters.
         public let node: String
-        /// How the node voted, or why it did not.
+        /// How the node voted, or why it didn't vote.
         public let outcome: Outcome
-        /// The cause of the outcome and how to fix it; nil if nothing more is known.
+        /// The cause of the outcome and how to fix it, or nil if no details are known.
         public let reason: String?
         /// Whether the `reason` is that the node has not answered, so that waiting longer may help.
         package fileprivate(set) var isSilent = false
 
-        /// Creates a report, for example for a ``RedlockError`` that a fake throws in your tests.
+        /// Creates a report, for example for a ``RedlockError`` that a test double throws.
         public init(node: String, outcome: Outcome, reason: String? = nil) {
             self.node = node
             self.outcome = outcome
@@ -46,7 +47,7 @@ extension Redlock {
             hasher.combine(reason)
         }
 
-        /// One line with the node's URL, and the outcome or its reason.
+        /// A single line with the node's URL, followed by the outcome or its reason.
         public var description: String {
             let reasonSuffices = outcome == .failed || outcome == .notAsked
             let result = reason.map { reasonSuffices ? $0 : "\(outcome.rawValue): \($0)" } ?? outcome.rawValue

@@ -6,7 +6,7 @@ public import FoundationEssentials
 public import Foundation
 #endif
 
-/// An error that says why a lock was not acquired, not extended, or not kept.
+/// An error that explains why a lock couldn't be acquired, renewed or kept.
 ///
 /// Catch errors by their code:
 ///
@@ -18,8 +18,8 @@ public import Foundation
 /// }
 /// ```
 ///
-/// An error never contains passwords or lock tokens, so it is safe to log. You can also create one yourself, for a fake
-/// in your tests.
+/// Errors never contain passwords or lock tokens, so they are safe to log. You can also create an error yourself, for
+/// example in a test double.
 ///
 /// ## Topics
 ///
@@ -56,34 +56,37 @@ public struct RedlockError: Error, Sendable {
         private enum Value: String { case contended, unreachable, expired, lost, nested, cancelled, shutDown, invalidConfiguration }
         private let value: Value
 
-        /// Another client holds the lock. Worth retrying.
+        /// Another client holds the lock. You can retry later.
         public static let contended = Code(value: .contended)
-        /// Too few nodes can vote, because they are down, silent, or paused after a restart or a
-        /// failover. Worth retrying when they are back.
+        /// Too few nodes can vote, because they are down, unresponsive, or paused after a restart or failover. Retry
+        /// when the nodes are back.
         ///
-        /// This is also the code of a tie between clients that was not broken in time, which is worth retrying at once.
+        /// This code is also used if competing clients split the votes, and the tie isn't resolved in time. In that
+        /// case, you can retry immediately.
         public static let unreachable = Code(value: .unreachable)
-        /// The nodes granted the lock so late that its ttl was used up. Worth retrying with a longer ttl.
+        /// The nodes granted the lock so late that its TTL had already run out. Retry with a longer TTL.
         ///
-        /// In a call for several locks, one of them ended before the call had all, and no time was left to take it again.
+        /// For a multi-resource lock, this code means that one of the locks expired before the call had acquired the
+        /// rest, and there was no time left to acquire it again.
         public static let expired = Code(value: .expired)
         /// The lease has ended, and another client may hold the lock. Stop the work.
         ///
-        /// `withLock` can throw this after its body has done some or all of its work. The error means that the work was
-        /// not protected to its end, not that it did not happen.
+        /// `withLock` can throw this error after your closure has done some or all of its work. The error doesn't mean
+        /// that the work didn't happen, only that the lock didn't protect all of it.
         public static let lost = Code(value: .lost)
-        /// An enclosing `withLock` holds the lock, so the call would wait for itself forever. Use
+        /// An enclosing `withLock` already holds the lock, so the call would deadlock. To reuse the outer lease, use
         /// `withLock(options: .reentrant)`.
         public static let nested = Code(value: .nested)
-        /// The task was cancelled while it waited for the lock, or its service began to shut down. The lock is not
-        /// held.
+        /// The task was cancelled while it was waiting for the lock, or its service started to shut down. The lock is
+        /// not held.
         ///
-        /// The error is not a `CancellationError`, because callers match on this code. If a framework expects a
+        /// This error is not a `CancellationError`, so that callers can match on the code. If your framework expects a
         /// `CancellationError`, write `catch RedlockError.cancelled { throw CancellationError() }`.
         public static let cancelled = Code(value: .cancelled)
-        /// The client was shut down, so it neither grants nor extends locks. The message says if a body had begun.
+        /// The client was shut down, so it no longer acquires or renews locks. The message says whether your closure
+        /// (the "body") had started.
         public static let shutDown = Code(value: .shutDown)
-        /// A setting or an argument cannot be used. The error's message says what to change.
+        /// A setting or argument is invalid. The error's message explains what to change.
         public static let invalidConfiguration = Code(value: .invalidConfiguration)
 
         /// The name of the code, such as `contended`.
@@ -114,11 +117,12 @@ public struct RedlockError: Error, Sendable {
 
     private let box: Box
 
-    /// The kind of failure, which says whether a retry can help.
+    /// The kind of failure, which tells you whether a retry can help.
     public var code: Code { box.details.code }
-    /// What happened and what to do about it, in one sentence. ``nodes`` and `debugDescription` have the details.
+    /// A one-sentence description of what happened and how to fix it. For details, see ``nodes`` and
+    /// `debugDescription`.
     public var message: String { box.details.message }
-    /// The name of the lock that this error concerns; nil if it concerns no lock, as for an invalid setting.
+    /// The name of the affected lock, or nil if the error isn't about a specific lock, such as for an invalid setting.
     public var resource: String? { box.details.resource }
     /// How each node voted in the last attempt. Empty if no node was involved.
     public var nodes: [NodeReport] { box.details.nodes }
@@ -126,19 +130,21 @@ public struct RedlockError: Error, Sendable {
     public var attempts: Int { box.details.attempts }
     /// The time from the start of the call until the failure.
     public var elapsed: Duration { box.details.elapsed }
-    /// For `unreachable`, how long it will probably be until locks are granted again, as for a `Retry-After` header.
+    /// For `unreachable`, the estimated time until locks can be granted again. You can use it for a `Retry-After`
+    /// header.
     ///
-    /// The client knows that if it only waits for [quarantines or pauses](<doc:Pauses>) to end. The value is nil while too many
-    /// nodes are down, and for all other codes.
+    /// The client can estimate this time only if the outage is caused by [quarantines or failover
+    /// pauses](<doc:Pauses>). The value is nil while too many nodes are down, and for all other codes.
     public var retryAfter: Duration? { box.details.retryAfter }
-    /// The error of a `withLock` body that failed after its lease was lost; nil in all other cases.
+    /// The error that a `withLock` closure threw after its lease was lost, or nil in all other cases.
     ///
-    /// The description of a `RedlockError` names only the type of this error, because its text may contain secrets.
+    /// The description of a `RedlockError` includes only the type of this error, because the error's text may contain
+    /// secrets.
     public var underlyingError: (any Error)? { box.details.underlyingError }
 
     private init(_ details: Details) { box = Box(details) }
 
-    /// Creates an error, for example for a fake in your tests.
+    /// Creates an error, for example in a test double.
     ///
     /// ```swift
     /// throw RedlockError(.contended, "a fake client holds the lock", resource: "orders/42")
@@ -146,12 +152,12 @@ public struct RedlockError: Error, Sendable {
     ///
     /// - Parameters:
     ///   - code: The kind of failure.
-    ///   - message: What happened and what to do about it.
-    ///   - resource: The name of the lock that the error concerns.
+    ///   - message: What happened and how to fix it.
+    ///   - resource: The name of the affected lock.
     ///   - nodes: How each node voted.
-    ///   - attempts: How many attempts were made.
-    ///   - elapsed: The time since the call began.
-    ///   - underlyingError: The error of the `withLock` body.
+    ///   - attempts: The number of attempts.
+    ///   - elapsed: The time since the call started.
+    ///   - underlyingError: The error that the `withLock` closure threw.
     public init(
         _ code: Code, _ message: String, resource: String? = nil, nodes: [NodeReport] = [], attempts: Int = 0, elapsed: Duration = .zero,
         underlyingError: (any Error)? = nil
@@ -162,14 +168,14 @@ public struct RedlockError: Error, Sendable {
                 underlyingError: underlyingError))
     }
 
-    /// Creates an error that has a ``retryAfter``, for example for a fake in your tests.
+    /// Creates an error with a ``retryAfter`` value, for example in a test double.
     ///
     /// - Parameters:
     ///   - code: The kind of failure.
-    ///   - message: What happened and what to do about it.
-    ///   - resource: The name of the lock that the error concerns.
+    ///   - message: What happened and how to fix it.
+    ///   - resource: The name of the affected lock.
     ///   - nodes: How each node voted.
-    ///   - retryAfter: How long it will be until locks are granted again.
+    ///   - retryAfter: The time until locks can be granted again.
     public init(_ code: Code, _ message: String, resource: String? = nil, nodes: [NodeReport] = [], retryAfter: Duration?) {
         self.init(
             Details(code: code, message: message, resource: resource, nodes: nodes, attempts: 0, elapsed: .zero, retryAfter: retryAfter))

@@ -1,13 +1,17 @@
 extension Redlock {
-    /// Limits on when, and how often, a periodic job is tried in each period.
+    /// Limits on how late and how often a scheduled job is attempted in each period.
     ///
-    /// A period that has reached a limit without a completed run is missed, and the job waits for the next one.
+    /// If a limit is reached before a run completes, the period counts as missed, and the job waits for the next
+    /// period.
     public struct JobLimits: Sendable, Hashable {
-        /// How long after the start of its period an attempt may still begin: at least 1 s. With nil, until the period ends.
+        /// How long after the start of a period an attempt may still begin. It must be at least 1 s. If nil, attempts
+        /// may begin until the period ends.
         ///
-        /// The limit also applies to retries, and to a job that is deployed for the first time. It does not end a run.
+        /// The limit also applies to retries, and to the first run of a newly deployed job. It doesn't stop a run that
+        /// is in progress.
         public var startWithin: Duration?
-        /// How many attempts a period gets: at least 1. With nil, any number. An attempt whose process dies counts too.
+        /// The maximum number of attempts per period. It must be at least 1. If nil, there is no limit. An attempt
+        /// counts even if its process crashes.
         public var attempts: Int?
 
         /// Creates limits. Each parameter sets the property of the same name.

@@ -1,26 +1,29 @@
 import RedlockCore
 
 extension Redlock {
-    /// One attempt to run a periodic job. `every` passes it to its body.
+    /// One attempt to run a scheduled job. `every` passes this value to your closure.
     public struct JobRun: Sendable, Fenced {
-        /// The lease on the job's lock. Do not release it: `every` does that after it has stored the outcome.
+        /// The lease on the job's lock. Don't release it yourself, because `every` must store the run's outcome first.
         public let lease: Lease
-        /// When the period of this run began, as the time since 1970-01-01 00:00 UTC by the nodes' clocks.
+        /// The start of this run's period, as the time since 1970-01-01 00:00 UTC according to the nodes' clocks.
         ///
-        /// All attempts of a period have the same value, so it serves as an idempotency key. Make the key from both
-        /// `components`, because the description is rounded. For a `Date`, use `Double(periodStart.components.seconds)`,
-        /// because dividing by `.seconds(1)` can turn midnight into the day before.
+        /// The value is the same for all attempts in a period, so you can use it as an idempotency key. Build the key
+        /// from both values of `components`, because the description is rounded.
+        ///
+        /// To convert the value to a `Date`, use `Double(periodStart.components.seconds)`. Dividing by `.seconds(1)`
+        /// can introduce a rounding error that moves midnight to the previous day.
         public let periodStart: Duration
-        /// The number of this attempt within its period, from 1.
+        /// The number of this attempt within its period, starting at 1.
         public let attempt: Int
-        /// How many periods have ended without a completed run since the last one that had an attempt, on any machine.
+        /// The number of periods that have ended without a completed run, since the last period in which any machine
+        /// made an attempt.
         ///
-        /// All attempts of a period have the same value.
+        /// The value is the same for all attempts in a period.
         public let missedPeriods: Int
         /// Whether an operator has asked for this run, or for the one that it retries.
         package let isRequested: Bool
 
-        /// The fencing token of the job's lock: see ``Lease/fencingToken``.
+        /// The fencing token of the job's lock. See ``Lease/fencingToken``.
         public var fencingToken: UInt64 { lease.fencingToken }
 
         init(_ record: JobRecord, lease: Lease) {
@@ -34,40 +37,46 @@ extension Redlock {
 
     private static let jobPeriods = Duration.seconds(1)...Duration.seconds(366 * 86_400)
 
-    /// Runs `body` once in each period, in one of the processes that make this call. The call does not return until it is stopped.
+    /// Runs a closure once per period, in only one of the processes that make this call. The call keeps running until
+    /// you stop it.
     ///
     /// ```swift
     /// try await redlock.every(.seconds(3600), "report") { try await writeReport() }
     /// ```
     ///
-    /// A job is due while its current period has no completed run. Periods are counted in UTC by the nodes' clocks: see
-    /// <doc:ScheduledJobs>.
+    /// A job is due as long as its current period has no completed run. Periods are counted in UTC, using the nodes'
+    /// clocks. See <doc:ScheduledJobs>.
     ///
-    /// If the body throws or its process dies, a process tries again after a backoff. The body's errors go to the log
-    /// and the metrics, and do not end the call. The call returns when its task is cancelled, which cancels the body, or
-    /// when a `ServiceGroup` around it begins to shut down, which lets the body finish. The calls inside the body then still
+    /// If the closure throws or its process crashes, one of the processes retries after a backoff. Errors from the
+    /// closure are logged and counted in the metrics, and don't end the call.
+    ///
+    /// The call returns in two cases. If its task is cancelled, a running closure is cancelled too. If an enclosing
+    /// `ServiceGroup` starts to shut down, a running closure is allowed to finish, and calls inside the closure still
     /// wait for their locks.
     ///
-    /// **Guaranteed:** as with `withLock`, the body is cancelled before another process can run the job. While the nodes
-    /// store that a run has completed, or a process that reaches them knows it, no other begins in that period.
+    /// **Guaranteed:** as with `withLock`, the closure is cancelled before another process can run the job. Once a run
+    /// has completed, no other run starts in that period, as long as the nodes still store that result, or a process
+    /// that can reach them remembers it.
     ///
-    /// **Not guaranteed:** exactly one run. If a process dies or loses the nodes between the end of its work and storing
-    /// that, the work is repeated. <doc:ScheduledJobs> has the details.
+    /// **Not guaranteed:** exactly-once execution. If a process crashes or loses contact with the nodes after finishing
+    /// the work but before recording it, the work is repeated. See <doc:ScheduledJobs> for details.
     ///
     /// - Parameters:
-    ///   - period: The length of a period: 1 s to 366 days, in whole milliseconds.
-    ///   - name: The name of the job, which is also the name of the lock that a run holds. Calls with one name are
-    ///     one job, whatever their schedules.
-    ///   - offset: How long after the usual time each period begins. With three hours, a daily job runs at 03:00 UTC.
-    ///   - ttl: How long the nodes keep the lock if a process dies during a run. By default a quarter of the period,
-    ///     but at least 1 s, and at most 30 s and `maxTTL`. The ttl does not limit how long the body may run.
-    ///   - options: How the lease is kept. By default, it extends itself. Set `maximumHold` to cancel a run that hangs.
-    ///     An `atLeast` must be shorter than the period.
-    ///   - body: The work. It receives the ``JobRun``, and may omit that parameter. A body that returns counts as
-    ///     completed, so it must throw if it leaves work undone. Call `try Task.checkCancellation()` before each item of a
-    ///     loop.
-    /// - Throws: ``RedlockError`` with `invalidConfiguration`, or with `shutDown` within a minute of the client's
-    ///   shutdown.
+    ///   - period: The length of a period, from 1 s to 366 days, in whole milliseconds.
+    ///   - name: The name of the job, which is also the name of the lock that each run holds. Calls that use the same
+    ///     name share one job, even if their schedules differ.
+    ///   - offset: How far to shift the start of each period. For example, with an offset of three hours, a daily job
+    ///     runs at 03:00 UTC.
+    ///   - ttl: How long the nodes keep the lock if a process crashes during a run. Defaults to a quarter of the
+    ///     period, but at least 1 s, and no more than 30 s or `maxTTL`. The TTL doesn't limit how long the closure can
+    ///     run.
+    ///   - options: The lease options. By default, the lease renews automatically. Set `maximumHold` to cancel a run
+    ///     that hangs. If you set `atLeast`, it must be shorter than the period.
+    ///   - body: The closure to run. It receives the ``JobRun``, but can omit the parameter. Returning normally marks
+    ///     the run as completed, so throw if any work is left undone. In a loop, call `try Task.checkCancellation()`
+    ///     before each item.
+    /// - Throws: ``RedlockError`` with `invalidConfiguration`, or with `shutDown` within a minute after the client
+    ///   shuts down.
     public func every(
         _ period: Duration, _ name: String, offset: Duration = .zero, ttl: Duration? = nil, options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (JobRun) async throws -> Void
@@ -75,13 +84,13 @@ extension Redlock {
         try await every(period, name, offset: offset, limits: JobLimits(), ttl: ttl, options: options, body)
     }
 
-    /// Runs `body` once in each period, within limits on how late and how often it is tried.
+    /// Runs a closure once per period, with limits on how late and how often it is attempted.
     ///
     /// ```swift
     /// try await redlock.every(.seconds(3600), "report", limits: .init(startWithin: .seconds(600), attempts: 3)) { try await writeReport() }
     /// ```
     ///
-    /// The other parameters, the errors and the guarantees are those of
+    /// For the other parameters, the errors and the guarantees, see
     /// ``every(_:_:offset:ttl:options:_:)-(_,_,_,_,_,(Redlock.JobRun)->Void)``.
     public func every(
         _ period: Duration, _ name: String, offset: Duration = .zero, limits: JobLimits, ttl: Duration? = nil,

@@ -1,7 +1,7 @@
 // Locking several resources at once, all or none. `LockSetAcquisition` has the algorithm.
 
 extension Redlock {
-    /// Runs `body` while holding the locks on all `resources`, and releases them when the body ends.
+    /// Acquires locks on multiple resources, runs a closure, and releases the locks when the closure finishes.
     ///
     /// ```swift
     /// try await redlock.withLock(["account/1", "account/2"]) { lease in
@@ -9,26 +9,26 @@ extension Redlock {
     /// }
     /// ```
     ///
-    /// **Guaranteed:** everything that `withLock` guarantees for one resource. The body is cancelled as soon as any of
-    /// the locks cannot be kept. One ``Lease/fencingToken`` covers all resources: it is larger than the token of every
-    /// earlier holder of any of them. Calls for overlapping resources never deadlock, in whatever order the names are
-    /// given.
+    /// **Guaranteed:** everything that `withLock` guarantees for a single resource. The closure is cancelled as soon as
+    /// any one of the locks can't be kept. A single ``Lease/fencingToken`` covers all of the resources, and is higher
+    /// than the token of every earlier holder of any of them. Calls with overlapping resources never deadlock,
+    /// regardless of the order in which you list the names.
     ///
-    /// **Not guaranteed:** that nothing is locked while the call waits. If another client holds one of the locks, the
-    /// call waits for it, and meanwhile keeps those whose names come before it by their bytes.
+    /// **Not guaranteed:** that the call holds no locks while it waits. If another client holds one of the locks, the
+    /// call waits for that lock while keeping the locks whose names come before it in byte order.
     ///
     /// - Parameters:
-    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
-    ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
-    ///   - ttl: How long the nodes keep the locks if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL`
-    ///     if that is less.
-    ///   - waiting: How long to wait for all locks together. The default is ``RedlockConfiguration/waiting``.
-    ///   - options: How the leases are kept. They always extend themselves, because the first lock must outlast the
-    ///     wait for the last.
-    ///   - body: The work to do under the locks. It receives one lease that stands for all of them.
-    /// - Returns: The result of `body`.
-    /// - Throws: The errors of `withLock` for one resource, including `lost` after the body has done its work; and
-    ///   `invalidConfiguration` if `resources` is empty or has too many names.
+    ///   - resources: The names of up to 100,000 locks, in any order. Duplicates are ignored.
+    ///   - mode: `.exclusive` (the default) or `.shared`, for all of the locks.
+    ///   - ttl: How long the nodes keep the locks if this process crashes, from 10 ms to `maxTTL`. Defaults to 30 s, or
+    ///     to `maxTTL` if that is less.
+    ///   - waiting: The total time to wait for all of the locks. Defaults to ``RedlockConfiguration/waiting``.
+    ///   - options: The lease options. The leases always renew automatically, because the first lock must stay valid
+    ///     while the call waits for the last.
+    ///   - body: The closure to run while holding the locks. It receives a single lease that covers all of them.
+    /// - Returns: The closure's result.
+    /// - Throws: The same errors as `withLock` for a single resource, including `lost` after the closure has done its
+    ///   work. Also `invalidConfiguration` if `resources` is empty or has too many names.
     public func withLock<Result>(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending,
@@ -39,17 +39,19 @@ extension Redlock {
         return try await bodies.run(in: scope, body)
     }
 
-    /// Runs `body` under exclusive locks if all `resources` are free, and returns nil without waiting if one has a
-    /// holder.
+    /// Runs a closure under exclusive locks on multiple resources, or returns nil without waiting if any of them is
+    /// held.
     ///
     /// - Parameters:
-    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
-    ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
-    ///   - options: How the leases are kept. They always extend themselves.
-    ///   - body: The work to do under the locks.
-    /// - Returns: The result of `body`, or nil if a lock has a holder. The body has not run then, and nothing is held.
-    /// - Throws: The errors of `withLock`, including `lost` after the body has done its work. A `contended` error
-    ///   always comes from the body.
+    ///   - resources: The names of up to 100,000 locks, in any order. Duplicates are ignored.
+    ///   - ttl: How long the nodes keep the locks if this process crashes. Defaults to 30 s, or to `maxTTL` if that is
+    ///     less.
+    ///   - options: The lease options. The leases always renew automatically.
+    ///   - body: The closure to run while holding the locks.
+    /// - Returns: The closure's result, or nil if any of the locks isn't available. In that case, the closure doesn't
+    ///   run, and you hold none of the locks.
+    /// - Throws: The same errors as `withLock`, including `lost` after the closure has done its work. This method
+    ///   throws `contended` only if the closure does.
     @discardableResult
     public func withLockIfAvailable<Result>(
         _ resources: [String], ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -58,18 +60,20 @@ extension Redlock {
         try await withLockIfAvailable(resources, .exclusive, ttl: ttl, options: options, body)
     }
 
-    /// Runs `body` if all `resources` are available in the given mode, and returns nil without waiting if one is not.
+    /// Runs a closure under locks on multiple resources, or returns nil without waiting if any of them isn't available
+    /// in the given mode.
     ///
     /// - Parameters:
-    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
-    ///   - mode: Whether to hold the locks exclusively or to share them: see <doc:LockTypes>.
-    ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
-    ///   - options: How the leases are kept. They always extend themselves.
-    ///   - body: The work to do under the locks.
-    /// - Returns: The result of `body`, or nil if a lock is not available. The body has not run then, and nothing is
-    ///   held.
-    /// - Throws: The errors of `withLock`, including `lost` after the body has done its work. A `contended` error
-    ///   always comes from the body.
+    ///   - resources: The names of up to 100,000 locks, in any order. Duplicates are ignored.
+    ///   - mode: `.exclusive` or `.shared`, for all of the locks. See <doc:LockTypes>.
+    ///   - ttl: How long the nodes keep the locks if this process crashes. Defaults to 30 s, or to `maxTTL` if that is
+    ///     less.
+    ///   - options: The lease options. The leases always renew automatically.
+    ///   - body: The closure to run while holding the locks.
+    /// - Returns: The closure's result, or nil if any of the locks isn't available. In that case, the closure doesn't
+    ///   run, and you hold none of the locks.
+    /// - Throws: The same errors as `withLock`, including `lost` after the closure has done its work. This method
+    ///   throws `contended` only if the closure does.
     @discardableResult
     public func withLockIfAvailable<Result>(
         _ resources: [String], _ mode: LockMode, ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -80,24 +84,26 @@ extension Redlock {
         return try await bodies.run(in: scope, body)
     }
 
-    /// Acquires the locks on all `resources`, waiting for them if necessary, and returns one lease that you must
+    /// Acquires locks on multiple resources, waiting for them if necessary, and returns a single lease that you must
     /// release.
     ///
-    /// Unlike a lease on a single resource, this lease extends itself until you release it, even if you pass a `ttl`.
+    /// Unlike a lease on a single resource, this lease renews automatically until you release it, even if you pass a
+    /// `ttl`.
     ///
-    /// **Guaranteed:** the call holds all locks when it returns, and none when it throws. Calls for overlapping
-    /// resources never deadlock, and one ``Lease/fencingToken`` covers all resources.
+    /// **Guaranteed:** if the call returns, you hold all of the locks. If it throws, you hold none. Calls with
+    /// overlapping resources never deadlock, and a single ``Lease/fencingToken`` covers all of the resources.
     ///
-    /// **Not guaranteed:** that nothing is locked while the call waits.
+    /// **Not guaranteed:** that the call holds no locks while it waits.
     ///
     /// - Parameters:
-    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
-    ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
-    ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
-    ///   - waiting: How long to wait for all locks together. The default is ``RedlockConfiguration/waiting``.
-    ///   - options: How the leases are kept. They always extend themselves.
-    /// - Returns: One lease that stands for all of the locks.
-    /// - Throws: The errors of ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``, and `invalidConfiguration`
+    ///   - resources: The names of up to 100,000 locks, in any order. Duplicates are ignored.
+    ///   - mode: `.exclusive` (the default) or `.shared`, for all of the locks.
+    ///   - ttl: How long the nodes keep the locks if this process crashes. Defaults to 30 s, or to `maxTTL` if that is
+    ///     less.
+    ///   - waiting: The total time to wait for all of the locks. Defaults to ``RedlockConfiguration/waiting``.
+    ///   - options: The lease options. The leases always renew automatically.
+    /// - Returns: A lease that covers all of the locks.
+    /// - Throws: The same errors as ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``. Also `invalidConfiguration`
     ///   if `resources` is empty or has too many names.
     public func acquire(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -107,19 +113,21 @@ extension Redlock {
         return try await acquisition.run(waitsForHolders: true)
     }
 
-    /// Tries to acquire the locks on all `resources` without waiting for their holders, and returns one lease for all.
+    /// Tries to acquire locks on multiple resources without waiting for their holders, and returns a single lease that
+    /// covers all of them.
     ///
-    /// If concurrent calls each get only some of their locks, they release those and retry, for up to two attempt
-    /// timeouts, until one call has all.
+    /// If concurrent calls each acquire only some of their locks, they release those locks and retry until one call
+    /// succeeds, for up to two attempt timeouts.
     ///
     /// - Parameters:
-    ///   - resources: Up to 100,000 names to lock, in any order. Duplicates count once.
-    ///   - mode: Whether to hold the locks exclusively, which is the default, or to share them.
-    ///   - ttl: How long the nodes keep the locks if this process dies. By default 30 s, or `maxTTL` if that is less.
-    ///   - options: How the leases are kept. They always extend themselves.
-    /// - Returns: A lease that extends itself until you release it, or nil if a lock has a holder. Nothing is held
-    ///   then.
-    /// - Throws: The errors of ``acquire(_:_:ttl:waiting:options:)-([String],_,_,_,_)``, except `contended` and
+    ///   - resources: The names of up to 100,000 locks, in any order. Duplicates are ignored.
+    ///   - mode: `.exclusive` (the default) or `.shared`, for all of the locks.
+    ///   - ttl: How long the nodes keep the locks if this process crashes. Defaults to 30 s, or to `maxTTL` if that is
+    ///     less.
+    ///   - options: The lease options. The leases always renew automatically.
+    /// - Returns: A lease that renews automatically until you release it, or nil if any of the locks is held. If the
+    ///   result is nil, you hold none of the locks.
+    /// - Throws: The same errors as ``acquire(_:_:ttl:waiting:options:)-([String],_,_,_,_)``, except `contended` and
     ///   `nested`.
     public func tryAcquire(
         _ resources: [String], _ mode: LockMode = .exclusive, ttl: Duration? = nil, options: LeaseOptions = .extending

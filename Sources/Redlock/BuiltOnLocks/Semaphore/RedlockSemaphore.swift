@@ -9,18 +9,19 @@ import RedlockCore
 /// }
 /// ```
 ///
-/// Each permit is an ordinary lock with a numbered name: `reports#0`, `reports#1` and `reports#2`. A permit therefore has
-/// the guarantees of a lock, and its number belongs to its holder alone. For example, a process that holds a permit for
-/// its whole lifetime can use ``Permit/slot`` as a unique worker number.
+/// Each permit is an ordinary lock with a numbered name, such as `reports#0`, `reports#1` and `reports#2`. A permit
+/// therefore has the same guarantees as a lock, and no two holders have the same number at the same time. For example,
+/// a process that holds a permit for its whole lifetime can use ``Permit/slot`` as a unique worker ID.
 ///
-/// **Guaranteed:** there are never more than `permits` holders. If clients use different limits, the largest one applies.
-/// To lower the limit, restart the clients one by one with the new value. It takes effect when the last client has it.
+/// **Guaranteed:** there are never more than `permits` holders. If clients use different limits, the highest limit
+/// applies. To lower the limit, restart the clients one at a time with the new value. The new limit takes effect once
+/// every client uses it.
 public final class RedlockSemaphore: Sendable {
-    /// A permit that the caller holds: its number, and the lease on its lock.
+    /// A permit that you hold, consisting of its number and the lease on its lock.
     public struct Permit: Sendable {
         /// The number of the permit, from 0 to `permits - 1`. No two simultaneous holders have the same number.
         public let slot: Int
-        /// The lease on the permit's lock, which has the permit's validity and fencing token.
+        /// The lease on the permit's lock, which provides the permit's validity and fencing token.
         public let lease: Lease
 
         /// Releases the permit, so that another caller can acquire it. `withPermit` releases its permit automatically.
@@ -63,19 +64,20 @@ public final class RedlockSemaphore: Sendable {
         }
     }
 
-    /// Waits for a permit, runs `body` while holding it, and releases the permit when the body ends.
+    /// Acquires a permit, runs a closure, and releases the permit when the closure finishes.
     ///
-    /// If the permit's lease cannot be kept, the body's task is cancelled, as in `Redlock.withLock`.
+    /// If the permit's lease can't be renewed, the closure's task is cancelled, as with `Redlock.withLock`.
     ///
     /// - Parameters:
-    ///   - ttl: how long the nodes keep the permit if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL` if that is less.
-    ///   - waiting: how long to wait for a permit. The default is ``RedlockConfiguration/waiting``.
-    ///   - options: how the lease is kept. By default, it extends itself.
-    ///   - body: the work to do while holding the permit.
-    /// - Returns: what the body returns.
-    /// - Throws: what the body throws; the errors of ``acquire(ttl:waiting:options:)``, where `contended` means that all
-    ///   permits are taken; `lost` if the permit was lost before the body finished; and `shutDown` if the client's
-    ///   shutdown cancelled the body.
+    ///   - ttl: How long the nodes keep the permit if this process crashes, from 10 ms to `maxTTL`. Defaults to 30 s,
+    ///     or to `maxTTL` if that is less.
+    ///   - waiting: How long to wait for a permit. Defaults to ``RedlockConfiguration/waiting``.
+    ///   - options: The lease options. By default, the lease renews automatically.
+    ///   - body: The closure to run while holding the permit.
+    /// - Returns: The closure's result.
+    /// - Throws: Any error from the closure, and the same errors as ``acquire(ttl:waiting:options:)``, where
+    ///   `contended` means that all permits are held. Also `lost` if the permit was lost before the closure finished,
+    ///   and `shutDown` if the client's shutdown cancelled the closure.
     public func withPermit<Result>(
         ttl: Duration? = nil, waiting: Duration? = nil, options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (Permit) async throws -> Result
@@ -83,14 +85,16 @@ public final class RedlockSemaphore: Sendable {
         try await run(with: try await acquire(ttl: ttl, waiting: waiting, options: options), options, body)
     }
 
-    /// Runs `body` while holding a permit if one is free, and returns nil without waiting if all permits are taken.
+    /// Runs a closure while holding a permit, or returns nil without waiting if all permits are held.
     ///
     /// - Parameters:
-    ///   - ttl: how long the nodes keep the permit if this process dies: 10 ms to `maxTTL`. By default 30 s, or `maxTTL` if that is less.
-    ///   - options: how the lease is kept. By default, it extends itself.
-    ///   - body: the work to do while holding the permit.
-    /// - Returns: what the body returns, or nil if all permits are taken and the body did not run.
-    /// - Throws: the errors of ``withPermit(ttl:waiting:options:_:)-(_,_,_,(RedlockSemaphore.Permit)->Result)``, except that `contended` can only come from the body.
+    ///   - ttl: How long the nodes keep the permit if this process crashes, from 10 ms to `maxTTL`. Defaults to 30 s,
+    ///     or to `maxTTL` if that is less.
+    ///   - options: The lease options. By default, the lease renews automatically.
+    ///   - body: The closure to run while holding the permit.
+    /// - Returns: The closure's result, or nil if all permits are held. In that case, the closure doesn't run.
+    /// - Throws: The same errors as ``withPermit(ttl:waiting:options:_:)-(_,_,_,(RedlockSemaphore.Permit)->Result)``.
+    ///   This method throws `contended` only if the closure does.
     @discardableResult
     public func withPermitIfAvailable<Result>(
         ttl: Duration? = nil, options: LeaseOptions = .extending,
@@ -113,19 +117,20 @@ public final class RedlockSemaphore: Sendable {
         }
     }
 
-    /// Waits for a permit and acquires it. The caller must release it with ``Permit/release()``.
+    /// Acquires a permit, waiting for one if necessary. You must release it with ``Permit/release()``.
     ///
-    /// While a permit is free and nobody waits, this takes one or two round trips. Otherwise, calls get permits in the
-    /// order in which they were made, across all processes, unless that would leave permits idle.
+    /// If a permit is available and nobody is waiting, the call takes one or two round trips. Otherwise, waiters
+    /// acquire permits in FIFO order across all processes, unless that would leave permits unused.
     ///
     /// - Parameters:
-    ///   - ttl: how long the nodes keep the permit if nobody extends or releases it: 10 ms to `maxTTL`. By default 30 s,
-    ///     or `maxTTL` if that is less.
-    ///   - waiting: how long to wait for a permit. The default is ``RedlockConfiguration/waiting``.
-    ///   - options: how the lease is kept. By default, it extends itself until you release it. **If you pass a `ttl`, the
-    ///     default is `.manual`**, and the lease is not extended.
-    /// - Throws: `contended` if all permits are taken, `unreachable` without a quorum of nodes, `nested` if enclosing
-    ///   `withPermit` calls hold all permits, `expired` (use a longer ttl), `cancelled`, `shutDown` or `invalidConfiguration`.
+    ///   - ttl: How long the nodes keep the permit unless it is renewed or released, from 10 ms to `maxTTL`. Defaults
+    ///     to 30 s, or to `maxTTL` if that is less.
+    ///   - waiting: How long to wait for a permit. Defaults to ``RedlockConfiguration/waiting``.
+    ///   - options: The lease options. By default, the lease renews automatically until you release it. **If you pass a
+    ///     `ttl`, the default is `.manual`**, which turns automatic renewal off.
+    /// - Throws: `contended` if all permits are held, `unreachable` if too few nodes can vote, and `nested` if
+    ///   enclosing `withPermit` calls hold all permits. Also `expired` (use a longer TTL), `cancelled`, `shutDown` or
+    ///   `invalidConfiguration`.
     public func acquire(
         ttl: Duration? = nil, waiting: Duration? = nil, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Permit {
@@ -133,15 +138,16 @@ public final class RedlockSemaphore: Sendable {
             from: self, ttl: ttl, waiting: waiting, options: options ?? .usual(ttl: ttl), waitsForHolders: true)
     }
 
-    /// Acquires a permit if one is free, without waiting for a holder. The caller must release it with ``Permit/release()``.
+    /// Acquires a permit if one is available, without waiting for a holder. You must release it with
+    /// ``Permit/release()``.
     ///
     /// - Parameters:
-    ///   - ttl: how long the nodes keep the permit if nobody extends or releases it: 10 ms to `maxTTL`. By default 30 s,
-    ///     or `maxTTL` if that is less.
-    ///   - options: how the lease is kept. By default, it extends itself until you release it. **If you pass a `ttl`, the
-    ///     default is `.manual`**, and the lease is not extended.
-    /// - Returns: a permit, or nil if every permit had a holder during this call, or went to an earlier call.
-    /// - Throws: the errors of ``acquire(ttl:waiting:options:)``, except `contended` and `nested`.
+    ///   - ttl: How long the nodes keep the permit unless it is renewed or released, from 10 ms to `maxTTL`. Defaults
+    ///     to 30 s, or to `maxTTL` if that is less.
+    ///   - options: The lease options. By default, the lease renews automatically until you release it. **If you pass a
+    ///     `ttl`, the default is `.manual`**, which turns automatic renewal off.
+    /// - Returns: A permit, or nil if every permit was either held during this call or given to an earlier call.
+    /// - Throws: The same errors as ``acquire(ttl:waiting:options:)``, except `contended` and `nested`.
     public func tryAcquire(ttl: Duration? = nil, options: LeaseOptions? = nil) async throws(RedlockError) -> Permit? {
         do {
             return try await PermitSearch.acquire(
@@ -153,15 +159,15 @@ public final class RedlockSemaphore: Sendable {
 }
 
 extension Redlock {
-    /// Returns the distributed semaphore with this name and number of permits.
+    /// Returns the distributed semaphore with the given name and number of permits.
     ///
-    /// No command is sent until a permit is requested. Keep the semaphore for later calls: it remembers which permits were
-    /// free, so that a call need not read them all.
+    /// The client sends nothing to the nodes until you request a permit. Reuse the returned semaphore, because it
+    /// remembers which permits were available, so later calls don't have to read them all.
     ///
     /// - Parameters:
-    ///   - name: the name of the semaphore.
-    ///   - permits: the maximum number of simultaneous holders: 1 to 1024. With any other number, acquiring a permit throws
-    ///     `invalidConfiguration`.
+    ///   - name: The name of the semaphore.
+    ///   - permits: The maximum number of concurrent holders, from 1 to 1024. With any other number, acquiring a permit
+    ///     throws `invalidConfiguration`.
     public func semaphore(_ name: String, permits: Int) -> RedlockSemaphore {
         semaphores.semaphore(name, permits: permits, acquirer: acquirer)
     }
