@@ -1,6 +1,6 @@
-# The alerts and their texts for series without the label `client`, as earlier versions of the library report them, and for
-# deployments that differ only in their `namespace`. AlertRulesTests runs this file with `promtool test rules`, and has the
-# incidents of a single deployment with several clients.
+# Tests the alerts and their annotations in two cases: series without a `client` label, which older library versions report,
+# and deployments that differ only in their `namespace`. AlertRulesTests runs this file with `promtool test rules`.
+# The incidents for a single deployment with multiple clients are in AlertRulesTests itself.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:

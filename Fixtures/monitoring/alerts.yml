@@ -1,11 +1,11 @@
-# Alerts for Prometheus, about the metrics of clients. Sources/Redlock/Redlock.docc/Monitoring.md explains them.
-# The rules group by `namespace`, `job` and `client`, so that a healthy deployment cannot hide the outage of another.
+# Prometheus alert rules for the metrics that clients report. For setup, see Sources/Redlock/Redlock.docc/Monitoring.md.
+# The rules group by `namespace`, `job` and `client`, so that a healthy deployment can't hide another one's outage.
 # Prometheus's Helm chart gives all pods the same `job`, so give each service its own `clientName`.
-# Series without a `namespace` form one group. Each alert needs an incident in AlertRulesTests.
+# Series without a `namespace` form one group. If you add an alert, add an incident for it to AlertRulesTests.
 groups:
   - name: redlock
     rules:
-      # Each client's view of each node. Earlier versions of the library report only that of the whole process.
+      # The state of each node, per client. Older library versions report it only per process, so fall back to that.
       - record: redlock:connections
         expr: redlock_client_node_connections or on (namespace, job, instance) redlock_node_connections
 
@@ -24,7 +24,7 @@ groups:
           description: Run `redlock status`. The runbook has the steps under "Nobody can lock".
 
       - alert: RedlockNoQuorum
-        # Also while nobody asks for a lock. Each process of the job sees too few nodes that can vote: half of them, or fewer.
+        # Fires when no process of the job sees a majority of voting nodes, even if nobody is acquiring locks.
         expr: >-
           max by (namespace, job, client) (
             2 * sum by (namespace, job, client, instance) ((redlock:connections > bool 0) * (redlock:quarantine_seconds == bool 0))
@@ -39,7 +39,7 @@ groups:
           description: Run `redlock status`. The runbook has the steps under "Nobody can lock".
 
       - alert: RedlockNoSpareNode
-        # As many nodes can vote as a lock needs: the majority of three or more.
+        # Fires when there are at least three nodes, and only a bare majority of them can vote.
         expr: >-
           count by (namespace, job, client) (
             2 * sum by (namespace, job, client, instance) ((redlock:connections > bool 0) * (redlock:quarantine_seconds == bool 0))
@@ -54,8 +54,8 @@ groups:
           description: Run `redlock doctor`, and repair the missing nodes today.
 
       - alert: RedlockNodeDown
-        # One ticket for a node is enough, so this rule does not group by `job`. Its minimum hides no process.
-        # A client that was shut down has no connections either. Earlier versions of the library lack `redlock_clients`.
+        # One ticket per node is enough, so this rule doesn't group by `job`. With `min`, one affected process still fires it.
+        # A client that was shut down also has no connections, so the rule checks `redlock_clients`, which older versions lack.
         expr: >-
           min by (namespace, client, node) (
             redlock:connections and on (namespace, job, client, instance) (redlock_clients > 0 or redlock:connections > 0)
@@ -101,7 +101,7 @@ groups:
           description: The clock of a client is probably wrong. Locks stay safe, but take longer.
 
       - alert: RedlockJobMissed
-        # A new process counts missed periods before its first scrape, so Prometheus sees no increase.
+        # A new process counts missed periods before its first scrape, which `increase` can't see. The `or` covers that case.
         expr: >-
           sum by (namespace, job, client) (
             increase(redlock_job_missed_periods_total[1h]) > 0
@@ -123,7 +123,7 @@ groups:
           description: Run `redlock jobs`. The log says what is in the way.
 
       - alert: RedlockJobStale
-        # Silent for a job that is retired, has never succeeded, or that no process calls `every` for. `redlock jobs` sees those.
+        # Doesn't fire for a job that is retired, has never succeeded, or that no process schedules. Use `redlock jobs` for those.
         expr: >-
           time() - max by (namespace, job, client, name) (redlock_job_last_success_timestamp_seconds)
           > 1.25 * (max by (namespace, job, client, name) (redlock_job_period_seconds) > 0) + 300

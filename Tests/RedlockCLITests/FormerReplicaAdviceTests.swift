@@ -12,7 +12,7 @@ extension EndToEnd {
 
         /// A step of the advice, with the phrase that identifies it.
         private enum Step: String, CaseIterable {
-            case stopPrimary = "stop the former primary"
+            case stopPrimary = "stop the old primary"
             case wait = "wait for maxttl"
             case restart = "restart"
         }

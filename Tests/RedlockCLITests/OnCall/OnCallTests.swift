@@ -60,7 +60,7 @@ extension EndToEnd {
 
         // MARK: One lock is stuck
 
-        /// Follows the runbook's first two steps, and returns the processes that they blame.
+        /// Follows the runbook's steps that find a suspect, and returns the processes that they blame.
         private func suspects(of lock: String, on site: Site) async throws -> [String] {
             let steps = try PrintedSteps("One lock is stuck")
             let shown = try await site.inspect(lock)
@@ -71,7 +71,7 @@ extension EndToEnd {
             try steps.read("| `\(row.words)` |")
             let names = shown.matches(of: row.names).flatMap { String($0.1).components(separatedBy: ", ") }
             let search = try steps.line("redlock list |")
-            try steps.read("if the name follows `waiting` in a row, go back to step 1 with that row's lock")
+            try steps.read("If the suspect's name appears after `waiting` in a row, go back to step 1 with that row's lock")
             var suspects: [String] = []
             for name in names {
                 let rows = try await site.program.shell(search.replacing("report.sh@web-3:6722", with: name)).output.split(separator: "\n")

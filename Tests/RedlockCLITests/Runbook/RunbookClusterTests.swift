@@ -19,9 +19,9 @@ extension EndToEnd {
                         try await replica.waitUntilSynced(with: primary)
                     }
                     let failOver = try steps.command("CLUSTER FAILOVER")
-                    try steps.read("until the former primary reports `role:slave`")
+                    try steps.read("until the old primary reports `role:slave`")
                     let status = try steps.line("redlock status")
-                    try steps.read("then restart the former primary")
+                    try steps.read("Only then, restart the old primary")
                     for (primary, replica) in shards {
                         try await cluster.waitUntilSettled()
                         try await patiently("the replica is promoted") {
@@ -49,12 +49,13 @@ extension EndToEnd {
                 let values = ["SLOT": "\(slot)", "SOURCE_ID": sourceID, "TARGET_ID": targetID, "HOST:PORT": address]
                 try await Scene.play(settings, keeping: data) { scene in
                     let steps = try PrintedSteps("Reshard a Cluster")
+                    try steps.read("3. Move the slot")
                     try await target.obey(steps.command("CLUSTER SETSLOT", values))
                     try await source.obey(steps.command("CLUSTER SETSLOT", values))
                     try await scene.run(steps.line("redis-cli --cluster", values))
                     #expect(try await cluster.owner(ofSlot: slot, otherThan: source).port == target.port)
                     try await scene.waitForVotes(steps.line("redlock status"))
-                    try steps.read("and then for a whole TTL")
+                    try steps.read("Then wait for one full TTL")
                     try await Task.sleep(for: .seconds(settings.maxTTLSeconds))
                     let answers = "--cluster-from \(sourceID) --cluster-to \(targetID) --cluster-slots 5 --cluster-yes"
                     try await scene.run("\(steps.line("redis-cli --cluster")) \(address) \(answers)")

@@ -12,7 +12,7 @@ extension EndToEnd {
     struct RunbookFenceTests {
         @Test(arguments: [SceneSite.Kind.oneServer, .cluster])
         func `the step for a guard rejects the old holder, and never lowers the fence`(storage kind: SceneSite.Kind) async throws {
-            let steps = try PrintedSteps("One lock is stuck")
+            let steps = try PrintedSteps("Release a lock by force")
             try steps.read("In a Cluster, write")
             let clusterFence = try steps.line("redlock.guard")
             try steps.read("unless the key has a hash tag")
@@ -36,7 +36,7 @@ extension EndToEnd {
 
         @Test(arguments: [SceneSite.Kind.oneServer, .cluster])
         func `a fence from the future is lowered for new holders, but not for earlier ones`(storage kind: SceneSite.Kind) async throws {
-            let heading = "A fence refuses every holder"
+            let heading = "A fence rejects every holder"
             let steps = try PrintedSteps(heading)
             let runbook = try MarkdownArticle("Runbook.md")
             let commands = runbook.blocks("sh", below: heading)
@@ -84,7 +84,8 @@ extension EndToEnd {
                     #expect(try await !isAccepted(token, for: "report", by: url))
                 }
             }
-            for words in [#""has been seen""#, "Take the lock once", "If that exits with 75", "End every process", "Replace the fence"] {
+            try steps.read(#"the number that "has been seen""#)
+            for words in ["Acquire the lock once", "If the command exits with 75", "Terminate every process", "Replace the fence"] {
                 try steps.read(words)
             }
         }

@@ -35,11 +35,11 @@ extension EndToEnd {
                     if isShared { try await scene.startApplication { fleet[0].port } }
                     await scene.stopServices()
                     let steps = try PrintedSteps("Restart a node")
-                    try steps.read("2. If the server saves nothing, and holds other data, [turn on persistence]")
+                    try steps.read("2. If the server has no persistence and stores other data, [turn on persistence]")
                     if isShared, !hasSnapshots { try await fleet[0].turnOnPersistence() }
-                    try steps.read("3. If nothing saves the jobs")
+                    try steps.read("3. If the server still has no persistence, [suspend and export the jobs]")
                     if !isShared { try await scene.exportJobs() }
-                    try steps.read("4. Restart the node with its files, and with `dir` and `appendonly` unchanged")
+                    try steps.read("4. Restart the node. Keep its data files, and don't change `dir` or `appendonly`")
                     try await fleet[0].restartFromFile()
                     try steps.read("5. Import any exported jobs")
                     if !isShared { try await scene.importJobs() }
@@ -78,11 +78,11 @@ extension EndToEnd {
                     let steps = try PrintedSteps("A node was a replica")
                     try steps.read("1. [Export the jobs]")
                     try await scene.exportJobs()
-                    try steps.read("stop the former primary for good")
+                    try steps.read("stop the old primary permanently")
                     await former.kill()
                     try steps.read("3. Wait for `maxTTL`")
                     try await Task.sleep(for: .seconds(scene.settings.maxTTLSeconds))
-                    try steps.read("and restart it")
+                    try steps.read("and restart the node")
                     try await node.restart()
                     let outdated = try await node.cli("GET", "redlock.job:\(Scene.retiredJob)")
                     #expect(outdated.hasPrefix("redlock.job") && !outdated.contains("retired=1"))
@@ -130,16 +130,16 @@ extension EndToEnd {
                         var servers = site.servers
                         for (index, spare) in spares.servers.enumerated() {
                             let steps = try PrintedSteps("Replace a node")
-                            try steps.read("In any case, export them")
+                            try steps.read("With any number of nodes, export the jobs")
                             try await scene.exportJobs()
-                            try steps.read("3. Stop the old node for good")
+                            try steps.read("3. Stop the old node permanently")
                             await servers[index].kill()
                             try steps.read("5. Start the new node")
                             try await spare.restart()
                             try steps.read("6. Import the jobs with the new list of nodes")
                             servers[index] = spare
                             try await scene.importJobs(nodes: servers.map(\.url))
-                            try steps.read("update the settings of all clients, one after another")
+                            try steps.read("update the settings of all clients one at a time")
                             try await scene.rollOut(nodes: servers.map(\.url))
                             try steps.read("8. Wait until the new node votes")
                             try await scene.waitForVotes("redlock status")
@@ -161,8 +161,8 @@ extension EndToEnd {
                     try await scene.exportJobs()
                     try steps.read("3. Stop the old node")
                     try await old.shutDown()
-                    try steps.read("4. Give the new node the old one's configuration")
-                    try steps.read("copy the old node's `dir` to it now")
+                    try steps.read("4. Give the new node the old node's configuration")
+                    try steps.read("copy the old node's `dir` to the new node now")
                     try await scene.run("cp -R '\(old.directoryPath)/data' '\(new.directoryPath)'")
                     try await new.restart()
                     try await scene.importJobs(nodes: [new.url])
@@ -190,8 +190,8 @@ extension EndToEnd {
                         try await damageAndRepair(server, in: scene)
                     }
                     let steps = try PrintedSteps("Repair a node")
-                    try steps.read("4. Import your latest export")
-                    try steps.read("With several nodes, also export the jobs now and import that file")
+                    try steps.read("5. Import your latest export")
+                    try steps.read("If you have multiple nodes, also export the jobs now and import that file")
                     if count > 1 { try await scene.exportJobs() }
                     try await scene.importJobs()
                     try scene.startServices()
@@ -210,7 +210,7 @@ extension EndToEnd {
             // The tool must have the server's version, and is the same program under another name.
             try await scene.run("ln -s \"$(command -v redis-server)\" \(folder)/redis-check-aof")
             let steps = try PrintedSteps("Repair a node")
-            try steps.read("2. [Hold back the jobs]")
+            try steps.read("1. [Suspend the jobs]")
             let repair = try "echo y | \(folder)/" + steps.line("redis-check-aof", ["FILE": files])
             let attempts = try [steps.line(".aof"), steps.line(".manifest")].map { repair + $0 }
             try await scene.run(attempts.joined(separator: " || "))
@@ -228,7 +228,7 @@ extension EndToEnd {
                     try await scene.run(inFolder + "mv data/dump.rdb backup")
                     try await scene.startApplication { server.port }
                     let steps = try PrintedSteps("Restore a backup")
-                    try steps.read("1. [Hold back the jobs and export them]")
+                    try steps.read("1. [Suspend and export the jobs]")
                     await scene.stopServices()
                     try await scene.exportJobs()
                     try steps.read("2. Stop the server, and move everything in its `dir`")
@@ -251,10 +251,10 @@ extension EndToEnd {
 
         @Test func `add two nodes, and remove the first`() async throws {
             let steps = try PrintedSteps("Add or remove a node")
-            try steps.read("1. If you add a node, start it. 2. [Export the jobs]")
-            try steps.read("3. Wait until an added node's quarantine is over, and then update the clients")
-            try steps.read("A `redlock run` keeps the list with which it started, so let it end")
-            try steps.read("4. If you remove a node, stop it now")
+            try steps.read("1. If you are adding a node, start it. 2. [Export the jobs]")
+            try steps.read("3. If you are adding a node, wait until its quarantine has ended. 4. Give all clients the new list")
+            try steps.read("A `redlock run` keeps the list that it started with, so wait for it to exit")
+            try steps.read("5. If you are removing a node, stop it now")
             try steps.read("wait for 2 s")
             try await withRedisFleet(3) { fleet in
                 try await fleet[0].admit()

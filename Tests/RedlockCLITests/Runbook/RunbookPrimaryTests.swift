@@ -16,7 +16,7 @@ extension EndToEnd {
                     try await site.lose { try await scene.rollOut(nodes: settings.nodes) }
                     let steps = try PrintedSteps("A node has failed over")
                     try await scene.waitForVotes(steps.line("redlock status"))
-                    try steps.read("check `replicaof` in both servers' files")
+                    try steps.read("check `replicaof` in both servers' configuration files")
                     if kind == .managedAddress { try writeRoles(former: site.servers[0], successor: site.servers[1]) }
                     try await scene.run(steps.line("redlock doctor"))
                 }
@@ -35,12 +35,12 @@ extension EndToEnd {
                     let lease = try #require(scene.ledger.leases(of: SceneService.keptLock).last)
                     try await lease.extend(to: .seconds(settings.maxTTLSeconds))
                     let steps = try PrintedSteps("Change the primary")
-                    try steps.read("2. Hand over the role")
+                    try steps.read("2. Promote the replica")
                     try await handOver(on: site, in: scene)
-                    try steps.read("3. Check both files")
+                    try steps.read("3. Check both servers' configuration files")
                     try writeRoles(former: former, successor: successor)
                     try await scene.waitForVotes(steps.line("redlock status"))
-                    try steps.read("5. On the former primary")
+                    try steps.read("5. On the old primary")
                     try await former.perform(steps.command("CLIENT KILL"))
                     try await former.obey(steps.command("CLIENT UNPAUSE"))
 
@@ -64,14 +64,14 @@ extension EndToEnd {
                 try await Scene.play(settings, keeping: OtherData(url: settings.nodes[0], servers: site.servers)) { scene in
                     try await scene.startApplication { primary.port }
                     let steps = try PrintedSteps("Change the primary")
-                    try steps.read("One address that you switch")
+                    try steps.read("### Planned failover behind one endpoint")
                     let failover = try steps.command("FAILOVER", ["HOST": "127.0.0.1", "PORT": "\(closedPort.number)"])
                     try await patiently("the primary has stepped down") {
                         _ = try? await primary.command(failover)
                         return try await !primary.hasPrimaryRole()
                     }
                     try #require(try await !replica.takesOver())
-                    if steps.says("`FAILOVER ABORT`", before: "end here") { try await primary.obey(["FAILOVER", "ABORT"]) }
+                    if steps.says("`FAILOVER ABORT`", before: "stop here") { try await primary.obey(["FAILOVER", "ABORT"]) }
                     try #require(try await primary.hasPrimaryRole())
                 }
             }
@@ -82,10 +82,10 @@ extension EndToEnd {
             if case .address(let group, let link) = site {
                 try await scene.startApplication { link.port }
                 let steps = try PrintedSteps("Change the primary")
-                try steps.read("One address that you switch")
+                try steps.read("### Planned failover behind one endpoint")
                 try await group[0].obey(steps.command("FAILOVER", ["HOST": "127.0.0.1", "PORT": "\(group[1].port)"]))
                 try await group[0].waitUntilSynced(with: group[1])
-                try steps.read("switch the address, and leave open connections alone")
+                try steps.read("Switch the endpoint to the new primary, and leave open connections alone")
                 await link.forwardNewConnections(to: group[1].port)
             } else if case .sentinel(let group) = site {
                 try await scene.startApplication { try await group.primary().port }
@@ -96,7 +96,7 @@ extension EndToEnd {
 
         private func writeRoles(former: RedisServer, successor: RedisServer) throws {
             let steps = try PrintedSteps("Change the primary")
-            try steps.read("remove `replicaof` from the new primary's `redis.conf`")
+            try steps.read("Remove `replicaof` from the new primary's `redis.conf`")
             try successor.edit("replicaof")
             try former.edit("replicaof", to: steps.line("replicaof", ["HOST": "127.0.0.1", "PORT": "\(successor.port)"]))
         }
@@ -147,7 +147,8 @@ extension EndToEnd {
                     for sentinel in group.sentinels {
                         let steps = try PrintedSteps("Replace or re-point Sentinels")
                         try await scene.run(steps.line("redlock doctor"))
-                        try steps.read("2. Start the new Sentinel under the old one's name, monitoring the *current* primary")
+                        try steps.read("2. Start the new Sentinel with the old Sentinel's hostname")
+                        try steps.read("have it monitor the *current* primary")
                         try await replace(sentinel)
                         try steps.read("learn the epoch")
                         try await patiently("the Sentinel has the epoch") {
@@ -177,13 +178,13 @@ extension EndToEnd {
                 try await Scene.play(settings, keeping: OtherData(url: group.url, servers: group.servers)) { scene in
                     try await scene.startApplication { try await group.primary().port }
                     let steps = try PrintedSteps("Replace or re-point Sentinels")
-                    try steps.read("To point the Sentinels")
+                    try steps.read("### Point the Sentinels at another server")
                     try steps.read("1. [Export the jobs]")
                     try await scene.exportJobs()
                     let remove = try steps.line("SENTINEL REMOVE", values)
                     for sentinel in group.sentinels { #expect(try await send(remove, to: sentinel) == "OK\n") }
                     try await former.obey(steps.command("CLIENT PAUSE"))
-                    try steps.read("wait until B has A's `master_repl_offset`")
+                    try steps.read("wait until B has reached A's `master_repl_offset`")
                     try await successor.waitUntilSynced(with: former)
                     try await successor.obey(steps.command("REPLICAOF"))
                     try steps.read("remove `replicaof` from its `redis.conf`")
@@ -193,8 +194,9 @@ extension EndToEnd {
                     try steps.read("Import the jobs")
                     try await scene.importJobs()
                     try await scene.waitForVotes("redlock status")
-                    try steps.read("5. Restart A")
+                    try steps.read("7. Add")
                     try former.edit("replicaof", to: steps.line("replicaof", values))
+                    try steps.read("and restart A")
                     try await former.restartFromFile(after: SIGKILL)
                     try await former.waitUntilSynced(with: successor)
                 }

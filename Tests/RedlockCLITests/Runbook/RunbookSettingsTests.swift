@@ -21,7 +21,7 @@ extension EndToEnd {
             try steps.read("2. Stop all clients")
             try await whileStopping()
             await scene.stopServices()
-            try steps.read("and export again, to a second file")
+            try steps.read("3. Export the jobs again, to a second file")
             var files = [Scene.jobFile, "second.json"]
             if !losesServer {
                 try await scene.exportJobs(to: files[1])
@@ -29,15 +29,15 @@ extension EndToEnd {
                 files.removeLast()
             }
 
-            try steps.read("3. Wait for the length of [a pause](Pauses.md) with the *old* settings, and at least 5 s")
+            try steps.read("4. Wait for the length of [a pause](Pauses.md) under the *old* settings, and for at least 5 s")
             // Every pause is longer than `maxTTL`.
             try await Task.sleep(for: .seconds(max(scene.settings.maxTTLSeconds, 5)))
 
-            try steps.read("4. Change the setting everywhere")
+            try steps.read("5. Change the setting everywhere")
             scene.settings = new
-            try steps.read("import each file that you have, with the new settings")
+            try steps.read("6. Import each exported file, using the new settings")
             for file in files { try await scene.importJobs(from: file) }
-            try steps.read("5. Start the clients")
+            try steps.read("7. Start the clients")
         }
 
         /// Changes the settings in a scene in which a node loses writes.

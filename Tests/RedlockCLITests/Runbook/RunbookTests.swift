@@ -24,11 +24,9 @@ extension EndToEnd {
 
         /// Checks that each line of an entry's output is in `output`, whatever its times, versions, names and addresses
         /// are.
-        private func expect(_ output: String, shows number: Int = 0, of entry: String, sourceLocation: SourceLocation = #_sourceLocation)
-            throws
-        {
+        private func expect(_ output: String, of entry: String, sourceLocation: SourceLocation = #_sourceLocation) throws {
             let blocks = try #require(runbook).blocks("", below: entry)
-            let shown = try #require(blocks.count > number ? blocks[number] : nil, sourceLocation: sourceLocation)
+            let shown = try #require(blocks.first, sourceLocation: sourceLocation)
             for line in shown.split(separator: "\n") where !normalised(output).contains(normalised(String(line))) {
                 Issue.record("Runbook.md, \(entry), shows:\n\(line)\nbut this was printed:\n\(output)", sourceLocation: sourceLocation)
             }
@@ -50,6 +48,20 @@ extension EndToEnd {
                 let result = try await terminal(fleet.urls).shell(commands("Nobody can lock")[0])
                 #expect(result.status == 69)
                 try expect(result.output, of: "Nobody can lock")
+            }
+        }
+
+        @Test func `a read-only user sees which nodes vote, are paused or are down`() async throws {
+            defer { try? FileManager.default.removeItem(atPath: settings) }
+            let entry = "Check node health as a read-only user"
+            let user = try MarkdownArticle("DeployingNodes.md").text.split(separator: "\n").first { $0.hasPrefix("user viewer ") }
+            try await withRedisFleet(3, .init(extra: [String(try #require(user))])) { fleet in
+                try await fleet[0].admit()
+                await fleet[2].kill()
+                var terminal = try terminal(fleet.urls.map { $0.replacing("://", with: "://viewer:PASSWORD@") }, quarantine: true)
+                // The second node's quarantine must outlast the test on a busy machine.
+                terminal.variables["REDLOCK_MAX_TTL"] = "10m"
+                try expect(await terminal.shell(commands(entry)[0]).output, of: entry)
             }
         }
 
@@ -81,12 +93,10 @@ extension EndToEnd {
                     ["run", "nightly-report", "--ttl", "3s", "--", "sh", "-c", "echo started >>\(log.path); sleep 60"])
                 try await log.wait(for: "started")
 
-                let commands = try commands("One lock is stuck")
-                try expect(await terminal.shell(commands[0]).output, of: "One lock is stuck")
+                try expect(await terminal.shell(commands("One lock is stuck")[0]).output, of: "One lock is stuck")
                 // There is no terminal for the confirmation, so add --yes.
-                try expect(
-                    await terminal.shell(commands[1].trimmingCharacters(in: .newlines) + " --yes").output, shows: 1, of: "One lock is stuck"
-                )
+                let release = try commands("Release a lock by force")[0].trimmingCharacters(in: .newlines) + " --yes"
+                try expect(await terminal.shell(release).output, of: "Release a lock by force")
 
                 let end = await holder.end
                 #expect(end.status == 70)

@@ -119,7 +119,7 @@ final class Scene {
     }
 
     private func copyCommand(_ option: String, _ file: String) throws -> String {
-        let lines = try MarkdownArticle("Runbook.md").blocks("sh", below: "Keep the jobs").joined().split(separator: "\n")
+        let lines = try MarkdownArticle("Runbook.md").blocks("sh", below: "Preserve scheduled jobs").joined().split(separator: "\n")
         let found = lines.first { $0.contains(option) }
         let line = try #require(found).replacing(Self.jobFile, with: file)
         return "cd '\(folder.path)' && \(line)"

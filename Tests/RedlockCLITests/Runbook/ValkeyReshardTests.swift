@@ -18,7 +18,7 @@ extension EndToEnd {
 
         @Test(.enabled("needs Valkey 9, as in Fixtures/servers/run") { try await valkeyFolder() != nil })
         func `doctor and the runbook name the tool that keeps every database`() async throws {
-            try PrintedSteps("Reshard a Cluster").read("On Valkey, write `valkey-cli` for `redis-cli`")
+            try PrintedSteps("Reshard a Cluster").read("On Valkey, use `valkey-cli` instead of `redis-cli`")
             let folder = try #require(try await Self.valkeyFolder())
             try await withRedisCluster(.init(servers: .init(extra: ["cluster-databases 2"]), nodeTimeoutMilliseconds: 10_000)) { cluster in
                 let redlock = Program(nodes: [cluster.url + "?voters=5"])
