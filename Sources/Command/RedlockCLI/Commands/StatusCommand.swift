@@ -24,7 +24,8 @@ struct StatusCommand: AsyncParsableCommand {
                               expired. The pause starts when the first client discovers
                               the new primary. That client may be this command.
 
-            For a failover-capable node, the output also shows the current primary.
+            For a failover-capable node, the output also shows the current primary. A read-only user can't acquire the test lock, so \
+            a healthy node is shown as "answers" instead of "votes" (unfit in JSON), and the exit status is 69.
 
             EXAMPLES
               redlock status
