@@ -29,8 +29,8 @@ spec:
               labelSelector: {matchLabels: {app: redlock}}
       initContainers:
         # Waits until the host's clock is synchronized, because a clock jump while Redis is running can expire locks early.
-        # Configure chrony on the hosts with `makestep 1 3` and `rtcsync`. Azure uses `makestep 1.0 -1`, which can step the
-        # clock at any time.
+        # Configure chrony on the hosts with `makestep 1 3` and `rtcsync`. Azure Kubernetes Service uses
+        # `makestep 1.0 -1` instead, which can step the clock at any time.
         - name: clock
           image: redis:8.2-alpine
           command:
@@ -43,6 +43,7 @@ spec:
           # Use `args` instead of `command`, which would skip the image's entrypoint and run Redis as root.
           args: [redis-server, /etc/redlock/redis.conf]
           ports: [{containerPort: 6379}]
+          # The delay makes rolling updates and drains wait for the node's quarantine. Adjust it if you change `maxTTL`.
           readinessProbe: {tcpSocket: {port: 6379}, initialDelaySeconds: 70}
           volumeMounts:
             - {name: config, mountPath: /etc/redlock}
