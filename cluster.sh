@@ -56,8 +56,8 @@ project:
   demo [ARGS]     build and run the flash sale demo, which starts and stops its
                   own servers. ARGS are passed to FlashSale
   test [ARGS]     build and run the tests. ARGS are passed to `swift test`. The
-                  last line is the result, and any failed tests are listed above
-                  it with a command to rerun them. The log is .build/test.log
+                  last line is the result. Failed tests are listed above it,
+                  with a command to rerun them. The log is .build/test.log
     --long          also run the long checks, as CI does: linters, the
                     documentation build, a chaos suite, simulator seeds,
                     mutants, the model checker, the proof, and slow procedures
@@ -68,15 +68,15 @@ project:
                   (default: .build/package)
   setup           install any missing test dependencies: hiredis, Redis, Z3,
                   openssl, strace and linters. demo, test, docs and package
-                  install what they need automatically. Without apt-get or brew,
-                  these commands list what you need to install
+                  install what they need automatically. Without apt-get or
+                  brew, these commands list what you need to install
     --long          also install PostgreSQL, MariaDB, Prometheus and BusyBox,
                     for the long checks
   help            show this help
 
-Nodes are numbered from 1. A cluster's state is stored in .cluster, next to this
-script. To use another directory, pass --dir DIR before or after the verb. You
-can run multiple clusters if their directories and ports differ. Everything
+Nodes are numbered from 1. A cluster's state is stored in .cluster, next to
+this script. To use another directory, pass --dir DIR before or after the verb.
+You can run multiple clusters if their directories and ports differ. Everything
 after `--` is passed to FlashSale or `swift test`.
 
 examples:
@@ -84,7 +84,7 @@ examples:
   ./cluster.sh kill 2; ./cluster.sh status; ./cluster.sh start 2
   ./cluster.sh up --sentinel && ./cluster.sh kill 1 && sleep 5 &&
       ./cluster.sh status
-  ./cluster.sh --dir /tmp/tls up --port 7201 --nodes 3 --tls --password 's3cret'
+  ./cluster.sh --dir /tmp/tls up --port 7201 --nodes 3 --tls --password s3cret
   ./cluster.sh test --filter RedlockCoreTests
   ./cluster.sh demo -- --help
 

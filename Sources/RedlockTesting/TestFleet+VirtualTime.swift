@@ -44,8 +44,8 @@ extension TestFleet {
     ///   - seed: The seed for task ordering. With 0, tasks run in the order in which they become ready. Any other seed
     ///     shuffles the ready tasks, and the messages on different connections. The same seed always gives the same
     ///     order.
-    ///   - limit: The maximum real time that the test may spend waiting, and that a busy task may keep the clock from
-    ///     advancing.
+    ///   - limit: How long, in real time, the test may wait before it counts as stuck. The same limit applies to a busy
+    ///     task that keeps the clock from advancing.
     ///   - body: The test, which receives the fleet.
     /// - Returns: The result of `body`.
     /// - Throws: Any error from `body`. Also an error that describes the problem if the test is stuck waiting, a task
@@ -69,8 +69,8 @@ extension TestFleet {
     /// Advances virtual time by `span`, and returns once every timer and message that is due by then has been
     /// processed.
     ///
-    /// Simulating a day of scheduled jobs takes only seconds, because clients check idle nodes once a minute instead of
-    /// every two seconds, except during the last two minutes of the span.
+    /// Simulating a day of scheduled jobs takes only seconds, because clients check idle nodes only once a minute. In
+    /// the last two minutes of the span, they check every two seconds as usual.
     ///
     /// Outside of ``inVirtualTime(nodes:startingAt:skipsIdleTime:seed:waiting:_:)``, this call sleeps for `span` in
     /// real time.
@@ -116,7 +116,7 @@ extension TestFleet {
         return .nanoseconds(thread.sleepers.now(at: thread.now))
     }
 
-    /// The current date and time in the test. The nodes' clocks show this time unless you have stepped them.
+    /// The current date and time in the test. The nodes' clocks show this time unless you have made them jump.
     ///
     /// ``advance(by:)`` moves the date, but ``fastForward(by:)`` doesn't. Outside of virtual time, this is the
     /// machine's time.

@@ -69,7 +69,7 @@ public final class TestFleet: Sendable {
     /// The URLs of the fleet's nodes. Use them to build your own client configuration.
     public var urls: [String] { nodes.map(\.url) }
 
-    /// A client configuration for the fleet's nodes, with long timeouts so that a busy machine does not fail the test.
+    /// A client configuration for the fleet's nodes, with long timeouts so that tests don't fail on a busy machine.
     public var configuration: RedlockConfiguration {
         var configuration = RedlockConfiguration(nodes: urls)
         configuration.attemptTimeout = .seconds(5)
@@ -80,7 +80,7 @@ public final class TestFleet: Sendable {
 
     // MARK: Locks
 
-    /// Gives a lock to a simulated other client on all nodes, even if a real client holds it.
+    /// Assigns a lock to another, simulated client on all nodes, even if a real client holds it.
     ///
     /// The current holder notices the loss at its next renewal. With automatic renewal, that happens within a third of
     /// its TTL.
@@ -136,8 +136,8 @@ public final class TestFleet: Sendable {
     /// never counts the votes of a promoted replica.
     ///
     /// After the failover, the node grants no locks for slightly longer than `failover` + `maxTTL` + W, where W is a
-    /// quarter of `maxTTL` and at most 5 s. If it is the only node, a holder keeps its lock as long as its next renewal
-    /// can be delayed by `failover` + W.
+    /// quarter of `maxTTL` and at most 5 s. If it is the only node, a holder keeps its lock if its lease can survive a
+    /// renewal that is delayed by `failover` + W.
     ///
     /// ```swift
     /// try await TestFleet.inVirtualTime(nodes: 1, skipsIdleTime: true) { fleet in

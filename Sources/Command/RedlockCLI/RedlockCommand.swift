@@ -9,8 +9,8 @@ struct RedlockCommand: AsyncParsableCommand {
         commandName: "redlock",
         abstract: "Distributed locks backed by Redis or Valkey (Redlock).",
         discussion: """
-            Locks are stored on one node, or on multiple independent nodes, in which case a majority must grant each lock. Pass each node \
-            with --node URL, or list the URLs in REDLOCK_NODES, separated by commas or spaces:
+            A node is a server or failover group that stores locks. With multiple independent nodes, a majority (a quorum) must grant each \
+            lock. Pass each node with --node URL, or list the URLs in REDLOCK_NODES, separated by commas or spaces:
 
               redis://[[user]:password@]host[:port][/db]  a standalone server
               rediss://host                               a standalone server with TLS
@@ -42,7 +42,7 @@ struct RedlockCommand: AsyncParsableCommand {
               69     too few nodes respond or can vote
               70     run: the lock was lost, or --at-most was exceeded
               74     the output could not be written
-              75     run: the lock was not acquired; other commands: no change was made
+              75     run: the lock was not acquired; others: the change was not made
               126    run: COMMAND could not be executed
               127    run: COMMAND was not found
               128+N  run: terminated by signal N

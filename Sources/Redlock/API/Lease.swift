@@ -12,7 +12,7 @@ extension Redlock {
     /// **Guaranteed:** while ``isValid`` is true, no other client holds the lock, unless all holders are in shared
     /// mode. <doc:Guarantees> lists the assumptions that this depends on.
     ///
-    /// **Not guaranteed:** mutual exclusion after an operator releases the lock by force, because the lease doesn't
+    /// **Not guaranteed:** mutual exclusion after an operator releases the lock by force, because the client doesn't
     /// notice until its next renewal. There is also no guarantee that a write arrives while the lease is valid, because
     /// your process can stall between checking the lease and writing. To be safe in both cases, have your data store
     /// check the ``fencingToken``.
@@ -34,7 +34,7 @@ extension Redlock {
     /// - ``mustStopBy``
     /// - ``waitForLoss()``
     ///
-    /// ### Extending and releasing
+    /// ### Renewing and releasing
     ///
     /// - ``extend(to:)``
     /// - ``downgrade()``
@@ -103,7 +103,7 @@ extension Lease {
     /// The time at which the lease expires unless it is renewed.
     ///
     /// Read this property each time you need it, instead of storing the value. Renewals move it later. Also, while the
-    /// system is slewing its clock, a future instant can arrive late by up to 1/12 of the remaining time.
+    /// system is slewing its clock, a timer set for this instant can fire late, by up to 1/12 of the remaining time.
     public var validUntil: ContinuousClock.Instant { continuousClockInstant(of: \.validUntil) }
 
     /// The time by which your work must have stopped: ``validUntil`` minus the safety margin. Renewals move this time

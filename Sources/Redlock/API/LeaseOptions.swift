@@ -28,7 +28,7 @@ extension Redlock {
     /// - ``atLeast``
     /// - ``waitsForRelease``
     public struct LeaseOptions: Sendable, Hashable {
-        /// Whether the client renews the lease automatically until it is released. Renewals occur after every third of
+        /// Whether the client renews the lease automatically until it is released. The renewal interval is one third of
         /// the TTL.
         public var extendsItself: Bool
         /// How long after acquisition the client keeps renewing the lease automatically. By default (nil), there is no
@@ -53,7 +53,7 @@ extension Redlock {
         /// For a shared lock, it can be at most `maxTTL`.
         ///
         /// If the process crashes or loses the lease before releasing it, the lock stays unavailable for this time or
-        /// for `maxTTL`, whichever is shorter. To achieve that, the client raises a shorter TTL to that value. See
+        /// for `maxTTL`, whichever is shorter. If the TTL is shorter than that, the client raises the TTL to match. See
         /// <doc:EdgeCases#Cooldowns> for other situations in which the nodes can forget a cooldown.
         public var atLeast: Duration?
 
@@ -77,8 +77,8 @@ extension Redlock {
         /// lease, and don't exclude each other. If the lease has already ended, the inner call throws `lost` without
         /// running its closure.
         ///
-        /// The lease keeps the outer call's TTL and options. If the inner call's options request more than that, the
-        /// client logs a warning.
+        /// The lease keeps the outer call's TTL and options. If the inner call's options request something that the
+        /// outer lease doesn't provide, the client logs a warning.
         public var reentrant: Bool
 
         /// Creates lease options. Each parameter sets the property of the same name.

@@ -18,8 +18,8 @@ extension Redlock {
     ///   - waiting: How long to wait while another client holds the lock or nodes are down. Defaults to
     ///     ``RedlockConfiguration/waiting``. Slow nodes can add a few attempt timeouts to this time (see
     ///     <doc:Guarantees>), and ``RedlockConfiguration/waitingForNodes`` sets a separate limit for outages. With
-    ///     `.zero`, the call tries once. Unlike `tryAcquire`, it then waits only half an attempt timeout for a client
-    ///     that is still connecting.
+    ///     `.zero`, the call tries once. If the client is still connecting, that attempt waits only half an attempt
+    ///     timeout, whereas `tryAcquire` waits longer.
     ///   - options: The lease options. Defaults to `.extending` if you omit `ttl`, and to `.manual` if you pass one.
     /// - Returns: The lease.
     /// - Throws: ``RedlockError`` with one of these codes:
@@ -45,7 +45,7 @@ extension Redlock {
     /// * If competing clients split the votes so that none has a quorum, they retry until one of them wins. If that
     ///   takes too long, the call throws `unreachable`.
     /// * If the client is still connecting, or is sending more requests than the nodes can handle, the attempt is
-    ///   postponed. It throws `unreachable` after ``RedlockConfiguration/waiting``.
+    ///   postponed. If it is still postponed after ``RedlockConfiguration/waiting``, the call throws `unreachable`.
     /// * If ``RedlockConfiguration/waitingForNodes`` is set, the call waits up to that long for an outage to end.
     ///
     /// **Guaranteed:** if the call returns a lease, you hold the lock. Otherwise, you don't hold the lock, and the

@@ -2,8 +2,8 @@ extension Redlock {
     /// Acquires a lock, runs a closure, and releases the lock when the closure finishes.
     ///
     /// The lease renews automatically while the closure runs, whether or not you pass a `ttl`. If the lease can't be
-    /// renewed, the closure's task is cancelled at ``Lease/mustStopBy``, while the lock is still valid. This uses a
-    /// local timer, so it works even if the network is down.
+    /// renewed, the closure's task is cancelled at ``Lease/mustStopBy``, while the lock is still valid. A local timer
+    /// triggers the cancellation, so it works even if the network is down.
     ///
     /// The closure runs in its own task. It runs on the caller's actor if that is a global actor, or if the closure
     /// captures the actor. Cancelling the calling task also cancels the closure.
@@ -11,8 +11,9 @@ extension Redlock {
     /// If your closure stops early, it must throw, because any result that it returns in time counts as a success.
     /// Cancellation ends a `for await` loop without throwing, so follow the loop with `try Task.checkCancellation()`.
     ///
-    /// > Important: `lost` doesn't mean that the work didn't happen. If the lease ends before the closure returns, the
-    /// > call throws `lost` even though the closure may have done all of its work. Retry only idempotent work.
+    /// > Important: If the lease ends before the closure returns, the call throws `lost`, even if the closure has done
+    /// > all of its work. The error means that the lock didn't protect all of the work, not that the work didn't
+    /// > happen. Retry only idempotent work.
     ///
     /// **Guaranteed:** the closure is cancelled before another client can acquire the lock, with the exceptions below.
     /// The call returns a result only if the closure finished while the lease was valid, or if the closure released the
@@ -115,8 +116,7 @@ extension Redlock {
     /// use `withLock`, which cancels its closure if the lock is lost.
     ///
     /// The closure runs in the calling task. This avoids creating a task, and lets the closure use and return values
-    /// that are non-`Sendable` or noncopyable. It also means that cancelling the calling task still interrupts the
-    /// closure.
+    /// that are non-`Sendable` or noncopyable. Cancelling the calling task still interrupts the closure.
     ///
     /// ```swift
     /// let left = try await redlock.withUninterruptedLock("stock/42") { _ in try await stock.takeOne() }
@@ -125,9 +125,9 @@ extension Redlock {
     /// **Guaranteed:** the closure starts only while the lease is valid. The call returns a result only if the lease
     /// stayed valid until the closure finished or released it.
     ///
-    /// **Not guaranteed:** mutual exclusion, if the call throws `lost` after running the closure. In that case, the
-    /// work has been done, and another client may have been working at the same time. If that is unacceptable, have
-    /// your data store check ``Lease/fencingToken``.
+    /// **Not guaranteed:** mutual exclusion if the call throws `lost` after running the closure. In that case, the work
+    /// has been done, and another client may have been working at the same time. If that is unacceptable, have your
+    /// data store check ``Lease/fencingToken``.
     ///
     /// - Parameters:
     ///   - resource: The name of the lock.

@@ -144,8 +144,8 @@ public final class FencingGuard: Sendable {
     /// Discards the highest token for a resource that you no longer write to, which frees the memory that the guard
     /// uses for it.
     ///
-    /// Before you call this method, wait after the last write for longer than any process can stall. Once the token is
-    /// discarded, the guard would accept a stale write from a holder that is still stalled.
+    /// Once the token is discarded, the guard accepts a stale write from an earlier holder that was stalled. After the
+    /// last write, wait longer than any process can stall before you call this method.
     public func forget(_ resource: String) {
         fences.withLock { fences in
             if fences[resource]?.hasAsyncWrite == true {

@@ -9,8 +9,8 @@ public protocol Fenced {
 }
 
 extension Fenced {
-    /// The fencing token as an `Int64`, for SQL drivers. The compiler chooses this overload only where `UInt64` does
-    /// not fit.
+    /// The fencing token as an `Int64`, for SQL drivers. The compiler chooses this overload only if the context doesn't
+    /// accept a `UInt64`.
     @_documentation(visibility: internal)
     @_disfavoredOverload
     public var fencingToken: Int64 { Int64(clamping: fencingToken as UInt64) }

@@ -6,8 +6,9 @@ import RedlockNode
 /// The guard uses a script to check the fencing token and read or write the value atomically. It connects to the server
 /// that stores your data, not to a lock node.
 ///
-/// That server must not lose the highest token, or stale holders can write again. Configure it to persist every write,
-/// as described in <doc:Fencing>, and never to evict keys.
+/// The server stores each key's *fence*, which is the highest token that it has accepted. If the server loses a fence,
+/// stale holders can write again. Configure the server to persist every write and reload its data after a restart, as
+/// described in <doc:Fencing>. It must never evict keys.
 ///
 /// ```swift
 /// let shop = try await RedisFencingGuard("redis://shop.example:6379")

@@ -10,9 +10,9 @@ struct RedlockBench: AsyncParsableCommand {
         commandName: "redlock-bench",
         abstract: "Benchmark Redlock against a bare hiredis client, on temporary local servers.",
         discussion: """
-            Run the benchmark on an idle machine. Each measurement alternates with its baseline, so that background load affects \
-            both equally. Rely on the ratios, and treat absolute values as informational. A missed target changes the exit status \
-            only with --strict.
+            Run the benchmark on an idle machine. Each measurement alternates with its baseline, so that background load affects both \
+            equally. Judge the results by the ratios, not by the absolute values. A missed target changes the exit status only with \
+            --strict.
 
             W4 and PEERS install Python lock libraries into ~/.cache/redlock-bench, unless you pass --quick. W14 runs the redlock \
             binary in the same directory as this program, so build both with swift build -c release.

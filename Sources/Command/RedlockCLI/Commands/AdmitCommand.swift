@@ -15,22 +15,22 @@ struct AdmitCommand: AsyncParsableCommand {
 
             Warning: never admit a server that has restarted or that replaces another server. If you do, two clients can hold the same \
             lock. To catch this mistake, admit checks all nodes first, and asks for confirmation if any node stores locks, already votes \
-            or doesn't respond. If it would have to ask and there is no terminal, it admits nothing unless you pass --yes.
+            or doesn't respond. Without a terminal, it admits nothing in those cases unless you pass --yes.
 
-            In this check, a value in this library's format counts as a lock under any prefix. Any other string counts only if it is under \
-            --prefix and has an expiry. Without a prefix, it counts only if it is short and expires within --max-ttl. A lock in a cooldown \
-            has no holder, so it causes only a warning.
+            This check recognizes this library's locks under any prefix. Any other string counts as a lock only if its key is under \
+            --prefix and has an expiry. If no prefix is set, the string must instead be short and expire within --max-ttl. A lock in a \
+            cooldown (see redlock help inspect) has no holder, so it causes only a warning.
 
-            Don't admit a server that was a replica. It has also lost fencing counters, so fencing tokens could go backward. Instead, \
-            \(NodeFault.formerReplicaAdvice).
+            Don't admit a server that was a replica. Besides locks, it has lost fencing counters, so fencing tokens could go backward. \
+            Instead, \(NodeFault.formerReplicaAdvice).
 
-            A Sentinel, Cluster or managed node has a failover pause at first use. admit ends this pause for clients that use the same \
-            prefix. If the node shows signs of earlier use, you must confirm on a terminal, even with --yes. The signs are a record of an \
-            earlier primary, a promotion, a Sentinel epoch above 0, or a running client that knew an earlier primary. admit waits 3 s for \
-            those clients to reconnect.
+            Clients also ignore a Sentinel, Cluster or managed node for a while at first use. admit ends this failover pause for clients \
+            that use the same prefix. If the node shows signs of earlier use, you must confirm on a terminal, even with --yes. The signs \
+            are a record of an earlier primary, a promotion, a Sentinel epoch above 0, or a running client that knew an earlier primary. \
+            admit waits 3 s for those clients to reconnect.
 
-            Don't run admit from a startup script. If no client reconnects in time, a server that restarted without its data looks exactly \
-            like a new server.
+            Don't run admit from a startup script. If none of those clients reconnects in time, a server that restarted without its data \
+            looks exactly like a new server.
 
             EXAMPLES
               redlock admit

@@ -16,12 +16,14 @@ struct DoctorCommand: AsyncParsableCommand {
             format but is only advice, for example about persistence, and doesn't affect the exit status.
 
             To test the user's permissions, doctor writes a test key and counter to each node, and then deletes them. It also examines up \
-            to 10,000 keys under the prefix, and some other keys. It changes nothing else, except that, like any client, it records the \
-            current primary of a failover-capable node.
+            to 10,000 keys under the prefix, and some other keys. Its only other write is one that every client makes: it records the \
+            current primary of a Sentinel, Cluster or managed node.
+
+            For a read-only user, errors from the quorum and rights checks are expected, because that user can't acquire locks.
 
             doctor asks every Sentinel or Cluster node in a URL which server is the primary, and shows the responses. It repeats the query \
-            to detect a hostname that resolves to multiple servers. For the same reason, it connects to each address of a standalone \
-            node's hostname, up to \(AddressSurvey.limit) addresses.
+            to detect a hostname that resolves to multiple servers. For the same reason, it connects to up to \(AddressSurvey.limit) \
+            addresses of each standalone node's hostname.
 
             EXAMPLES
               redlock doctor --config /etc/redlock.yaml
@@ -58,7 +60,7 @@ struct DoctorCommand: AsyncParsableCommand {
     @Flag(help: "Also explain the checks that passed.")
     var explain = false
 
-    @Option(duration: "The TTL that clients use, to check how much of it is left for their work. (default: 30s, or --max-ttl if less)")
+    @Option(duration: "Your clients' TTL. doctor checks how much of it is left for their work. (default: 30s, or --max-ttl if less)")
     var ttl: Duration?
 
     @Flag(help: "Print JSON.") var json = false

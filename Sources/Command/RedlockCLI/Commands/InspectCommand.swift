@@ -15,23 +15,25 @@ struct InspectCommand: AsyncParsableCommand {
               split        some nodes store a holder, but no holder has a quorum
               paused       nodes have restarted or failed over, and may have forgotten the
                            lock. Shown as "probably held" if a quorum still stores it. In
-                           JSON, both cases are quarantined
+                           JSON, the verdict is quarantined in both cases
               unknown      too few nodes could be read
 
-            A lock that was released before its --at-least or --once-per time is in a cooldown: nobody holds it, but nobody can acquire \
-            it. Its verdict is held, and its holder is "cooldown".
+            A lock that is released before its --at-least or --once-per time has passed is in a cooldown: nobody holds it, but nobody can \
+            acquire it. Its verdict is held, and its holder is "cooldown".
 
-            VOTE is "no" for a paused node, followed by the remaining pause. TTL is the time until the key expires on that node. Before \
-            then, the holder either renews the lock or stops its work. Lock tokens are truncated. Holders, readers and waiters are shown \
-            by name if they have one. A crashed holder is listed until its TTL expires, and a crashed waiter for 2 s. A reader that has \
-            finished is listed until its --at-least time has passed.
+            For a paused node, VOTE shows "no" and the remaining time. TTL is the time until the key expires on that node. Before then, \
+            the holder either renews the lock or stops its work. Lock tokens are truncated.
 
-            If the holder has a fencing token, the age of the latest token shows how long the lock has been held. For a multi-resource \
-            lock that had to wait, this underestimates the age of the resources that were acquired first.
+            Holders, readers and waiters are shown by name if they have one. A crashed holder is listed until its TTL expires, and a \
+            crashed waiter for 2 s. A reader that has finished is listed until its --at-least time has passed.
+
+            If the holder has a fencing token, the token's age shows how long the lock has been held. If a holder of multiple locks had to \
+            wait for some of them, it has held the first ones for longer than that. Token ages and waiters are omitted if this user isn't \
+            allowed to run TIME.
 
             If RESOURCE is a semaphore that is in use, inspect shows its permit holders and waiters. The nodes know a semaphore's limit \
-            only while a client is waiting. Pass --permits to see the available permits too, and to be told if the clients use a different \
-            limit.
+            only while a client is waiting. Pass --permits to show the available permits too, and to check whether the clients use a \
+            different limit.
 
             This command never changes a lock. Like any client, however, it records a new primary when it finds one, which can start that \
             node's failover pause.

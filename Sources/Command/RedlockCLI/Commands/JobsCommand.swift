@@ -22,7 +22,7 @@ struct JobsCommand: AsyncParsableCommand {
               waiting      it isn't due yet
               due          it is about to run
               running      a run is in progress
-              overdue      it has been due for too long, or has run too far past its period
+              overdue      it has been due too long, or is running far past its period
               wrong_clock  its record has a future timestamp, which may block the job
               retired      it is skipped until you use --resume
               unknown      its record doesn't show when it is due
@@ -31,8 +31,8 @@ struct JobsCommand: AsyncParsableCommand {
 
             The outcome of the latest run is completed, failed, running, or one of these:
 
-              abandoned    the run recorded no result, and no longer holds the job's lock.
-                           Another process may hold that lock
+              abandoned    the run recorded no result and doesn't hold the job's lock,
+                           although another process may hold it
               none         the job hasn't run yet
               unknown      the outcome can't be determined from the nodes
 
@@ -80,7 +80,7 @@ struct JobsCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The jobs to show. (default: all)", valueName: "job"))
     var names: [String] = []
 
-    @Flag(help: "Request an extra run, which a process that calls `every` starts within a minute. Also resumes a retired job.")
+    @Flag(help: "Request an extra run. A process that calls `every` starts it within a minute. Also resumes a retired job.")
     var runNow = false
 
     @Flag(help: "Reset a record that has a future timestamp. Correct the nodes' clocks first.")

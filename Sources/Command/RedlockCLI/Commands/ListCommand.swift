@@ -11,8 +11,8 @@ struct ListCommand: AsyncParsableCommand {
             Holders, readers and waiters are shown by name if they have one. On a terminal, only the first eight names are shown. A lock \
             in a cooldown shows when its job ran, and how long the cooldown still lasts.
 
-            A semaphore's permits appear as the locks NAME#0, NAME#1 and so on. Its waiters appear in a separate row, with the STATE \
-            semaphore. The pattern 'NAME#*' matches both.
+            A semaphore's permits appear as the locks NAME#0, NAME#1 and so on. Its waiters appear in a separate row, whose STATE is \
+            "semaphore". The pattern 'NAME#*' matches both.
 
             Lock names are never truncated, and are quoted for bash and zsh, so you can paste them into inspect or release. If a name \
             starts with a dash, put it last, after --. Names that aren't valid UTF-8 are shown in hexadecimal.
@@ -41,7 +41,7 @@ struct ListCommand: AsyncParsableCommand {
                             expires). A cooldown adds cooldown (true) and ran_at.
                             See redlock help inspect for kind, sharing, sharing_names,
                             waiting, waiting_names and waiters (name, wants)
-              semaphores[]  those with waiters: resource, waiting, waiting_names, limits
+              semaphores[]  if they have waiters: resource, waiting, waiting_names, limits
 
             EXIT STATUS
               0   a quorum of nodes was read completely

@@ -13,18 +13,19 @@ struct ReleaseCommand: AsyncParsableCommand {
             doesn't notice the loss until its next renewal, and keeps working until then.
 
             The command shows the holders, and asks you to confirm by typing the lock's name. It then deletes the lock only if the same \
-            holder still has it. A shared lock is not deleted if a new reader joined while you were being asked. Pass --yes to skip the \
-            confirmation, which is required without a terminal. With --yes, a shared lock is removed from all readers, including those \
-            that have just joined.
+            holder still has it. A lock in shared mode is not deleted if a new reader has joined in the meantime.
 
-            If the old holder has a fencing token, the output explains how to get a higher one. Store the higher token in your data store, \
-            so that it rejects the old holder's writes.
+            --yes skips the confirmation, and is required without a terminal. With --yes, all readers lose the lock, including those that \
+            have just joined.
+
+            If the old holder has a fencing token, the output explains how to get a higher one. Pass the higher token to your data store, \
+            so that the store rejects the old holder's writes.
 
             --force also ends a cooldown left by --at-least or --once-per, so that a job can run again.
 
             --token releases the lock only if it is held with that lock token. Use it for locks from scripts and other Redlock libraries, \
-            which know their tokens. This library and redlock run never reveal their tokens. Pass the token on standard input with --token \
-            -, or in REDLOCK_TOKEN. Avoid --token TOKEN, because other users of this machine can see the command line.
+            which know their tokens. This library and redlock run never reveal their tokens. Set REDLOCK_TOKEN, or use '--token -' to read \
+            the token from standard input. Avoid --token TOKEN, because other users of this machine can see the command line.
 
             Each call releases one lock. For a semaphore, pass the name of a permit as shown by redlock inspect, such as reports#2.
 
@@ -51,9 +52,9 @@ struct ReleaseCommand: AsyncParsableCommand {
               69  the lock may still be stored on nodes that failed
               74  the output could not be written
               75  the lock was not released, because another client holds it or you didn't
-                  confirm. Also used if RESOURCE is free but you may have meant another
-                  lock: a permit of a semaphore with that name, a lock whose name is
-                  displayed the same way, or a lock that RESOURCE matches with *
+                  confirm. Also used if RESOURCE is free, but you may have meant a lock
+                  that is named like a permit (RESOURCE#N), is displayed as RESOURCE, or
+                  matches RESOURCE as a pattern with *
             """)
 
     @Argument(help: ArgumentHelp("The lock to release.", valueName: "resource"))

@@ -13,22 +13,21 @@ struct RunCommand: ParsableCommand, Sendable {
         abstract: "Run a command while holding a lock.",
         usage: "redlock run RESOURCE ... [OPTIONS] -- COMMAND [ARGUMENTS]",
         discussion: """
-            Acquires the lock, runs COMMAND, and releases the lock when COMMAND exits. Put pipes and redirections inside -c '...'. \
+            Waits for the lock, runs COMMAND, and releases the lock when COMMAND exits. Put pipes and redirections inside -c '...'. \
             Otherwise, your shell runs them even if the lock isn't acquired.
 
-            The lock is renewed while COMMAND runs. If renewal fails, COMMAND gets SIGTERM, then SIGKILL after a grace period, before the \
-            lock expires. Its descendants are terminated too, with exceptions such as daemons. Signals such as SIGTERM are forwarded to \
-            COMMAND's process group.
+            The lock is renewed while COMMAND runs. If renewal fails, COMMAND gets SIGTERM and, after a grace period, SIGKILL, both before \
+            the lock expires. When redlock terminates COMMAND, it terminates COMMAND's descendants too, with exceptions such as daemons. \
+            Signals such as SIGTERM are forwarded to COMMAND's process group.
 
             COMMAND gets the lock's name in REDLOCK_RESOURCE, and a number that increases with each holder in REDLOCK_FENCING_TOKEN. Have \
             your data store reject any token below the highest it has seen. Nothing else stops a stalled process from writing after it has \
             lost the lock.
 
-            To deduplicate a cron job across machines, use --try and --once-per. The job then runs once per period, and redlock jobs shows \
-            the result.
+            Use --try and --once-per to run a cron job only once per period across all machines. redlock jobs shows the result.
 
             A node can't vote for a while after its first use, a restart or a failover. redlock waits for this pause to end, even with \
-            --try, unless you set --wait or --wait-for-nodes.
+            --try, unless --wait or --wait-for-nodes sets a limit.
 
             See CommandLine.md and Cron.md in /usr[/local]/share/doc/redlock/manual.
 
@@ -44,8 +43,8 @@ struct RunCommand: ParsableCommand, Sendable {
               64   usage error
               70   the lock was lost or --at-most was exceeded, so COMMAND was terminated.
                    With --on-lost ignore: the lock was lost before COMMAND exited
-              75   the lock was not acquired, because too few nodes can vote, or because
-                   it is held or in a cooldown (--on-held changes the status for these two)
+              75   the lock was not acquired: it is held or in a cooldown (--on-held
+                   changes this status), or too few nodes can vote
               126  COMMAND could not be executed
               127  COMMAND was not found
             """)
@@ -56,7 +55,7 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Flag(
         name: .shortAndLong,
-        help: "Hold a read lock, which other commands with --shared can hold too. Readers get no fencing token.")
+        help: "Share the lock with other commands that use --shared. Only for commands that don't write. They get no fencing token.")
     var shared = false
 
     @Option("Use a semaphore: this many commands can run concurrently, each with its own REDLOCK_SLOT", SemaphoreNames.permitCounts)
@@ -66,7 +65,8 @@ struct RunCommand: ParsableCommand, Sendable {
     var once = false
 
     @Option(
-        .shortAndLong, duration: "How long to wait for the lock: a duration such as 10m, seconds, or forever. (default: 10s)",
+        .shortAndLong,
+        duration: "How long to wait for the lock: a duration such as 10m, a number of seconds, or forever. (default: 10s)",
         read: Self.wait)
     var wait: Duration?
 
@@ -84,20 +84,20 @@ struct RunCommand: ParsableCommand, Sendable {
     @Flag(
         name: .shortAndLong,
         help: """
-            Print nothing if the lock is held, and suppress warnings about an unconfirmed release and about node settings other \
-            than throwaway=true. Errors are still printed.
+            Print nothing if the lock is held. Also suppress warnings about an unconfirmed release or node settings. Errors and the \
+            warning about throwaway=true are still printed.
             """)
     var quiet = false
 
     @Flag(help: "Don't warn about nodes that may evict locks. --quiet alone still warns about nodes that have evicted keys.")
     var noEvictionWarning = false
 
-    @Option(duration: "How long the lock stays held if this machine dies. (default: 30s, or --max-ttl if less)")
+    @Option(duration: "How long the lock stays held if this machine crashes. (default: 30s, or --max-ttl if less)")
     var ttl: Duration?
 
     @Option(
         duration:
-            "Keep the lock unavailable for this long after COMMAND starts (a cooldown), even if it fails. Examples: 55m, 23h, 6d.",
+            "Keep the lock unavailable for this long after COMMAND starts (a cooldown), even if it exits sooner or fails: 55m, 23h, 6d.",
         read: Duration.cooldownArgument)
     var atLeast: Duration?
 
@@ -106,7 +106,8 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Option(
         help: ArgumentHelp(
-            "With --once-per, a local time at which cron starts the job. (default: 00:00; required above 1h)", valueName: "hh:mm"))
+            "With --once-per, a local time at which cron starts the job. (default: 00:00; required for periods over 1h)",
+            valueName: "hh:mm"))
     var at: String?
 
     @Option(duration: "Terminate COMMAND after this long, as if the lock had been lost, and release the lock.")

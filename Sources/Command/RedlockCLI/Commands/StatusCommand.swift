@@ -11,8 +11,8 @@ struct StatusCommand: AsyncParsableCommand {
         usage: "redlock status [OPTIONS]",
         discussion: """
             Acquires and releases a test lock on all nodes concurrently, so a node that votes here also votes for redlock run. RTT is the \
-            fastest of a few round trips. A node that may evict locks, or that hides information that clients need to check, still votes \
-            but gets a warning.
+            fastest of a few round trips. A node that may evict locks, or that doesn't let clients check its state, still votes but gets a \
+            warning.
 
             A node is "paused" while clients ignore its votes. There are two kinds of pause:
 
@@ -24,8 +24,10 @@ struct StatusCommand: AsyncParsableCommand {
                               expired. The pause starts when the first client discovers
                               the new primary. That client may be this command.
 
-            For a failover-capable node, the output also shows the current primary. A read-only user can't acquire the test lock, so \
-            a healthy node is shown as "answers" instead of "votes" (unfit in JSON), and the exit status is 69.
+            For a Sentinel, Cluster or managed (failover-capable) node, the output also shows the current primary.
+
+            A read-only user can't acquire the test lock. For that user, a healthy node is shown as "answers" instead of "votes", its \
+            state in JSON is unfit, and the exit status is 69. "answers" doesn't prove that the node accepts writes.
 
             EXAMPLES
               redlock status
@@ -40,8 +42,8 @@ struct StatusCommand: AsyncParsableCommand {
                            uptime_ms, quarantine_ms, reason, eviction_warning, warnings.
                            Failover-capable nodes add primary, run_id, epoch, pause_ms,
                            pause_cause (first_use or failover), no_heir_cause,
-                           no_heir_reason, and last_failover, which is paused, or heir if
-                           no pause was needed. Cluster voters add slot
+                           no_heir_reason and last_failover (heir if no pause was
+                           needed, otherwise paused). Cluster voters add slot
                 state      votes, quarantined (either kind of pause), unreachable or
                            unfit. An unfit node responds but can't vote, because it is a
                            replica, a Sentinel, part of a Cluster, listed twice, not

@@ -25,9 +25,11 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
             other data.
 
             watch samples the nodes once per --interval, so it can miss locks that are held for less than that, and the real rates may be \
-            higher. A lock acquired during a scan may not be counted until the next scan. In each interval, watch scans at most 100,000 \
-            keys per node, scans for at most half the interval or 500 ms, and reads at most --limit locks. It tells you if it reaches a \
-            limit, or if too few nodes can be read.
+            higher. A lock acquired during a scan may not be counted until the next scan.
+
+            In each interval, watch scans up to 100,000 keys per node, and reads up to --limit locks. The scan stops after half the \
+            interval or 500 ms, whichever is shorter. If a node's keys can't all be scanned in one interval, watch slows down to 20,000 \
+            keys per interval to reduce the load. It tells you if it reaches a limit, or if too few nodes can be read.
 
             watch counts a lock as lost only if it has evidence. To get that evidence, it reads each lock again just before the TTL \
             expires. A lease ends with one of these events:
@@ -40,9 +42,9 @@ struct WatchCommand: AsyncParsableCommand, Sendable {
                         renewing it on fewer nodes than a quorum.
               ended     Anything else. Not counted as a loss, although it may be one.
 
-            For example, a reader that crashes before watch has seen it renew is reported as ended, because a reader that finishes within \
-            its --at-least time leaves the same keys. So is a key that expires while watch is delayed, such as by a node that has just \
-            stopped responding. To find out whether locks were lost while too few nodes responded, check the clients' metrics and logs.
+            If a reader crashes before watch has seen it renew, watch reports "ended", because the keys look the same as when a reader \
+            finishes within its --at-least time. A key that expires while watch is waiting, for example for an unresponsive node, is also \
+            reported as "ended". To find out whether locks were lost while too few nodes responded, check the clients' metrics and logs.
 
             This command never changes a lock. Like any client, however, it records a new primary when it finds one, which can start that \
             node's failover pause.

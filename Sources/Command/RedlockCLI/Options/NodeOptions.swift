@@ -15,7 +15,7 @@ struct NodeOptions: ParsableArguments, Sendable {
 
     @Option(
         help: ArgumentHelp(
-            "A YAML or JSON file with settings such as nodes, max-ttl, prefix, passwords and TLS. The default file is then ignored. (default: REDLOCK_CONFIG)",
+            "A YAML or JSON file with settings such as nodes, max-ttl, prefix, passwords and TLS. It replaces the default file entirely. (default: REDLOCK_CONFIG)",
             valueName: "file"),
         completion: .file())
     var config: String?
@@ -34,7 +34,7 @@ struct NodeOptions: ParsableArguments, Sendable {
 
     @Option(
         help: ArgumentHelp(
-            "Treat each node as an endpoint that fails over. The value is the longest time for which an endpoint can still route new connections to the old primary after another client has reached the new primary. If it is too low, two clients can hold the same lock. (default: REDLOCK_FAILOVER, or no failover)",
+            "Treat each node as an endpoint that fails over. After one client has reached the new primary, an endpoint may still route other clients' new connections to the old primary. Pass the longest time that this can last. If the value is too low, two clients can hold the same lock. (default: REDLOCK_FAILOVER, or no failover)",
             valueName: "duration"))
     var failover: String?
 

@@ -27,9 +27,9 @@ extension RedlockConfiguration {
         /// most recent credentials. If there are none, or the server rejects them, the client treats the node as down
         /// and retries as it would after a lost connection.
         ///
-        /// For each connection, only one call to the provider runs at a time. A call that times out gets another ten
-        /// seconds before it is cancelled. If it returns within that time, its credentials are used for the next
-        /// connection.
+        /// For each connection, only one call to the provider runs at a time. A call that times out may keep running
+        /// for another 10 s before it is cancelled. If it returns within that time, its credentials are used for the
+        /// next connection.
         ///
         /// - Parameter provider: A closure that fetches the current credentials. If it throws, errors and logs include
         ///   only the type of the error, never its contents.
@@ -58,7 +58,7 @@ extension RedlockConfiguration {
 
         /// A placeholder that hides the credentials, so that they don't appear in logs.
         public var description: String { "Credentials(…)" }
-        /// A mirror without children, so that `dump` does not show the password.
+        /// An empty mirror, so that `dump` doesn't show the password.
         public var customMirror: Mirror { Mirror(self, children: []) }
     }
 }

@@ -64,13 +64,14 @@ public struct RedlockConfiguration: Sendable {
     ///
     /// The prefix is empty by default, as in most Redlock libraries. <doc:Comparison> lists the libraries that use one.
     ///
-    /// Keys in a Redis Cluster need a hash tag. If every node is a Cluster without `voters`, the client therefore
-    /// replaces an empty prefix with `{redlock}`. With `voters`, an empty prefix stays empty, so a client that sets
-    /// `{redlock}` explicitly would lock different keys than a client that keeps the default.
+    /// Keys in a Redis Cluster need a hash tag, so the client replaces an empty prefix with `{redlock}` if every node
+    /// is a Cluster whose URL has no `voters` parameter. With `voters`, an empty prefix stays empty. A client that sets
+    /// `{redlock}` then uses different keys from a client with the default prefix, so the two clients don't exclude
+    /// each other.
     public var keyPrefix: String = ""
 
-    /// The maximum rate at which one machine's clock may run faster than another's, as a fraction. Defaults to 0.01
-    /// (1%), and can be at most 0.5.
+    /// How much faster one machine's clock may run than another's, as a fraction. Defaults to 0.01 (1%), and can be at
+    /// most 0.5.
     ///
     /// Each lease is valid for its TTL minus a drift allowance. The allowance is this fraction of the TTL, plus 2 ms,
     /// plus 1/13 of the TTL. The last part covers clock slewing by chrony, so you don't need to raise the factor for
@@ -83,8 +84,8 @@ public struct RedlockConfiguration: Sendable {
     /// quarantine](<doc:Pauses#The-quarantine>), during which clients ignore a restarted node's votes.
     public var maxTTL: Duration = .seconds(60)
 
-    /// Whether to ignore a node's votes after it starts, until any locks that it has forgotten have expired. Defaults
-    /// to true.
+    /// Whether to ignore a node's votes after it starts, until any locks that it may have forgotten have expired.
+    /// Defaults to true.
     ///
     /// Leave this setting on. A restarted node may have forgotten a lock that is still held, and counting its vote
     /// could give that lock to a second client. No persistence setting removes this risk, so the client logs a warning
@@ -96,8 +97,8 @@ public struct RedlockConfiguration: Sendable {
     /// Regardless of this setting, the client delays or ignores the votes of a node whose clock jumps forward.
     public var quarantinesRestartedNodes: Bool = true
 
-    /// Declares that the nodes' endpoints fail over to replicas, as managed services do, and how long the old and new
-    /// primary can overlap. Defaults to nil.
+    /// How long an endpoint can keep routing new connections to its old primary after a failover. Set it if the nodes'
+    /// endpoints fail over to replicas, as with managed services. Defaults to nil.
     ///
     /// An endpoint doesn't switch for all clients at the same moment. After one client has reached the new primary,
     /// another client's new connection may still be routed to the old primary, for example because of a cached DNS
@@ -178,12 +179,12 @@ public struct RedlockConfiguration: Sendable {
     /// Set it to nil to store no name. See ``Redlock/HolderName``.
     public var holderName: HolderName? = .process()
 
-    /// The number of quorum coordinators that this client distributes its locks across. Defaults to 1, and can be at
+    /// The number of coordinators that process this client's lock requests in parallel. Defaults to 1, and can be at
     /// most 64.
     ///
     /// One coordinator handles tens of thousands of locks per second. Each coordinator runs on an event loop, and has
-    /// its own connection to every node. The library starts at most one thread per core, or eight threads on machines
-    /// with fewer cores. Any additional coordinators share those threads.
+    /// its own connection to every node. The library starts at most eight threads per process, or one per core if the
+    /// machine has more than eight cores. Any additional coordinators share those threads.
     public var lanes: Int = 1
 
     /// Creates a configuration with default settings for the given node URLs.
@@ -191,7 +192,7 @@ public struct RedlockConfiguration: Sendable {
         self.init(nodes: urls.map(Node.init(url:)))
     }
 
-    /// Creates a configuration with the default settings for the given nodes.
+    /// Creates a configuration with default settings for the given nodes.
     @_disfavoredOverload  // so that an empty list is not ambiguous
     public init(nodes: [Node]) {
         self.nodes = nodes
@@ -199,12 +200,12 @@ public struct RedlockConfiguration: Sendable {
 
     /// An exponential backoff with jitter. Each delay is random, and its upper bound doubles after every failure.
     public struct Retry: Sendable {
-        /// The longest delay after the first failure. 1 ms by default.
+        /// The maximum delay after the first failure. Defaults to 1 ms.
         public var base: Duration
-        /// The longest delay after any number of failures. 200 ms by default.
+        /// The maximum delay after any number of failures. Defaults to 200 ms.
         public var cap: Duration
 
-        /// Creates a backoff. The defaults are those that the client uses between attempts to acquire a lock.
+        /// Creates a backoff. The defaults match the client's backoff between attempts to acquire a lock.
         public init(base: Duration = .milliseconds(1), cap: Duration = .milliseconds(200)) {
             self.base = base
             self.cap = cap
@@ -234,7 +235,7 @@ public struct RedlockConfiguration: Sendable {
         ///
         /// Use the same name in every process of a service, because the name is also the `client` label of the metrics.
         ///
-        /// The client appends the settings that all clients must share to this name, so that `redlock doctor` can
+        /// The client appends its values of the settings that all clients must share. `redlock doctor` reads them to
         /// detect a misconfigured client.
         public var clientName: String = "redlock"
 

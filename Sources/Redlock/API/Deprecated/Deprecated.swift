@@ -50,8 +50,8 @@ extension Redlock {
         return try await withUninterruptedLock(resource, mode, ttl: ttl, waiting: waiting, options: options, body)
     }
 
-    /// A deprecated form of `withUninterruptedLock` whose `body` does not take the lease. Pass `options: .reentrant` instead
-    /// of its `reentrant` argument.
+    /// A deprecated form of `withUninterruptedLock` whose closure doesn't take the lease. Pass `options: .reentrant`
+    /// instead of its `reentrant` argument.
     @available(*, deprecated, message: "use options: .reentrant")
     @_disfavoredOverload
     public func withUninterruptedLock<Result: ~Copyable>(
@@ -79,7 +79,7 @@ extension Lease {
 }
 
 extension Fenced {
-    /// The fencing token as an `Int64`. Use `fencingToken` instead, which is an `Int64` wherever Swift expects one.
+    /// The fencing token as an `Int64`. Use `fencingToken` instead, which is also available as an `Int64`.
     @available(*, deprecated, renamed: "fencingToken")
     public var signedFencingToken: Int64 { fencingToken }
 }
@@ -97,7 +97,7 @@ extension Leader {
 }
 
 extension RedlockConfiguration {
-    /// The backoff between attempts when the client cannot use a lock's wait queue. The defaults need no tuning.
+    /// The backoff between attempts when the client can't use a lock's wait queue. You don't need to tune it.
     @available(*, deprecated, message: "the defaults fit, so leave this out")
     public var retry: Retry {
         get { backoff }

@@ -126,7 +126,7 @@ public struct RedlockError: Error, Sendable {
     public var resource: String? { box.details.resource }
     /// How each node voted in the last attempt. Empty if no node was involved.
     public var nodes: [NodeReport] { box.details.nodes }
-    /// How many attempts were made to acquire the lock.
+    /// The number of attempts to acquire the lock.
     public var attempts: Int { box.details.attempts }
     /// The time from the start of the call until the failure.
     public var elapsed: Duration { box.details.elapsed }
@@ -246,7 +246,7 @@ extension RedlockError {
 }
 
 extension RedlockError: Equatable, Hashable {
-    /// Compares all properties of two errors. Underlying errors are equal if their types and descriptions are.
+    /// Compares all properties of two errors. Underlying errors are compared by type and description.
     public static func == (a: RedlockError, b: RedlockError) -> Bool {
         a.code == b.code && a.message == b.message && a.resource == b.resource && a.nodes == b.nodes && a.attempts == b.attempts
             && a.elapsed == b.elapsed && a.retryAfter == b.retryAfter && a.underlyingText == b.underlyingText
@@ -263,7 +263,7 @@ extension RedlockError: Equatable, Hashable {
 }
 
 extension RedlockError: CustomStringConvertible, CustomDebugStringConvertible {
-    /// One line with the code, the message, and the nodes that caused the failure.
+    /// A single line with the code, the message, and the nodes that caused the failure.
     public var description: String {
         var text = "\(code): \(message)"
         let isSelfContained = box.details.isSelfContained

@@ -3,7 +3,8 @@ import RedlockCore
 extension Redlock {
     /// One attempt to run a scheduled job. `every` passes this value to your closure.
     public struct JobRun: Sendable, Fenced {
-        /// The lease on the job's lock. Don't release it yourself, because `every` must store the run's outcome first.
+        /// The lease on the job's lock. Don't release it yourself, because `every` releases it after storing the run's
+        /// outcome.
         public let lease: Lease
         /// The start of this run's period, as the time since 1970-01-01 00:00 UTC according to the nodes' clocks.
         ///
@@ -50,13 +51,13 @@ extension Redlock {
     /// If the closure throws or its process crashes, one of the processes retries after a backoff. Errors from the
     /// closure are logged and counted in the metrics, and don't end the call.
     ///
-    /// The call returns in two cases. If its task is cancelled, a running closure is cancelled too. If an enclosing
-    /// `ServiceGroup` starts to shut down, a running closure is allowed to finish, and calls inside the closure still
-    /// wait for their locks.
+    /// The call returns when its task is cancelled, or when an enclosing `ServiceGroup` starts to shut down.
+    /// Cancellation also cancels a running closure. A graceful shutdown lets the closure finish, and calls inside the
+    /// closure still wait for their locks.
     ///
     /// **Guaranteed:** as with `withLock`, the closure is cancelled before another process can run the job. Once a run
-    /// has completed, no other run starts in that period, as long as the nodes still store that result, or a process
-    /// that can reach them remembers it.
+    /// has completed, no other run starts in that period. This holds as long as the nodes store the result, or a
+    /// process that can reach the nodes remembers it.
     ///
     /// **Not guaranteed:** exactly-once execution. If a process crashes or loses contact with the nodes after finishing
     /// the work but before recording it, the work is repeated. See <doc:ScheduledJobs> for details.

@@ -14,8 +14,8 @@ extension Redlock {
     /// than the token of every earlier holder of any of them. Calls with overlapping resources never deadlock,
     /// regardless of the order in which you list the names.
     ///
-    /// **Not guaranteed:** that the call holds no locks while it waits. If another client holds one of the locks, the
-    /// call waits for that lock while keeping the locks whose names come before it in byte order.
+    /// **Not guaranteed:** atomic acquisition. If another client holds one of the locks, the call waits for that lock
+    /// while keeping the locks whose names come before it in byte order.
     ///
     /// - Parameters:
     ///   - resources: The names of up to 100,000 locks, in any order. Duplicates are ignored.
@@ -93,7 +93,7 @@ extension Redlock {
     /// **Guaranteed:** if the call returns, you hold all of the locks. If it throws, you hold none. Calls with
     /// overlapping resources never deadlock, and a single ``Lease/fencingToken`` covers all of the resources.
     ///
-    /// **Not guaranteed:** that the call holds no locks while it waits.
+    /// **Not guaranteed:** atomic acquisition. The call may hold some of the locks while it waits for the others.
     ///
     /// - Parameters:
     ///   - resources: The names of up to 100,000 locks, in any order. Duplicates are ignored.

@@ -19,7 +19,7 @@ import RedlockCore
 public final class RedlockSemaphore: Sendable {
     /// A permit that you hold, consisting of its number and the lease on its lock.
     public struct Permit: Sendable {
-        /// The number of the permit, from 0 to `permits - 1`. No two simultaneous holders have the same number.
+        /// The number of the permit, from 0 to `permits - 1`. No two concurrent holders have the same number.
         public let slot: Int
         /// The lease on the permit's lock, which provides the permit's validity and fencing token.
         public let lease: Lease
@@ -30,7 +30,7 @@ public final class RedlockSemaphore: Sendable {
 
     /// The name of the semaphore, without the client's key prefix.
     public let name: String
-    /// The number of permits, which is the maximum number of simultaneous holders.
+    /// The number of permits, which is the maximum number of concurrent holders.
     public let permits: Int
 
     let acquirer: LockAcquirer
