@@ -21,7 +21,7 @@ tests:
           - exp_labels: {job: shop, severity: page}
             exp_annotations:
               summary: shop could take no locks, because too few nodes can vote
-              description: Run `redlock status`. The runbook has the steps under "Nobody can lock".
+              description: Run `redlock status`. See "Nobody can lock" in the runbook.
       - {eval_time: 8m, alertname: RedlockNoSpareNode}
 
   - name: one of three nodes is quarantined for long, and another process has shut its client down
@@ -84,14 +84,14 @@ tests:
           - exp_labels: {job: shop, name: nightly, cause: cooldown, severity: ticket}
             exp_annotations:
               summary: the periodic job nightly of shop is overdue (cooldown)
-              description: Run `redlock jobs`. The log says what is in the way.
+              description: Run `redlock jobs`. The service's log explains what is blocking the job.
       - eval_time: 31h
         alertname: RedlockJobStale
         exp_alerts:
           - exp_labels: {job: shop, name: nightly, severity: ticket}
             exp_annotations:
               summary: the periodic job nightly of shop has not succeeded for more than a period
-              description: Run `redlock jobs`. The log has the errors of its failed runs.
+              description: Run `redlock jobs`. Check the service's log for the errors from the job's failed runs.
 
   - name: the periods that a new process has found missed are reported for an hour
     interval: 1m
@@ -104,7 +104,7 @@ tests:
           - exp_labels: {job: shop, severity: ticket}
             exp_annotations:
               summary: a periodic job of shop had a period without a completed run
-              description: The log names the job, and has the errors of its failed runs.
+              description: Check the service's log for the job's name and the errors from its failed runs.
       - {eval_time: 65m, alertname: RedlockJobMissed}
 
   - name: production can take no lock, staging has no spare node, and the client of a third deployment was shut down
@@ -142,7 +142,7 @@ tests:
           - exp_labels: {namespace: prod, job: pods, client: shop, severity: page}
             exp_annotations:
               summary: pods/shop in prod cannot take locks, because too few nodes can vote
-              description: Run `redlock status`. The runbook has the steps under "Nobody can lock".
+              description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
   - name: production reports no client and reaches no node, and staging is healthy
     interval: 1m

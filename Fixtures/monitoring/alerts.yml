@@ -21,10 +21,10 @@ groups:
           severity: page
         annotations:
           summary: "{{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot take locks, because too few nodes can vote"
-          description: Run `redlock status`. The runbook has the steps under "Nobody can lock".
+          description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
       - alert: RedlockNoQuorum
-        # Fires when no process of the job sees a majority of voting nodes, even if nobody is acquiring locks.
+        # Fires when no process of the service sees a majority of voting nodes, even if nobody is acquiring locks.
         expr: >-
           max by (namespace, job, client) (
             2 * sum by (namespace, job, client, instance) ((redlock:connections > bool 0) * (redlock:quarantine_seconds == bool 0))
@@ -36,7 +36,7 @@ groups:
           severity: page
         annotations:
           summary: "{{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} could take no locks, because too few nodes can vote"
-          description: Run `redlock status`. The runbook has the steps under "Nobody can lock".
+          description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
       - alert: RedlockNoSpareNode
         # Fires when there are at least three nodes, and only a bare majority of them can vote.
@@ -54,7 +54,7 @@ groups:
           description: Run `redlock doctor`, and repair the missing nodes today.
 
       - alert: RedlockNodeDown
-        # One ticket per node is enough, so this rule doesn't group by `job`. With `min`, one affected process still fires it.
+        # To open one ticket per node, this rule doesn't group by `job`. Because of `min`, one affected process is enough to fire it.
         # A client that was shut down also has no connections, so the rule checks `redlock_clients`, which older versions lack.
         expr: >-
           min by (namespace, client, node) (
@@ -76,7 +76,7 @@ groups:
           severity: ticket
         annotations:
           summary: "{{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} lost locks while it worked ({{ $labels.reason }})"
-          description: The runbook has the steps under "A lock was lost in the middle of a job".
+          description: See "A lock was lost in the middle of a job" in the runbook.
 
       - alert: RedlockExtensionsFail
         expr: >-
@@ -87,7 +87,7 @@ groups:
           severity: ticket
         annotations:
           summary: "more than a tenth of the extensions of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} fail"
-          description: The leases are still valid. Look for slow or missing nodes before some are lost.
+          description: The leases are still valid. Look for slow or unavailable nodes before any lease is lost.
 
       - alert: RedlockFencingClockWrong
         expr: >-
@@ -98,7 +98,7 @@ groups:
           severity: ticket
         annotations:
           summary: "many locks of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} need a second round for their fencing token"
-          description: The clock of a client is probably wrong. Locks stay safe, but take longer.
+          description: A client's clock is probably wrong. Locks remain safe, but take longer to acquire.
 
       - alert: RedlockJobMissed
         # A new process counts missed periods before its first scrape, which `increase` can't see. The `or` covers that case.
@@ -111,7 +111,7 @@ groups:
           severity: ticket
         annotations:
           summary: "a periodic job of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} had a period without a completed run"
-          description: The log names the job, and has the errors of its failed runs.
+          description: Check the service's log for the job's name and the errors from its failed runs.
 
       - alert: RedlockJobOverdue
         expr: max by (namespace, job, client, name, cause) (redlock_job_overdue) > 0
@@ -120,7 +120,7 @@ groups:
           severity: ticket
         annotations:
           summary: "the periodic job {{ $labels.name }} of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} is overdue ({{ $labels.cause }})"
-          description: Run `redlock jobs`. The log says what is in the way.
+          description: Run `redlock jobs`. The service's log explains what is blocking the job.
 
       - alert: RedlockJobStale
         # Doesn't fire for a job that is retired, has never succeeded, or that no process schedules. Use `redlock jobs` for those.
@@ -131,4 +131,4 @@ groups:
           severity: ticket
         annotations:
           summary: "the periodic job {{ $labels.name }} of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} has not succeeded for more than a period"
-          description: Run `redlock jobs`. The log has the errors of its failed runs.
+          description: Run `redlock jobs`. Check the service's log for the errors from the job's failed runs.
