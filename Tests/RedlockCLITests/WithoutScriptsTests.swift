@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// The command with the setting `scripts: false` (ChoosingSettings.md#without-scripts).
+    /// The command with the setting `scripts: false` (ChoosingSettings.md#running-without-lua-scripts).
     @Suite("redlock without scripts", .takesTurns, .timeLimit(.minutes(3)))
     struct WithoutScriptsTests {
         private func program(_ nodes: [String]) -> Program {

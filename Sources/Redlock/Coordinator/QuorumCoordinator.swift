@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// Callers post requests to the coordinator's mailbox, and node clients report their replies to it. Both become events
 /// on `CoordinatorState`, which passes them to each lease's `LeaseMachine` and performs what the machine decides:
-/// requests to all nodes, a grant after a quorum of votes, or a rollback. Architecture.md#one-acquire follows one call.
+/// requests to all nodes, a grant after a quorum of votes, or a rollback. Architecture.md#how-a-lock-is-acquired follows one call.
 ///
 /// All state of a lock belongs to one coordinator, so `CoordinatorState` needs no mutex. Mutexes guard only what other
 /// threads use too, such as `mailbox`, `statistics` and `outage`. The coordinator is not an actor, because each call would

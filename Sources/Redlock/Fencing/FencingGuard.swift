@@ -5,7 +5,7 @@ import Synchronization
 /// higher fencing token.
 ///
 /// Stop the work when you get this error. It usually means that a later holder of the lock has already used the
-/// resource. If new holders are rejected too, follow <doc:Runbook#A-fence-refuses-every-holder>. A guard also throws
+/// resource. If new holders are rejected too, follow <doc:Runbook#A-fence-rejects-every-holder>. A guard also throws
 /// this error for an access without a fencing token.
 public struct StaleFencingToken: Error, Sendable, Hashable, CustomStringConvertible {
     /// The name of the resource whose access was rejected.

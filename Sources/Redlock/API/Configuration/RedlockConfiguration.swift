@@ -81,7 +81,7 @@ public struct RedlockConfiguration: Sendable {
     /// The longest TTL that a lease may have, from 10 ms to one day. Defaults to 60 s.
     ///
     /// Keep this value small, and rely on renewal for longer work. It determines the length of [the
-    /// quarantine](<doc:Pauses#The-quarantine>), during which clients ignore a restarted node's votes.
+    /// quarantine](<doc:Pauses#Quarantine-after-a-restart>), during which clients ignore a restarted node's votes.
     public var maxTTL: Duration = .seconds(60)
 
     /// Whether to ignore a node's votes after it starts, until any locks that it may have forgotten have expired.

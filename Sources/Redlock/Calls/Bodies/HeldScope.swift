@@ -11,7 +11,7 @@ import Tracing
 /// Each scope links to the scope that was open when it was created, so a call can walk outwards through all locks that
 /// its task tree holds. Reentrant calls use that to share a lease, and other calls to detect that they would wait for
 /// themselves. Reentrant bodies are only counted in the process, and send nothing to the nodes
-/// (LockTypes.md#a-lock-inside-itself).
+/// (LockTypes.md#reentrant-locks).
 ///
 /// Unstructured tasks inherit the task-local value too, and may outlive the body. So a scope is *closed* when its body
 /// ends, and every lookup skips closed scopes.

@@ -39,7 +39,7 @@ extension Checker {
 
 /// What a history shows of one semaphore's turnstile: a turn begins when an earlier call ends.
 ///
-/// A client has one entry at the turnstile, and misses its turn in two cases (EdgeCases.md#the-order-of-permits). Its first call
+/// A client has one entry at the turnstile, and misses its turn in two cases (EdgeCases.md#semaphore-fairness). Its first call
 /// gives up, and the next one has not enqueued yet. Or it has passed the turnstile on, and is then refused the free permit, because a
 /// new call of another client has taken that for a round trip.
 private struct Turns {

@@ -54,7 +54,7 @@ struct TieExcuses {
     // MARK: A tie for one of several locks
 
     /// The calls that stayed tied with a part of their locks, and each rival that could find a lock taken or stayed tied as well.
-    /// The error of such a call may be the only sign that no body runs (EdgeCases.md#calls).
+    /// The error of such a call may be the only sign that no body runs (EdgeCases.md#acquiring-locks).
     private var tiedSetsAndRivals: [Call] {
         calls.filter { hasStayedTied($0) && hasKeptPartOfSet($0) }.flatMap { set in
             let rivals = calls.filter { $0.interval.overlaps(set.interval) && $0.resources.contains(where: set.resources.contains) }
@@ -89,7 +89,7 @@ struct TieExcuses {
     // MARK: A grant on a connection that was replaced
 
     /// Whether a call found a rival's key on a quorum, and the rival had to roll that attempt back, because it had abandoned one of the
-    /// grants with its connection (C8). Only the rival's retry can get the lock then (EdgeCases.md#calls).
+    /// grants with its connection (C8). Only the rival's retry can get the lock then (EdgeCases.md#acquiring-locks).
     func hasMetUncountedHold(_ call: Call) -> Bool {
         guard let sighting = sightingOfBlockingAttempt(by: call) else { return false }
         let rivals = calls.filter { $0.id != call.id && $0.resources.contains(where: call.resources.contains) }
