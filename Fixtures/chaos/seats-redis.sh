@@ -12,7 +12,7 @@ ask() { redis-cli -u "$CHAOS_STORAGE" "$@"; }
 
 unfenced() { ask "$@"; }
 
-# Runs a command only if no higher token has been seen. One script does both, so no other holder can get in between.
+# Runs a command only if no higher token has been seen. A Lua script makes the check and the command atomic.
 fenced() {
     ask EVAL "if tonumber(ARGV[1]) < tonumber(redis.call('GET', KEYS[1]) or 0) then return 'stale' end
         redis.call('SET', KEYS[1], ARGV[1])

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage: seats-sql.sh create|fenced|unfenced|fenced-steps|checked-steps|check
 #
-# The job of seats-redis.sh for the PostgreSQL database at CHAOS_STORAGE. It reads its SQL from the manual's Fencing.md.
+# The PostgreSQL version of seats-redis.sh. It uses the database at CHAOS_STORAGE, and reads its SQL from Fencing.md.
 #   create         Creates the tables.
 #   fenced         Correct: one transaction raises the fence, reads and writes.
 #   unfenced       Incorrect: the same transaction without the fence.

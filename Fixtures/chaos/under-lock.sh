@@ -6,7 +6,7 @@
 "${LOCK_COMMAND:-redlock}" run seats -- "$@"
 status=$?
 case $status in
-    # The faults make locks get lost (70) or be unavailable (75). Exit with 0, or the harness would report a crash.
+    # Under faults, the lock may be lost (70) or unavailable (75). Exit with 0, or the harness would report a crash.
     0 | 70 | 75) sleep 0.5 ;;
     *) exit $status ;;
 esac
