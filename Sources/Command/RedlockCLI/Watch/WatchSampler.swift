@@ -13,12 +13,13 @@ struct WatchSampler {
         var currentPassSkipped = false
         /// Whether the previous pass did.
         var previousPassSkipped = false
-        /// How many samples' worth of scans or time the current pass has taken, and the previous one.
-        var effort = 0.0, previousEffort = 0.0
+        /// How many scans the current pass has taken, and the previous one. Time is not counted, because a moment of load on this
+        /// machine would then slow down a whole pass.
+        var scans = 0, previousScans = 0
 
         /// A pass that fits into one sample makes it complete, which is worth more load. The fencing counters that 150 new names a
         /// second leave need a hundred scans.
-        var scansPerSample: Int { scan.hasBegun || previousEffort > 1 ? 20 : Self.mostScans }
+        var scansPerSample: Int { scan.hasBegun || previousScans > Self.mostScans ? 20 : Self.mostScans }
         static let mostScans = 100
 
         var isTruncated: Bool { currentPassSkipped || previousPassSkipped }
@@ -31,7 +32,7 @@ struct WatchSampler {
         let votingStatus: NodeVotingStatus
         var scan: KeyScan
         var keys: [[UInt8]] = []
-        var effort = 0.0
+        var scans = 0
         /// Whether a whole pass has fitted into this step.
         var isWholePass = false
         /// The node's refusal, if its ACL denies the search.
@@ -131,13 +132,12 @@ struct WatchSampler {
             if let refusal = Preflight.refusal(of: status.identity) { throw refusal }
             if let reason = status.endlessQuarantineReason { throw NodeFault(.unfit, reason) }
             let isNewPass = !step.scan.hasBegun
-            let began = BootClock.now()
+            let deadline = BootClock.now() + span
             do throws(NodeFault) {
-                for scans in 1...searches[node.id.index].scansPerSample {
+                repeat {
                     step.keys += try await step.scan.next(from: node) ?? []
-                    step.effort = max(Double(scans) / Double(Search.mostScans), (BootClock.now() - began).duration / span.duration)
-                    if step.scan.isFinished || step.effort >= 1 { break }
-                }
+                    step.scans += 1
+                } while !step.scan.isFinished && step.scans < searches[node.id.index].scansPerSample && BootClock.now() < deadline
             } catch  where error.kind == .denied {
                 step.denial = error
             }
@@ -166,11 +166,11 @@ struct WatchSampler {
                 }
             }
             searches[index].scan = step.scan
-            searches[index].effort += step.effort
+            searches[index].scans += step.scans
             guard step.scan.isFinished else { continue }
             let pass = searches[index]
             searches[index] = Search(
-                scan: newPass, hasFinishedPass: true, previousPassSkipped: pass.currentPassSkipped, previousEffort: pass.effort)
+                scan: newPass, hasFinishedPass: true, previousPassSkipped: pass.currentPassSkipped, previousScans: pass.scans)
         }
         let excess = inUse.count + idle.count - limit
         guard excess > 0 else { return }
