@@ -34,6 +34,14 @@ struct CooldownOutputTests {
         #expect(holder("\(token) web-2:7", cooldown, nil) == nil)
     }
 
+    @Test("the screen of watch shows who has left a cooldown")
+    func screen() {
+        var model = WatchModel(nodes: ["a"])
+        model.take(WatchSample(at: .zero, [LockReading("report", Self.snapshots([cooldown]))]))
+        let screen = WatchScreen(model: model, view: WatchViewState(), pattern: "*", width: 80, height: 24).lines.map(\.text)
+        #expect(screen.contains { $0.hasPrefix("report") && $0.contains("web-1:42") }, "\(screen)")
+    }
+
     @Test("the former holder's name is escaped")
     func hostileName() {
         let sentence = LockVerdict(Self.snapshots(["redlock.cooldown 5 6 \u{1B}[2J"])).sentence(nodes: 1)

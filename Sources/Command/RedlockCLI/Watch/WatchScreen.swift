@@ -111,7 +111,9 @@ struct WatchScreen {
 
     /// A lock in an uncertain state shows its last known holders. The number of readers is never shortened.
     private func holders(of lock: WatchedLock, width: Int) -> String {
-        if lock.reading.kind == .cooldown { return Escaping.cooldown }
+        if lock.reading.kind == .cooldown, case .held(let value, _, _) = lock.reading.verdict {
+            return Escaping.holder(value).shortened(to: width)
+        }
         guard lock.reading.verdict.name != .split, !lock.tenures.isEmpty else { return "-" }
         let names = lock.tenures.map { Escaping.holder($0.value) }.joined(separator: ", ")
         guard lock.tenures.allSatisfy({ $0.isShare && $0.value != LockValue.shared }) else { return names.shortened(to: width) }
