@@ -20,7 +20,7 @@ package struct QueuedWaiter: Sendable, Hashable {
     /// The fields of an entry, in their stored order.
     private enum Field: Int, CaseIterable { case kind, aliveUntilMs, ttlMs, hint, clampUs, counterTtlMs, token }
 
-    /// The clients that are still waiting, head first. Nil if the node refused to show the queue or its time.
+    /// The clients that are still waiting, head first. Nil if the node refused to show the queue.
     ///
     /// Two kinds of entry are skipped. A dead client stays queued until it reaches the head. And a holder that is missing its key
     /// on this node queues for the key, with its own lock value as the member.
@@ -28,9 +28,9 @@ package struct QueuedWaiter: Sendable, Hashable {
     /// - Parameters:
     ///   - queue: the members of `redlock.line:KEY`.
     ///   - requests: the hash `redlock.turn:KEY`.
+    ///   - nowMs: the node's time. Without it, a dead client cannot be recognized, and is listed too.
     package static func all(in queue: RESPValue, requests: RESPValue, nowMs: Int64?) -> [QueuedWaiter]? {
         guard let members = queue.items, let entries = requests.pairs else { return nil }
-        guard let nowMs else { return members.isEmpty ? [] : nil }
         var live: [[UInt8]: QueuedWaiter] = [:]
         for (member, entry) in entries {
             // The token comes last, because the holder's name in it may contain spaces.
@@ -38,7 +38,7 @@ package struct QueuedWaiter: Sendable, Hashable {
             guard fields.count == Field.allCases.count else { continue }
             let aliveUntilMs = Int64(fields[Field.aliveUntilMs.rawValue]) ?? 0
             let value = Array(fields[Field.token.rawValue].utf8)
-            guard aliveUntilMs >= nowMs, value != member else { continue }
+            guard aliveUntilMs >= nowMs ?? 0, value != member else { continue }
             let kind = Int64(fields[Field.kind.rawValue]).flatMap(QueuePosition.EntryKind.init)
             live[member] = QueuedWaiter(member: member, value: value, wantsToRead: kind == .pollingReader || kind == .subscribedReader)
         }

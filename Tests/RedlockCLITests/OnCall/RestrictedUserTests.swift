@@ -19,11 +19,13 @@ extension EndToEnd {
                 let program = try await user("~* +@all -time", on: [server])
                 try await server.perform("SET", "x", lockValue("holder"), "PX", "600000")
                 try await server.perform("SET", "redlock.fence:x", "7")
-                try await server.perform("ZADD", "redlock.line:x", "1", lockValue("dead", number: 1))
-                try await server.perform("HSET", "redlock.turn:x", lockValue("dead", number: 1), "5 1 2000 0 0 0 \(lockValue("dead"))")
+                try await server.perform("ZADD", "redlock.line:x", "1", lockValue("next", number: 1))
+                let entry = "5 9000000000000 2000 0 0 0 \(lockValue("next"))"
+                try await server.perform("HSET", "redlock.turn:x", lockValue("next", number: 1), entry)
                 let held = try await program("inspect", "x")
-                #expect(held.status == 0 && held.text.contains("holder") && held.text.contains("who waits is unknown"), "\(held)")
-                #expect(!held.text.contains("dead") && !held.text.contains("ago"), "\(held)")
+                #expect(held.status == 0 && held.text.contains("holder") && !held.text.contains("ago"), "\(held)")
+                #expect(held.text.contains("waiting: 1 (next)"), "\(held)")
+                #expect(try await program("list").text.contains("waiting: 1 (next)"))
                 #expect(try await program("release", "x", "--force", "--yes").status == 0)
 
                 try await server.share("y", among: ["reader"])
@@ -43,6 +45,7 @@ extension EndToEnd {
                 for (program, cause) in cases {
                     for command in [["status"], ["doctor"], ["watch", "--count", "1"]] {
                         let text = try await program.start(command).end.text
+                        #expect(!text.contains("no node answers"), "\(text)")
                         #expect(text.contains(cause) && text.lowercased().contains("no lock can be taken"), "\(text)")
                         #expect(!text.contains(/may not take locks|lacks a permission/), "\(text)")
                     }
@@ -55,6 +58,7 @@ extension EndToEnd {
                 let program = try await user(Self.readOnly, on: fleet.servers)
                 let healthy = try await program("status")
                 #expect(healthy.status == 69 && healthy.text.ranges(of: /:\d+ answers \d/).count == 3, "\(healthy)")
+                #expect(healthy.text.ranges(of: "a node that \"answers\" does not allow this user").count == 1, "\(healthy)")
                 #expect(try await program("status", "--json")["nodes.state"] == ["unfit", "unfit", "unfit"])
 
                 for index in [1, 2] { await fleet[index].kill() }
@@ -62,6 +66,15 @@ extension EndToEnd {
                 #expect(outage.contains("at most 1 votes, the quorum is 2: no lock can be taken"), "\(outage)")
                 #expect(!outage.contains("no vote") && !healthy.text.contains("no vote"), "\(outage)")
                 #expect(try await program("doctor").text.contains("at most 1 of 3 nodes can vote"))
+            }
+        }
+
+        @Test func `doctor tells a read-only user that a paused node has no vote`() async throws {
+            try await withRedisServer { server in
+                _ = try await user(Self.readOnly, on: [server])
+                let variables = ["REDLOCK_MAX_TTL": "1h", "REDLOCK_TIMEOUT": "60s"]
+                let report = try await Program(nodes: ["redis://u:pw@127.0.0.1:\(server.port)"], variables: variables)("doctor").text
+                #expect(report.contains("can vote: no lock can be taken"), "\(report)")
             }
         }
 

@@ -28,8 +28,8 @@ struct InspectCommand: AsyncParsableCommand {
             crashed waiter for 2 s. A reader that has finished is listed until its --at-least time has passed.
 
             If the holder has a fencing token, the token's age shows how long the lock has been held. If a holder of multiple locks had to \
-            wait for some of them, it has held the first ones for longer than that. Token ages and waiters are omitted if this user isn't \
-            allowed to run TIME.
+            wait for some of them, it has held the first ones for longer than that. If this user isn't allowed to run TIME, token ages \
+            are omitted, and a crashed waiter may be listed for longer.
 
             If RESOURCE is a semaphore that is in use, inspect shows its permit holders and waiters. The nodes know a semaphore's limit \
             only while a client is waiting. Pass --permits to show the available permits too, and to check whether the clients use a \

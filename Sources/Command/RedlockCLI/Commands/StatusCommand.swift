@@ -191,7 +191,7 @@ struct StatusReport: Report {
     func lines(width: Int) -> [String] {
         var rows = nodes
         for index in untested { rows[index].state = rows[index].roundTripUs == nil ? .unseen : .votes }
-        let denial = rows.filter { $0.state == .votes }.compactMap { row in row.reason.map { "\(row.node) \($0)" } }.prefix(1)
+        let denials = Set(rows.filter { $0.state == .votes }.compactMap(\.reason)).sorted().map { "a node that \"answers\" \($0)" }
         let table = Table("NODE", "STATE", "RTT", "SERVER", "UPTIME", nodes: rows) { node in
             [
                 node.reason == nil ? node.vote : "answers", Duration.microseconds(node.roundTripUs ?? 0).latency,
@@ -211,7 +211,7 @@ struct StatusReport: Report {
             let texts = [node.evictionWarning].compactMap(\.self) + (node.warnings ?? [])
             return texts.map { "warning: \(node.node) \($0)" }
         }
-        let sentences = warnings + outliers + Array(denial) + [summary]
+        let sentences = warnings + outliers + denials + [summary]
         return table.lines(width: width) + primaries + sentences.flatMap { wrapped($0, width: width) }
     }
 

@@ -73,9 +73,9 @@ struct Diagnosis: Sendable {
     func ok(_ check: Finding.Check, _ detail: String, isKnown: Bool = true, unless findings: [Finding] = []) -> [Finding] {
         guard findings.isEmpty else { return findings }
         guard known.count >= needed || [.nodes, .reachable].contains(check) else {
-            let answering = facts.count { $0.server != nil || $0.fault == nil }
+            let answering = facts.count { $0.server != nil || $0.fault?.isRefusal ?? true }
             let outage = answering == 0 ? "no node answers" : "only \(answering) of \(facts.count) nodes answer"
-            let refusal = facts.allSatisfy(\.mayLock) ? "too few nodes answer INFO" : "this user may not run the checks"
+            let refusal = facts.allSatisfy(\.mayLock) ? "too few nodes could be examined" : "this user may not run the checks"
             return [.unknown(check, "not known: \(answering < needed ? outage : refusal)")]
         }
         return [isKnown ? Finding(check, .ok, detail) : .unknown(check, detail)]

@@ -48,7 +48,7 @@ struct InspectedLock {
         let summary = listCommand != nil && ResourceName.suggestsPattern(lock.resource) ? "no lock has exactly this name" : lock.summary
         let remarks = [
             listCommand.map { "\($0) takes the name as a pattern" },
-            lock.hidesWaiters ? "who waits is unknown: this user may not read the queue or the time" : nil,
+            lock.hidesWaiters ? "who waits is unknown: this user may not read the queue" : nil,
             lock.fencingAge.map { "the last fencing token was given \($0.text) ago" }, quorumWarning, job?.sentence,
         ]
         let sentences = [summary] + tokenOwners + lock.clientSentences(mostReaders: .max) + remarks.compactMap(\.self)

@@ -33,9 +33,8 @@ struct SemaphorePart: Sendable, Hashable {
         }
     }
 
-    /// `LockValue.isOurs` alone would also accept a cached checksum, which begins like a token.
     private static func isWrittenBySemaphore(_ value: [UInt8]) -> Bool {
-        LockValue.isOurs(value) && LockValue(value).token.count == LockToken.wireLength || Cooldown(value: value) != nil
+        KeyUse.hasOurFormat(value) && value != LockValue.shared || Cooldown(value: value) != nil
     }
 }
 

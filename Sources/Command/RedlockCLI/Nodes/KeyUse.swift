@@ -45,7 +45,7 @@ enum KeyUse: Sendable, Hashable {
     }
 
     /// Whether the value is that of a shared lock, or a token with or without a name. A longer hash is neither.
-    private static func hasOurFormat(_ value: [UInt8]) -> Bool {
+    static func hasOurFormat(_ value: [UInt8]) -> Bool {
         LockValue.isOurs(value) && LockValue(value).token.count <= LockToken.wireLength
     }
 }
