@@ -92,7 +92,15 @@ extension Ending {
             if [ "$CHAOS_PROCESS" = 1 ]; then until [ -e "$CHAOS_FOLDER/ready" ]; do sleep 0.1; done; exit 9; fi
             trap '\(killStorage); exit' TERM; touch "$CHAOS_FOLDER/ready"; \(locker)
             """
+        let hangWithoutOneNode = """
+            set -- $(echo "$REDLOCK_NODES" | tr , ' '); redis-cli -u "$3" SHUTDOWN NOSAVE
+            for node in "$1" "$2"; do redis-cli -u "$node" SET a $$ NX PX 100; done; exec sleep 600
+            """
+        let threeNodes = words("test --nodes 3 --processes 1 --nemesis none --max-ttl 100ms --duration 1ms --timeout 10s --check true")
         return [
+            Ending(
+                name: "a hang, with one of three nodes dead", arguments: threeNodes + ["--", "sh", "-c", hangWithoutOneNode], status: 1,
+                words: "node 3 has ended"),
             Ending(
                 name: "SIGTERM during the check", arguments: test(check: "sleep 600"), stage: "— checking", event: .signal(SIGTERM),
                 status: 3, words: "before the check had decided (interrupted by SIGTERM)"),

@@ -3,6 +3,8 @@ import RedisServers
 import TestSupport
 import Testing
 
+@testable import RedlockChaos
+
 /// However a command ends, its exit status, its output and its verdict.json agree, and it leaves no process.
 @Suite(.takesTurns, .timeLimit(.minutes(5))) struct EndingTests {
     private struct Verdict: Decodable, Equatable {
@@ -52,6 +54,49 @@ import Testing
         let (status, output) = try await ChaosProgram.run(arguments)
         #expect(status == 1 && output.contains("copy 1 ended by itself with signal \(SIGABRT)"), "\(output)")
     }
+
+    @Test(.long) func `a crash is in the saved verdict before the run ends`() async throws {
+        // The harness gets stuck when it writes this node's log, which is after the crash and before the final verdict.
+        let crash = #"mkfifo "$CHAOS_FOLDER/../node-1.log"; exit 9"#
+        let process = try start(Ending(name: "", arguments: Ending.test(crash), status: 1, words: ""))
+        let isSaved = await eventually(within: .seconds(60)) {
+            let verdict = try? JSONDecoder().decode(Verdict.self, from: Data(contentsOf: report.appending(path: "verdict.json")))
+            return verdict?.verdict == "broken" && verdict?.reason.contains("exit code 9; the run has not ended yet") == true
+        }
+        kill(process.pid, SIGKILL)
+        #expect(await process.waitUntilGone(seconds: 60) && isSaved)
+    }
+
+    @Test(.long) func `a service that was not built leaves no earlier verdict`() async throws {
+        let earlier = try await ChaosProgram.run(withReport(Ending.test("exit 9")))
+        try #require(earlier.status == 1, "\(earlier.output)")
+        #expect(try await ChaosProgram.run(withReport(["test", "--check", "true", "--", "./not-built"])).status == 64)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: report.path) == [])
+    }
+
+    @Test(.long) func `a database that still listens while it shuts down is blamed for a crash`() async throws {
+        try await withRedisServer { server in
+            // The script delays the shutdown, as PostgreSQL's last checkpoint does.
+            let shutdown = #"EVAL "for i = 1, 3e7 do end" 0\r\nSHUTDOWN NOSAVE\r\n"#
+            let crash = "exec bash -c 'printf \"$0\" >/dev/tcp/127.0.0.1/\(server.port); exit 9' '\(shutdown)'"
+            let arguments = ["test", "--storage", "postgres://127.0.0.1:\(server.port)"] + Ending.test(crash).dropFirst()
+            let (status, output) = try await ChaosProgram.run(withReport(arguments))
+            #expect(status == 2 && output.contains("stopped answering"), "\(output)")
+        }
+    }
+
+    #if os(Linux)
+    @Test(.long) func `probes that fill the backlog of a busy database are no outage`() async throws {
+        try await withRedisServer(.init(extra: ["tcp-backlog 1"])) { server in
+            let storage = try await ServiceStorage(StorageURL(server.url), copies: 1)
+            server.pause()
+            await storage.watch()
+            server.resume()
+            #expect(storage.outage == nil)
+            await storage.stop()
+        }
+    }
+    #endif
 
     private func withReport(_ arguments: [String]) -> [String] { [arguments[0], "--report", report.path] + arguments.dropFirst() }
 
@@ -111,7 +156,7 @@ import Testing
         let word = isKilled ? "unknown" : Self.verdicts[Int(ending.status)]
         guard ending.folder != .unwritable else {
             let line = try #require(output.split(separator: "\n").first { $0.hasPrefix("\(word): ") }, "\(output)")
-            #expect(line.contains(ending.words))
+            #expect(line.contains(ending.words) && line.contains("Is a directory"))
             return
         }
         let file = try JSONDecoder().decode(Verdict.self, from: Data(contentsOf: report.appending(path: "verdict.json")))

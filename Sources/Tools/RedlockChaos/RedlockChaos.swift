@@ -18,8 +18,8 @@ struct RedlockChaos: AsyncParsableCommand {
             immediately.
 
             EXIT STATUS
-              0   Nothing was found.
-              1   A safety guarantee was violated.
+              0   No problem was found.
+              1   A guarantee was violated, or your service failed the test.
               64  Invalid usage.
             Each command's help lists its other statuses.
             """,

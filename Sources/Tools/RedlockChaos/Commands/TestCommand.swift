@@ -11,15 +11,15 @@ struct TestCommand: AsyncParsableCommand {
             A run has four steps:
               1. The harness starts Redis servers on free local ports, and several copies
                  of your command. Each copy connects through its own proxies.
-              2. After the first lock is acquired, the harness injects the faults that
-                 target lock holders, and then random faults chosen by the seed.
+              2. After the first lock is acquired, the harness suspends lock holders and
+                 delays their requests. It then injects random faults chosen by the seed.
               3. The harness undoes all faults, and waits for a copy to acquire a lock.
               4. The harness stops the copies with SIGTERM, and runs your check.
 
             A copy that exits with status 0 is restarted. A `redlock run` whose lock was lost or unavailable is restarted too. Any other \
             exit counts as a crash. If a script starts your service, use `exec`, because the harness only sees the script's exit status.
 
-            Don't pass --config to `redlock` in your command. That file overrides the variables below, so the test would acquire locks \
+            Don't pass --config or --node to `redlock` in your command. Both override REDLOCK_NODES, so the test would acquire locks \
             on your real servers.
 
             ENVIRONMENT
@@ -35,7 +35,7 @@ struct TestCommand: AsyncParsableCommand {
               CHAOS_STORAGE    The URL of an empty Redis server, or of --storage
 
             FAULTS
-            \(ServicePlan.faultNames(for: nil).joined(separator: ", ")).
+            --nemesis accepts these faults: \(ServicePlan.faultNames(for: nil).joined(separator: ", ")).
 
             holder-pause suspends a copy that holds a lock, until another copy acquires that lock.
 
@@ -55,8 +55,8 @@ struct TestCommand: AsyncParsableCommand {
               0   Valid: the check passed.
               1   Broken: the check failed, a copy crashed or hung, or locking didn't
                   resume.
-              2   The harness failed, the database stopped responding, or the check hung
-                  or couldn't be run.
+              2   The harness failed, the database went down, the check hung or couldn't
+                  be run, or the report couldn't be written.
               3   Unknown, for example because no copy acquired a lock, or a signal ended
                   the run.
               64  Invalid usage.
@@ -78,8 +78,8 @@ struct TestCommand: AsyncParsableCommand {
     var kind: FailoverPlan.Kind?
 
     @Option(
-        "How long to inject random faults, \(ServicePlan.defaultDuration.argument) by default. An explicit value also limits the "
-            + "earlier faults that target lock holders", .upToADay, valueName: "duration")
+        "How long to inject random faults, \(ServicePlan.defaultDuration.argument) by default. If you set it, it also limits "
+            + "late-write, so a short value can leave fencing untested", .upToADay, valueName: "duration")
     var duration: Duration?
 
     @Option(
@@ -90,7 +90,7 @@ struct TestCommand: AsyncParsableCommand {
     @Option(help: "The faults to inject: all, none, or a comma-separated list.")
     var nemesis = "all"
 
-    @Flag(help: "Expect a copy to hold a lock for as long as it runs. That copy is suspended at the end, to check that locking resumes.")
+    @Flag(help: "Expect a copy to hold a lock for as long as it runs. That copy is suspended at the end, to test the takeover.")
     var leader = false
 
     @Option(
@@ -114,6 +114,8 @@ struct TestCommand: AsyncParsableCommand {
         // Anything but a plain path is left to the shell.
         let isCheckPath = check.contains("/") && check.allSatisfy { $0.isLetter || $0.isNumber || "-_./".contains($0) }
         for name in [program] + (isCheckPath ? [check] : []) where (try? Program(name)) == nil {
+            // In CI this usually means that a build has failed, and the previous build's verdict must not pass for this one's.
+            if let report = output.report { try? ReportFolder(report).clear() }
             throw ValidationError("\(Escaping.name(name)) was not found, or is not executable; write a program in PATH, or its path")
         }
         if (try? Program(check)) == nil, (try? Program("./\(check)")) != nil {

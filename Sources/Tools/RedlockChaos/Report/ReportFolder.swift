@@ -13,6 +13,13 @@ struct ReportFolder: Sendable {
 
     init(_ path: String) { self.path = path }
 
+    /// The system's words for a file error. Foundation's own description is often only an error number.
+    static func cause(of error: any Error) -> String {
+        let underlying = ((error as? CocoaError)?.underlying ?? error) as NSError
+        guard underlying.domain == NSPOSIXErrorDomain else { return error.localizedDescription }
+        return String(cString: strerror(Int32(truncatingIfNeeded: underlying.code)))
+    }
+
     /// Creates the folder, and removes what earlier runs have written there.
     func prepare() throws(ToolFailure) {
         do {
@@ -20,7 +27,7 @@ struct ReportFolder: Sendable {
             try clear()
             try Data().write(to: URL(filePath: file(Self.listName)))
         } catch {
-            throw ToolFailure("the folder \(path) cannot be used: \(error.localizedDescription); choose another with --report")
+            throw ToolFailure("the folder \(path) cannot be used: \(ReportFolder.cause(of: error)); choose another with --report")
         }
     }
 
@@ -66,8 +73,8 @@ struct ReportFolder: Sendable {
         if type(of: name) == .typeRegular { try FileManager.default.removeItem(atPath: file(name)) }
     }
 
-    /// A listed folder has a list of its own, and stays if anything else is in it.
-    private func clear() throws {
+    /// Removes what earlier runs have written. A listed folder has a list of its own, and stays if anything else is in it.
+    func clear() throws {
         for name in earlierNames {
             try removeFile(name)
             guard type(of: name) == .typeDirectory else { continue }

@@ -22,8 +22,7 @@ extension RunReport {
     static func conclude(_ plan: RunPlan, screen: RunScreen, _ work: () async throws -> Self) async -> Self {
         let folder = ReportFolder(plan.folder)
         do { try folder.prepare() } catch { return failure(of: plan, error, screen: screen) }
-        // This stays if the process gets no chance to write its real verdict.
-        _ = Self(plan, .unknown, reason: "the run has not ended yet, or was killed before it had a verdict").save(in: folder)
+        saveProvisionalVerdict(of: plan, .unknown, reason: "the run has not ended yet, or was killed before it had a verdict")
         var report: Self
         do {
             report = try await work()
@@ -34,12 +33,17 @@ extension RunReport {
         }
         if report.run.word != .valid, let remark = Interruption.remark { report.run.reason += " (\(remark))" }
         guard let error = report.save(in: folder) else { return report }
-        let problem = "the report cannot be written to \(plan.folder): \(error.localizedDescription)"
+        let problem = "the report cannot be written to \(plan.folder): \(ReportFolder.cause(of: error))"
         screen.fail(problem)
         report.run.noteUnsaved(problem)
         // The files that could be written must not contradict the new verdict.
         _ = report.save(in: folder)
         return report
+    }
+
+    /// Writes the verdict that stays if the process gets no chance to write its final one.
+    static func saveProvisionalVerdict(of plan: RunPlan, _ word: RunResult.Word, reason: String) {
+        _ = Self(plan, word, reason: reason).save(in: ReportFolder(plan.folder))
     }
 
     private static func failure(of plan: RunPlan, _ error: any Error, screen: RunScreen) -> Self {

@@ -1,6 +1,7 @@
 import CommandOutput
 import FaultyLinks
 import RedisServers
+import RedlockCore
 import RedlockSimulation
 import Synchronization
 
@@ -178,8 +179,12 @@ struct ServiceRun: Sendable {
         if service.hasLeader { await nemesis.make(holderPause, seed: plan.seed) }
         if await waitForGrants(above: before) { return true }
         if mustEnd { return false }
-        if let node = stage.cluster.fleet.servers.firstIndex(where: { $0.pid == nil }) {
-            log.fail("node \(node + 1) has ended, although no fault has killed it; node-\(node + 1).log may say why")
+        let servers = stage.cluster.fleet.servers
+        let deadNode = servers.firstIndex { $0.pid == nil }
+        let death = deadNode.map { "node \($0 + 1) has ended, although no fault has killed it; node-\($0 + 1).log may say why" }
+        // While a majority is alive, a dead node is no reason for locks to stop.
+        if let death, servers.count(where: { $0.pid != nil }) < Quorum(nodes: servers.count).needed {
+            log.fail(death)
             return false
         }
         var sentence = "no copy took a lock within \(service.timeout.text), although everything had healed"
@@ -191,6 +196,7 @@ struct ServiceRun: Sendable {
         } else {
             sentence += "; if the service locks less often than that, raise --timeout"
         }
+        if let death { sentence += "; \(death)" }
         await violate(.locksResume, sentence, within: service.timeout)
         return false
     }
@@ -265,7 +271,10 @@ struct ServiceRun: Sendable {
 
     /// Blames the service, unless its storage has failed it first.
     private func violate(_ promise: ServiceResult.Promise, _ sentence: String, within limit: Duration? = nil) async {
-        guard await stage.storage.hasAlwaysAnswered() else { return log.fail(sentence) }
+        if log.violations.isEmpty, await stage.storage.mayExplainFailure() { return log.fail(sentence) }
         log.violate(promise.rawValue, sentence, within: limit)
+        // A violation with a time limit may yet be excused by a busy machine.
+        guard limit == nil, log.violations.count == 1 else { return }
+        ServiceResult.saveProvisionalVerdict(of: plan, .broken, reason: "\(sentence); the run has not ended yet, or was killed")
     }
 }

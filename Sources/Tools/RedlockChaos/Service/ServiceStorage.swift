@@ -8,6 +8,8 @@ import Synchronization
 /// The database in which a service keeps its data, and each copy's link to it.
 final class ServiceStorage: Sendable {
     private static let connectionTimeout = TimeAmount.seconds(5)
+    /// How long a server may still accept connections after its shutdown has ended the service's sessions.
+    private static let shutdownTime = Duration.seconds(2)
 
     let url: StorageURL
     private let proxy: FaultProxy
@@ -37,17 +39,37 @@ final class ServiceStorage: Sendable {
     /// Tries the storage now, and returns whether it has answered every time.
     @discardableResult func hasAlwaysAnswered() async -> Bool {
         if outage != nil { return false }
-        do { _ = try await Self.answeringAddress(of: address, port: url.port) } catch {
-            let sentence = "the storage at \(url.host), port \(url.port), stopped answering during the run (\(Self.cause(error)))"
-            firstOutage.withLock { $0 = $0 ?? sentence }
-        }
+        do { _ = try await Self.answeringAddress(of: address, port: url.port) } catch { recordOutage(error) }
         return outage == nil
+    }
+
+    /// Returns whether the storage may have caused a failure that the service has just had.
+    func mayExplainFailure() async -> Bool {
+        guard await hasAlwaysAnswered() else { return true }
+        guard url.listensDuringShutdown else { return false }
+        // A crash cancels the task that judges it, which must not shorten the wait.
+        _ = await Task { try? await Task.sleep(for: Self.shutdownTime) }.value
+        return await !hasAlwaysAnswered()
     }
 
     /// Tries the storage twice a second until the task is cancelled, to notice a restart too.
     func watch() async {
         guard !url.limitsSilentConnections else { return }
-        while !Task.isCancelled, await hasAlwaysAnswered() { try? await Task.sleep(for: .milliseconds(500)) }
+        do {
+            while !Task.isCancelled {
+                _ = try await Self.answeringAddress(of: address, port: url.port)
+                try? await Task.sleep(for: .milliseconds(500))
+            }
+        } catch ChannelError.connectTimeout {
+            // These probes can fill the listen backlog of a live server that is busy with one client, so a timeout proves nothing.
+        } catch {
+            recordOutage(error)
+        }
+    }
+
+    private func recordOutage(_ error: any Error) {
+        let sentence = "the storage at \(url.host), port \(url.port), stopped answering during the run (\(Self.cause(error)))"
+        firstOutage.withLock { $0 = $0 ?? sentence }
     }
 
     /// Finds the IP address at which the host accepts a connection, and closes that without sending a byte.

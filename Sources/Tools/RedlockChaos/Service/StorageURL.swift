@@ -22,6 +22,8 @@ struct StorageURL: Sendable {
     let port: Int
     /// Whether the server blocks a host after many connections without a login, as MySQL does (`max_connect_errors`).
     let limitsSilentConnections: Bool
+    /// Whether a server that shuts down ends its sessions before it stops listening, as PostgreSQL does.
+    let listensDuringShutdown: Bool
     /// The URL with a mask in place of each password.
     let masked: String
     private let beforeAddress, afterAddress: String
@@ -45,6 +47,7 @@ struct StorageURL: Sendable {
         self.host = host.trimmingCharacters(in: ["[", "]"])
         self.port = port
         limitsSilentConnections = scheme.lowercased().contains(/mysql|mariadb/)
+        listensDuringShutdown = scheme.lowercased().contains("postgres")
         beforeAddress = String(text[..<address.startIndex])
         afterAddress = String(rest ?? "")
 

@@ -40,7 +40,7 @@ final class Transcript: Sendable {
             let line = "\(time)  \(source.padded(to: 7))  \(text)"
             state.excerpts.add(line)
             do { try file.write(contentsOf: Data("\(line)\n".utf8)) } catch {
-                state.failure = "\(Self.fileName) cannot be written: \(error.localizedDescription)"
+                state.failure = "\(Self.fileName) cannot be written: \(ReportFolder.cause(of: error))"
             }
         }
     }
