@@ -30,6 +30,7 @@ FLAVOR = "redis" if shutil.which("redis-server") else "valkey"
 ENVIRONMENT = {"PATH": os.environ["PATH"], "REDLOCK_MAX_TTL": "1h", "REDLOCK_PASSWORD": "PASSWORD"}
 
 HELD = ["orders", "issue#12", "slot1", "a*b?[c]", "catalog --shared", "catalog --shared", "pool --permits 3"]
+WAITER = f"{'a' * 32} waiter"
 NAMES = ["orders", "catalog", "pool", "free", "issue", "issue#12", "user", "page?id=1", "slot[1]", "slot*", "a*b?[c]"]
 COMMANDS = (
     ["status", "doctor", "list [^x]*", "list slot[1]", "watch [^x]* --count 8 --interval 500ms", "jobs"]
@@ -113,7 +114,7 @@ def environment(servers: list[Server], situation: Situation) -> dict[str, str]:
 
 
 def store_keys(redlock: str, servers: list[Server]) -> None:
-    """Stores a job, some data, and locks whose holders are dead and therefore send no commands."""
+    """Stores a job, some data, a waiter, and locks whose holders are dead and therefore send no commands."""
     variables = environment(servers, SITUATIONS[0])
     for command in ["admit --yes", f"run report --try --once-per 24h --at {time.strftime('%H:%M')} -- true"]:
         subprocess.run([redlock, *command.split()], env=variables, check=True, stdout=subprocess.DEVNULL)
@@ -123,6 +124,9 @@ def store_keys(redlock: str, servers: list[Server]) -> None:
         if holder.returncode != -9:
             sys.exit(f"{lock} was not acquired: {holder.stderr.decode()}")
     for server in servers:
+        # A real waiter's entry would expire within seconds.
+        server.call("ZADD", "redlock.line:orders", "1", WAITER)
+        server.call("HSET", "redlock.turn:orders", WAITER, f"5 9000000000000 2000 0 0 0 {'b' * 32} waiter")
         server.call("SET", "user#7", "cached", "EX", "3600")
         server.call("EVAL", SAVE, "0")
 
