@@ -69,15 +69,6 @@ extension EndToEnd {
             }
         }
 
-        @Test func `doctor tells a read-only user that a paused node has no vote`() async throws {
-            try await withRedisServer { server in
-                _ = try await user(Self.readOnly, on: [server])
-                let variables = ["REDLOCK_MAX_TTL": "1h", "REDLOCK_TIMEOUT": "60s"]
-                let report = try await Program(nodes: ["redis://u:pw@127.0.0.1:\(server.port)"], variables: variables)("doctor").text
-                #expect(report.contains("can vote: no lock can be taken"), "\(report)")
-            }
-        }
-
         @Test func `doctor offers write permissions only to a user that is not read-only`() async throws {
             try await withRedisServer { server in
                 var users = [(Self.readOnly, true), ("~* +@all -set", false), ("~other:* +@all", false)]

@@ -91,8 +91,7 @@ extension Diagnosis {
         }
         let votes = countVotes(of: statuses.filter { $0.quarantine == nil })
         let eventualVotes = countVotes(of: statuses.filter { $0.endlessQuarantineReason == nil })
-        // A paused node votes for no user.
-        let denying = facts.count { $0.deniesOnlyThisUser && votingStatus(of: $0)?.quarantine == nil }
+        let denying = facts.count(where: \.deniesOnlyThisUser)
         let voters = votes == 0 && denying > 0 ? "at most \(NodeShare(denying, of: facts.count))" : "\(NodeShare(votes, of: facts.count))"
         let count = "\(voters) can vote" + (facts.count == 1 ? "" : ", the quorum is \(needed)")
         if votes < needed, eventualVotes + denying >= needed, denying > 0 {
