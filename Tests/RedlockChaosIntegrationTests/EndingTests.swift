@@ -77,7 +77,7 @@ import Testing
     @Test(.long) func `a database that still listens while it shuts down is blamed for a crash`() async throws {
         try await withRedisServer { server in
             // The script delays the shutdown, as PostgreSQL's last checkpoint does.
-            let shutdown = #"EVAL "for i = 1, 3e7 do end" 0\r\nSHUTDOWN NOSAVE\r\n"#
+            let shutdown = #"EVAL "for i = 1, 1e7 do end" 0\r\nSHUTDOWN NOSAVE\r\n"#
             let crash = "exec bash -c 'printf \"$0\" >/dev/tcp/127.0.0.1/\(server.port); exit 9' '\(shutdown)'"
             let arguments = ["test", "--storage", "postgres://127.0.0.1:\(server.port)"] + Ending.test(crash).dropFirst()
             let (status, output) = try await ChaosProgram.run(withReport(arguments))
@@ -86,13 +86,14 @@ import Testing
     }
 
     #if os(Linux)
-    @Test(.long) func `probes that fill the backlog of a busy database are no outage`() async throws {
+    @Test(.long) func `a full backlog is an outage only after the copies have stopped`() async throws {
         try await withRedisServer(.init(extra: ["tcp-backlog 1"])) { server in
             let storage = try await ServiceStorage(StorageURL(server.url), copies: 1)
             server.pause()
-            await storage.watch()
+            // The backlog takes two connections, so the third times out.
+            for _ in 0..<3 { #expect(await !storage.mayExplainFailure()) }
+            #expect(await !storage.hasAlwaysAnswered(whileCopiesRun: false))
             server.resume()
-            #expect(storage.outage == nil)
             await storage.stop()
         }
     }

@@ -3,7 +3,9 @@ import Foundation
 
 /// The command-line options that say how `run`, `suite`, `failover` and `test` report their results.
 struct ReportOptions: ParsableArguments {
-    @Option(help: "The report folder. An earlier report in it is removed first. (default: a new temporary folder)")
+    @Option(
+        help: ArgumentHelp(
+            "The report folder. An earlier report in it is removed first. (default: a new temporary folder)", valueName: "folder"))
     var report: String?
 
     @Flag(help: "Keep the temporary report folder even if the verdict is valid.")

@@ -46,7 +46,7 @@ struct ServiceRun: Sendable {
         for task in [pinging, supervision, storageWatch] { await task.value }
         let isComplete = !mustEnd && stage.watch.grants > 0
         await stopCopies(isComplete: isComplete)
-        if !Interruption.hasCome { await stage.storage.hasAlwaysAnswered() }
+        if !Interruption.hasCome { await stage.storage.hasAlwaysAnswered(whileCopiesRun: false) }
         // A check that does not need the storage may still find what went wrong before the outage.
         let mayFindEarlierHarm = stage.storage.outage != nil && stage.watch.grants > 0 && log.violations.isEmpty
         if isComplete || mayFindEarlierHarm, !Interruption.hasCome {

@@ -37,39 +37,36 @@ final class ServiceStorage: Sendable {
     var outage: String? { firstOutage.withLock { $0 } }
 
     /// Tries the storage now, and returns whether it has answered every time.
-    @discardableResult func hasAlwaysAnswered() async -> Bool {
+    ///
+    /// - Parameter whileCopiesRun: a server that is busy with one copy may leave the earlier probes in its listen backlog. A timeout
+    ///   then proves nothing.
+    @discardableResult func hasAlwaysAnswered(whileCopiesRun: Bool) async -> Bool {
         if outage != nil { return false }
-        do { _ = try await Self.answeringAddress(of: address, port: url.port) } catch { recordOutage(error) }
+        do {
+            _ = try await Self.answeringAddress(of: address, port: url.port)
+        } catch ChannelError.connectTimeout where whileCopiesRun {
+        } catch {
+            let sentence = "the storage at \(url.host), port \(url.port), stopped answering during the run (\(Self.cause(error)))"
+            firstOutage.withLock { $0 = $0 ?? sentence }
+        }
         return outage == nil
     }
 
     /// Returns whether the storage may have caused a failure that the service has just had.
     func mayExplainFailure() async -> Bool {
-        guard await hasAlwaysAnswered() else { return true }
-        guard url.listensDuringShutdown else { return false }
-        // A crash cancels the task that judges it, which must not shorten the wait.
-        _ = await Task { try? await Task.sleep(for: Self.shutdownTime) }.value
-        return await !hasAlwaysAnswered()
+        let deadline = ContinuousClock.now + (url.listensDuringShutdown ? Self.shutdownTime : .zero)
+        // A crash cancels the task that judges it, which must not shorten the wait. A restart closes the port only briefly.
+        let probes = Task {
+            while await hasAlwaysAnswered(whileCopiesRun: true), .now < deadline { try? await Task.sleep(for: .milliseconds(20)) }
+        }
+        await probes.value
+        return outage != nil
     }
 
     /// Tries the storage twice a second until the task is cancelled, to notice a restart too.
     func watch() async {
         guard !url.limitsSilentConnections else { return }
-        do {
-            while !Task.isCancelled {
-                _ = try await Self.answeringAddress(of: address, port: url.port)
-                try? await Task.sleep(for: .milliseconds(500))
-            }
-        } catch ChannelError.connectTimeout {
-            // These probes can fill the listen backlog of a live server that is busy with one client, so a timeout proves nothing.
-        } catch {
-            recordOutage(error)
-        }
-    }
-
-    private func recordOutage(_ error: any Error) {
-        let sentence = "the storage at \(url.host), port \(url.port), stopped answering during the run (\(Self.cause(error)))"
-        firstOutage.withLock { $0 = $0 ?? sentence }
+        while !Task.isCancelled, await hasAlwaysAnswered(whileCopiesRun: true) { try? await Task.sleep(for: .milliseconds(500)) }
     }
 
     /// Finds the IP address at which the host accepts a connection, and closes that without sending a byte.
