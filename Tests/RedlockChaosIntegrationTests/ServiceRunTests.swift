@@ -151,7 +151,9 @@ struct ServiceRunTests {
             let (status, output) = try await run(
                 "--nodes 1 --nemesis late-write --storage \(url)require", "env", "LOCK_COMMAND=\(Self.redlock)", "sh", "-c", script,
                 Self.script("under-lock"), Self.script("seats-sql"), url + "disable")
-            #expect(status == 1 && output.contains("was sold twice") && output.contains(/positions left: 2\d/), "\(output)")
+            #expect(status == 1 && output.contains("was sold twice"), "\(output)")
+            // The table has the final number of positions. The first estimate is too low if the harness joins a hold halfway.
+            #expect(output.contains(/\nseats( +\d+){4} +\d+ of 2\d\s/), "\(output)")
         }
     }
 
