@@ -14,6 +14,8 @@ package struct NodeServer {
     package var allowsScripts = true
     /// The seconds that INFO adds to the true uptime.
     package var overstatedUptime: Int64 = 0
+    /// The `maxmemory-policy` that INFO reports. The model has no memory limit, so only `SimulatedNode.evict` evicts keys.
+    package var evictionPolicy = "noeviction"
     /// Whether the server is a replica, which refuses lock commands.
     package var isReplica = false
     /// Whether the server takes lock commands even as a replica, as with `replica-read-only no`.
@@ -60,9 +62,7 @@ package struct NodeServer {
         case "CLUSTER": return Self.error("ERR This instance has cluster support disabled")
         case "SUBSCRIBE":
             return Self.array([Self.bulk(Array("subscribe".utf8)), Self.bulk(arguments.last ?? []), Array(":1\r\n".utf8)])
-        case "INFO" where arguments.count == 2 && arguments[1] != Array("server".utf8):
-            return complaint.map(Self.error) ?? Self.bulk(Array(replicationInfo.utf8))
-        case "INFO": return complaint.map(Self.error) ?? Self.bulk(Array(info(at: now).utf8))
+        case "INFO": return complaint.map(Self.error) ?? Self.bulk(Array(info(Words(arguments[...]).text(1), at: now).utf8))
         case "TIME":
             let microseconds = now.nanoseconds / 1_000
             return Self.array([Self.bulk(microseconds / 1_000_000), Self.bulk(microseconds % 1_000_000)])
@@ -116,12 +116,20 @@ package struct NodeServer {
     /// A run ID of 40 digits that differs between servers and between restarts.
     package var runID: String { "\(10_000_000 + number)000000000000000000000000\(10_000_000 + node.run)" }
 
-    private func info(at now: Instant) -> String {
-        """
-        redis_version:7.0.15\r\nredis_mode:\(cluster == nil ? "standalone" : "cluster")\r\nrun_id:\(runID)\r
-        server_time_usec:\(now.nanoseconds / 1_000)\r\nuptime_in_seconds:\(node.uptime(at: now) + overstatedUptime)\r
-        \(replicationStatistics)\(replicationInfo)maxmemory_policy:noeviction\r\naof_enabled:0\r\n
-        """
+    /// The reply to `INFO` with this section, or with the default sections.
+    private func info(_ section: String = "", at now: Instant) -> String {
+        switch section {
+        case "replication": replicationInfo
+        case "stats": "# Stats\r\nevicted_keys:\(node.evictedKeyCount)\r\n\(replicationStatistics)"
+        case "memory": "maxmemory_policy:\(evictionPolicy)\r\n"
+        case "commandstats": node.flushCount > 0 ? "cmdstat_flushall:calls=\(node.flushCount),usec=1\r\n" : ""
+        default:
+            """
+            redis_version:7.0.15\r\nredis_mode:\(cluster == nil ? "standalone" : "cluster")\r\nrun_id:\(runID)\r
+            server_time_usec:\(now.nanoseconds / 1_000)\r\nuptime_in_seconds:\(node.uptime(at: now) + overstatedUptime)\r
+            \(info("stats", at: now))\(replicationInfo)\(info("memory", at: now))aof_enabled:0\r\n
+            """
+        }
     }
 
     // MARK: Subscriptions

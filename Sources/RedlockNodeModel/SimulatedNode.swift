@@ -27,6 +27,11 @@ package struct SimulatedNode: Sendable {
     /// The digests of the scripts in the node's script cache.
     package var scripts: Set<String> = []
 
+    /// How many keys the current server process has evicted.
+    package private(set) var evictedKeyCount: Int64 = 0
+    /// How often the current server process has been flushed.
+    package private(set) var flushCount = 0
+
     /// All keys, including expired ones.
     package var keys: [NodeKey: Entry] = [:]
     /// The wait queue of each lock, from its head to its tail.
@@ -101,6 +106,7 @@ package struct SimulatedNode: Sendable {
             if let ttl { store(key, value, ttl: ttl, at: now) } else { keys[key] = Entry(value: value, expiresAt: nil) }
             return .ok
         case .flush:
+            flushCount += 1
             keys = [:]
             waitQueues = [:]
             waitQueueExpiries = [:]
@@ -173,6 +179,12 @@ package struct SimulatedNode: Sendable {
 
     // MARK: Crash and restart
 
+    /// Evicts keys, together with one key of the application that shares the server.
+    package mutating func evict(_ victims: some Sequence<NodeKey>) {
+        evictedKeyCount += 1
+        for key in victims where keys.removeValue(forKey: key) != nil { evictedKeyCount += 1 }
+    }
+
     /// Restarts the node at `now`.
     ///
     /// - Parameter snapshot: the node whose data is loaded from disk; nil to start empty.
@@ -181,6 +193,8 @@ package struct SimulatedNode: Sendable {
         node.run = run + 1
         node.startedAt = now
         node.expiresEarlyBy = expiresEarlyBy
+        node.evictedKeyCount = 0
+        node.flushCount = 0
         node.scripts = []
         node.inboxes = []
         self = node

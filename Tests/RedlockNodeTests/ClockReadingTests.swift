@@ -106,7 +106,6 @@ struct ClockReadingTests {
                     at: QueuePosition(inbox: 1, lease: 0, since: 0), to: NodeSet([NodeID(0)]),
                     NodeTicket(kind, lease: 0, round: 1))
             }
-            batch.end()
             try client.write(batch)
         }
     }

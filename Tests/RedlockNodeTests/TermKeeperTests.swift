@@ -49,7 +49,6 @@ import Testing
             .extend(token: LockToken(high: 1, low: 2), ttl: .seconds(30)), key: LockKey("a"),
             fences: FencingParameters(quarantine: .seconds(60)), hint: 0, at: nil, as: .digest, to: NodeSet([client.id]),
             NodeTicket(.extend, lease: 1, round: 1))
-        batch.end()
         client.write(batch)
         address.advance(.milliseconds(200))
         return try #require(address.votes.last)

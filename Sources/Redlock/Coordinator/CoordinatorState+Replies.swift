@@ -107,7 +107,9 @@ extension CoordinatorState {
         guard wasUsed, record.phase == .released else { return }
         // After the validity, the key may have expired. A node in quarantine has lost it, but grants it to nobody else.
         let now = environment.now()
-        guard now < record.validUntil, nodeGroup.nodes[node.index].quarantineEnd(at: now) == nil else { return }
+        // Not every client pauses after an eviction or a flush, though.
+        let client = nodeGroup.nodes[node.index]
+        guard now < record.validUntil, client.quarantineEnd(at: now) == nil || client.keyLossPause(at: now) != nil else { return }
         record.loopState.releases[index].recordMissingToken(on: node)
         guard record.loopState.releases[index].wasMissingOnQuorum else { return }
         let isFirst = !record.wasMissingAtRelease.exchange(true, ordering: .relaxed)
@@ -178,6 +180,13 @@ extension CoordinatorState {
         nodeGroup.log.warnOfClockStep(on: id, by: step)
         // A step forward may have expired keys early. Extending every lease now tells each holder whether it still has its lock.
         guard step > .zero else { return }
+        coordinator.onLoop { $0.tick { state in state.restoreHeldKeys(at: state.environment.now()) } }
+    }
+
+    /// Reports that a node has begun to pause because of an eviction or a flush, and lets each holder find out whether its key is gone.
+    mutating func keysWereLost(on id: NodeID, _ pause: KeyLossPause) {
+        if nodeGroup.log.isReporting { nodeGroup.log.warnOfKeyLoss(on: id, pause) }
+        // The tick comes later, because the node client may be in the middle of a new connection.
         coordinator.onLoop { $0.tick { state in state.restoreHeldKeys(at: state.environment.now()) } }
     }
 

@@ -144,6 +144,10 @@ extension QuorumCoordinator: NodeClientDelegate {
         enter { $0.clockStepped(on: id, by: step) }
     }
 
+    func node(_ id: NodeID, hasLostKeys pause: KeyLossPause) {
+        enter { $0.keysWereLost(on: id, pause) }
+    }
+
     func nodeDidFailOver(_ id: NodeID) {
         enter { $0.countFailover(of: id) }
     }

@@ -28,9 +28,13 @@ package struct LockKey: Sendable {
     /// The key of a server's `AdmissionMark`. Each server has one, whatever the key prefix.
     package static let admittedName: StaticString = "redlock.admitted"
 
-    /// The error message for a lock name that has a reserved prefix.
+    /// The end of the key of an `IntactMarker`, which follows the key prefix. Without a prefix, the key matches the ACL
+    /// patterns for `admittedName`.
+    package static let intactMarkerName: StaticString = "redlock.admitted:redlock.intact"
+
+    /// The error message for a reserved lock name.
     package static let reservedNameMessage =
-        "names that begin with \(fencePrefix), \(waitQueuePrefix), \(queuedRequestsPrefix), \(readersPrefix), \(forcedReleasePrefix) or \(admittedName) are reserved; choose another name"
+        "names that begin with \(fencePrefix), \(waitQueuePrefix), \(queuedRequestsPrefix), \(readersPrefix), \(forcedReleasePrefix) or \(admittedName), or end with \(intactMarkerName), are reserved; choose another name"
 
     package let name: String
 
@@ -43,8 +47,12 @@ package struct LockKey: Sendable {
         hash = name.withUTF8 { bytes in bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 } }
     }
 
-    /// Whether the name has a reserved prefix, so it cannot be a lock's name.
-    package static func isReserved(_ name: some Sequence<UInt8>) -> Bool {
+    /// Whether the library uses keys with this name for something else, so it cannot be a lock's name.
+    package static func isReserved(_ name: some BidirectionalCollection<UInt8>) -> Bool {
+        hasReservedPrefix(name) || intactMarkerName.withUTF8Buffer { name.reversed().starts(with: $0.reversed()) }
+    }
+
+    package static func hasReservedPrefix(_ name: some Sequence<UInt8>) -> Bool {
         // Saves the six comparisons for nearly every name.
         guard name.starts(with: "redlock.".utf8) else { return false }
         return [fencePrefix, waitQueuePrefix, queuedRequestsPrefix, readersPrefix, forcedReleasePrefix, admittedName].contains {

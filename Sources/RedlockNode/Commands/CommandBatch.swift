@@ -17,10 +17,6 @@ package struct CommandBatch {
         package var tickets: Range<Int>
         /// Whether any request of the run is a step in acquiring a new lock.
         var hasAcquisitions = false
-        /// Where the `TIME` behind the run ends in the buffer; 0 if none follows.
-        var timeCommandEnd = 0
-        /// Where the `INFO replication` behind that `TIME` ends in the buffer; 0 if none follows.
-        var roleCommandEnd = 0
     }
 
     package private(set) var buffer: ByteBuffer
@@ -61,22 +57,6 @@ package struct CommandBatch {
     package mutating func address(to voter: ClusterVoter) {
         for offset in tagOffsets ?? [] { buffer.setString(voter.tag, at: offset) }
     }
-
-    /// Appends `TIME` and `INFO replication` to the last run, if that run acquires locks.
-    ///
-    /// `VoteVerifier` needs their replies. Without these commands in the batch, each connection would need another write.
-    package mutating func end() {
-        guard let last = runs.indices.last, runs[last].hasAcquisitions, runs[last].timeCommandEnd == 0 else { return }
-        buffer.writeBytes(Self.clock)
-        runs[last].timeCommandEnd = buffer.writerIndex
-        buffer.writeBytes(Self.mastership)
-        runs[last].roleCommandEnd = buffer.writerIndex
-    }
-
-    /// The encoded `TIME` command, whose reply shows whether the server's clock was stepped.
-    static let clock = Array("*1\r\n$4\r\nTIME\r\n".utf8)
-    /// The encoded `INFO replication` command, whose reply shows whether the server was a replica, however briefly.
-    static let mastership = Array("*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n".utf8)
 
     package mutating func clear() {
         buffer.clear()
@@ -255,7 +235,6 @@ package struct CommandBatch {
     /// nodes.
     private mutating func write(to nodes: NodeSet, _ ticket: NodeTicket, capacity: Int, _ body: (inout RESPWriter) -> Void) {
         if runs.last?.nodes != nodes {
-            end()
             let firstByte = buffer.writerIndex
             let firstTicket = tickets.count
             runs.append(Run(nodes: nodes, bytes: firstByte..<firstByte, tickets: firstTicket..<firstTicket))

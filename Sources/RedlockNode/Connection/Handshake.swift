@@ -33,6 +33,10 @@ struct Handshake {
         /// Tests whether the server knows `SET … IFEQ`, which clients without scripts need.
         case probeConditionalSet(key: String)
         case readAdmissionMark
+        // These three make a `KeyLossReading`, together with `info` and `readAdmissionMark`.
+        case readIntactMarker(key: String)
+        case commandStatistics
+        case time
         case subscribe(channelID: UInt64)
     }
 
@@ -49,10 +53,14 @@ struct Handshake {
     private var identity: ServerIdentity?
     /// Whether `identity` has all that `Preflight` needs. A subscription learns only the server's run id, version and age.
     private let isFullyIdentified: Bool
+    private var markerReply = RESPValue.null
+    private var statisticsReply = RESPValue.null
+    /// What the replies show about evictions and flushes, once they have all arrived.
+    private(set) var keyLossReading: KeyLossReading?
 
     init(
         credentials: NodeEndpoint.Credentials?, database: Int, clientName: String, kind: Kind = .full,
-        discovery: NodeEndpoint.Discovery? = nil, spelling: URLSpelling = .plain
+        discovery: NodeEndpoint.Discovery? = nil, spelling: URLSpelling = .plain, intactMarker: String? = nil
     ) {
         self.kind = kind
         self.clientName = clientName
@@ -63,6 +71,7 @@ struct Handshake {
         if let credentials { steps.append(.authenticate(credentials)) }
         if database != 0, kind != .bare { steps.append(.select(database: database)) }
         steps.append(.setName)
+        if let intactMarker { steps.append(.readIntactMarker(key: intactMarker)) }
         switch kind {
         case .full, .alwaysWithScripts, .observing:
             steps += [.info, .clusterSlots]
@@ -76,6 +85,7 @@ struct Handshake {
         case .listening(let channelID):
             steps += [.serverInfo, .subscribe(channelID: channelID)]
         }
+        if intactMarker != nil { steps += [.commandStatistics, .time] }
         self.steps = steps
     }
 
@@ -93,6 +103,9 @@ struct Handshake {
             // No key has this value, so the command changes nothing.
             case .probeConditionalSet(let key): ["SET", key, "probe", "IFEQ", "probe", "PXAT", "1"]
             case .readAdmissionMark: AdmissionMark.query
+            case .readIntactMarker(let key): ["GET", key]
+            case .commandStatistics: KeyLossReading.statisticsQuery
+            case .time: ["TIME"]
             case .subscribe(let channelID): ["SUBSCRIBE", Self.channelName(channelID)]
             }
         }
@@ -129,6 +142,13 @@ struct Handshake {
             }
         case .readAdmissionMark:
             if let server = identity, let text = reply.text { identity?.mark = AdmissionMark(text, of: server) }
+        case .readIntactMarker:
+            markerReply = reply
+        case .commandStatistics:
+            statisticsReply = reply
+        case .time:
+            guard let identity else { break }
+            keyLossReading = KeyLossReading(marker: markerReply, server: identity, statistics: statisticsReply, time: reply, at: now)
         }
         return isComplete ? identity : nil
     }
@@ -149,9 +169,10 @@ struct Handshake {
     ///
     /// The client's name only helps operators. Only nodes of a Cluster know slots, and `Preflight` refuses one that
     /// does not say which it serves. A server whose admission marker cannot be read counts as not admitted.
+    /// `KeyLossReading` judges the errors of its own commands.
     private func isOptional(_ step: Step) -> Bool {
         switch step {
-        case .setName, .clusterSlots, .readAdmissionMark: true
+        case .setName, .clusterSlots, .readAdmissionMark, .readIntactMarker, .commandStatistics, .time: true
         case .authenticate, .select, .info, .serverInfo, .loadScript, .probeConditionalSet, .subscribe: false
         }
     }
@@ -196,7 +217,8 @@ struct Handshake {
         case .subscribe where lacksPermission:
             NodeFault(
                 .cannotSubscribe, "does not let this user subscribe (\(shown)); grant +subscribe and &\(LockKey.handoverChannelPrefix)*")
-        case .info, .serverInfo, .loadScript, .subscribe, .setName, .clusterSlots, .probeConditionalSet, .readAdmissionMark:
+        case .info, .serverInfo, .loadScript, .subscribe, .setName, .clusterSlots, .probeConditionalSet, .readAdmissionMark,
+            .readIntactMarker, .commandStatistics, .time:
             NodeFault(errorReply: text, of: spelling)
         }
     }

@@ -28,6 +28,8 @@ package final class NodeConnection {
     private var handshake: Handshake?
     /// The server process that has answered the handshake; nil before that, and after a `bare` handshake.
     private(set) var server: ServerIdentity?
+    /// What the handshake has shown about evictions and flushes; nil if it didn't ask, or the replies prove nothing.
+    private(set) var keyLossReading: KeyLossReading?
     /// Why the connection was ended from this side; nil if it was not.
     private(set) var fault: NodeFault?
     /// When the DNS query began that gave this connection its address; `distantFuture` if it needed none.
@@ -217,7 +219,7 @@ package final class NodeConnection {
         }
         try reader?.read(reply, to: request, at: now)
         switch request {
-        case .lock, .clockCheck, .roleCheck: break
+        case .lock, .clockCheck, .roleCheck, .markerCheck, .countCheck: break
         case .plain(let commands): commands.receive(reply.value())
         case .query(let handleReply): handleReply(reply.value())
         case .handshake: try receiveHandshakeReply(reply, at: now)
@@ -227,6 +229,7 @@ package final class NodeConnection {
     private func receiveHandshakeReply(_ reply: ReplyTape, at now: Instant) throws(NodeFault) {
         server = try handshake?.receive(reply.value(), at: now)
         guard handshake?.isComplete == true else { return }
+        keyLossReading = handshake?.keyLossReading
         handshake = nil
         stage = .ready
         link.connectionDidFinishHandshake(self)
@@ -251,7 +254,7 @@ package final class NodeConnection {
             switch request {
             case .lock(let ticket): tickets.append(ticket)
             case .plain(let commands): commands.fail(fault ?? NodeFault(.notConnected, "closed the connection before it answered"))
-            case .query, .clockCheck, .roleCheck, .handshake: break
+            case .query, .clockCheck, .roleCheck, .markerCheck, .countCheck, .handshake: break
             }
         }
         pipeline.removeAll()

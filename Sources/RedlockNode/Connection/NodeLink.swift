@@ -191,7 +191,7 @@ package final class NodeLink: @unchecked Sendable {
     func makeHandshake() -> Handshake {
         Handshake(
             credentials: access.credentials, database: endpoint.database, clientName: access.options.clientName, kind: handshakeKind,
-            discovery: endpoint.failover?.discovery, spelling: endpoint.spelling)
+            discovery: endpoint.failover?.discovery, spelling: endpoint.spelling, intactMarker: owner?.intactMarkerKey)
     }
 
     // MARK: The connect timeout

@@ -4,6 +4,8 @@ import RedlockCore
 ///
 /// The owners are `NodeClient`, `HandoverSubscriber`, `CommandClient`, `ServerQuery` and `StandingConnection`.
 protocol NodeLinkOwner: AnyObject {
+    /// The key of the `IntactMarker`, if each handshake must examine the server for lost keys.
+    var intactMarkerKey: String? { get }
     /// Chooses the server for the link's next connection.
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void)
     /// Creates the reader of a connection whose handshake is about to be written; nil if the connection carries only
@@ -20,6 +22,7 @@ protocol NodeLinkOwner: AnyObject {
 }
 
 extension NodeLinkOwner {
+    var intactMarkerKey: String? { nil }
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void) { completion(.success(.ownAddress)) }
     func makeReader(for connection: NodeConnection) -> (any ConnectionReader)? { nil }
     func prepare(_ connection: NodeConnection, then activate: @escaping () -> Void) { activate() }

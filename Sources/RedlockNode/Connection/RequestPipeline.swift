@@ -17,12 +17,16 @@ struct RequestPipeline {
         /// An `INFO replication` request that checks that the server is a primary. It is always the last command in the
         /// verification of grants.
         case roleCheck(sentAt: Instant)
+        /// A `GET` of the `IntactMarker`, which shows whether the server was flushed.
+        case markerCheck
+        /// An `INFO stats` request, which shows whether the server has evicted keys.
+        case countCheck
         /// One of the commands of the `Handshake`.
         case handshake
 
         var isCheck: Bool {
             switch self {
-            case .clockCheck, .roleCheck: true
+            case .clockCheck, .roleCheck, .markerCheck, .countCheck: true
             case .lock, .plain, .query, .handshake: false
             }
         }
@@ -38,7 +42,7 @@ struct RequestPipeline {
     }
 
     private(set) var requests = Deque<Request>()
-    /// How many of `requests` are clock or role checks.
+    /// How many of `requests` are checks.
     private(set) var checkCount = 0
     /// How many of `requests` are `plain`.
     private(set) var plainCount = 0
@@ -52,7 +56,7 @@ struct RequestPipeline {
 
     var isEmpty: Bool { requests.isEmpty }
     var count: Int { requests.count }
-    /// How many requests count against the limits of `FlowControl`: all but the clock and role checks.
+    /// How many requests count against the limits of `FlowControl`: all but the checks.
     var load: Int { requests.count - checkCount }
 
     /// Appends lock requests that are written together.

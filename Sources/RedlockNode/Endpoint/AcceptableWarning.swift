@@ -1,12 +1,14 @@
 /// A warning that no setting of the server may be able to clear, so that the user can accept its risk instead.
 ///
 /// The raw value is its name in a node's URL: `?accept=hidden-eviction+unknown-uptime`. Accepting a warning only
-/// silences it. It changes no rule of the lock.
+/// silences it, except that `eviction` also turns off rule C23.
 package enum AcceptableWarning: String, CaseIterable, Sendable {
     /// The server does not say whether it has replicas, or has been one.
     case hiddenReplication = "hidden-replication"
     /// The server does not say whether it evicts keys.
     case hiddenEviction = "hidden-eviction"
+    /// The server keeps voting after it has evicted keys, so two clients can hold one lock.
+    case eviction
     /// The server does not say how long it has been running, or says something impossible.
     case unknownUptime = "unknown-uptime"
     /// The user has weakened the verification of the server's certificate.

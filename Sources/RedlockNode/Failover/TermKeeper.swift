@@ -146,7 +146,9 @@ final class TermKeeper {
     }
 
     /// Makes the term of a session that has just been put into use the current one, and begins to poll the marker.
-    func adoptTerm(of session: VotingSession) {
+    ///
+    /// - Parameter formerEvictions: what the client knew about the evictions of its previous server.
+    func adoptTerm(of session: VotingSession, formerEvictions: EvictionHistory) {
         guard let next = session.takeEstablishedTerm() else { return }
         let previous = tracker
         follower.stopLookingAgain()
@@ -154,7 +156,7 @@ final class TermKeeper {
         let connection = session.connection
         lastPrimary = connection.location?.address
         if let previous, previous.marker.term.runID != next.marker.term.runID {
-            heirs?.beginSuccession(from: previous, to: next.marker.term, over: connection, keeper: self)
+            heirs?.beginSuccession(from: previous, formerEvictions, to: next.marker.term, over: connection, keeper: self)
         }
         tracker = next
         if let server = connection.server, let location = connection.location { heirs?.recordPrimary(server, at: location) }

@@ -33,6 +33,8 @@ package struct Symptom: Hashable, Sendable {
     package let remedy: Remedy
     /// A guess at a mistake in the configuration. It is dropped for a node that has worked.
     package var setupAdvice: String?
+    /// For a pause that starts again whenever its cause recurs, how to prevent that.
+    package internal(set) var prevention: String?
 
     package init(_ fact: String, plural: String? = nil, remedy: Remedy = .diagnose, setupAdvice: String? = nil) {
         self.fact = fact

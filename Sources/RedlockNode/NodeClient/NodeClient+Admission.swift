@@ -27,8 +27,7 @@ extension NodeClient {
     /// What is left of a quarantine or pause that is expected to run its course; nil if there is none.
     package func settledPauseLeft(at now: Instant) -> Nanoseconds? {
         guard isUp, quarantineEnd(at: now) != .distantFuture else { return nil }
-        guard termKeeper == nil || failoverStatus?.isPauseSettled == true else { return nil }
-        return expectedQuarantineLeft(at: now)
+        return quarantine.settledTimeLeft(at: now, isTermSettled: termKeeper == nil || failoverStatus?.isPauseSettled == true)
     }
 
     /// Why the server's votes do not count, and for how much longer; nil if they count.

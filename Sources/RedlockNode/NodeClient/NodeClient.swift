@@ -56,8 +56,6 @@ package final class NodeClient: @unchecked Sendable {
     @exclusivity(unchecked)
     #endif
     package private(set) var shortestRoundTrip: Nanoseconds?
-    /// Whether the server has lately evicted keys, which explains a lost lock.
-    package internal(set) var evictions = EvictionCounter()
     /// When this client last wrote the `AdmissionMark`.
     var markPublishedAt = Instant.distantPast
 
@@ -74,9 +72,11 @@ package final class NodeClient: @unchecked Sendable {
         self.environment = environment
         let withScripts: Handshake.Kind = options.isObserver ? .observing : .full
         link = NodeLink(access, handshake: options.usesScripts ? withScripts : .withoutScripts(prefix: options.keyPrefix))
+        let duration = endpoint.isThrowaway ? nil : options.quarantine
+        let lossScope: KeyLossDetector.Scope = duration == nil ? .nothing : endpoint.acceptsEviction ? .flushes : .flushesAndEvictions
         quarantine = NodeQuarantine(
-            quarantine: endpoint.isThrowaway ? nil : options.quarantine, longestLock: options.longestLock, drift: options.drift,
-            isOnlyNode: options.isOnlyNode)
+            quarantine: duration, longestLock: options.longestLock, drift: options.drift, isOnlyNode: options.isOnlyNode,
+            keyLoss: KeyLossDetector(scope: lossScope, database: endpoint.database, isObserver: options.isObserver))
         termKeeper = TermKeeper(for: self)
         link.attach(to: self)
         for provider in access.ownProviders {
@@ -214,6 +214,8 @@ package final class NodeClient: @unchecked Sendable {
 }
 
 extension NodeClient: NodeLinkOwner {
+    var intactMarkerKey: String? { quarantine.keyLoss.scope == .nothing ? nil : IntactMarker.key(prefix: options.keyPrefix) }
+
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void) {
         guard let termKeeper else { return completion(.success(.ownAddress)) }
         termKeeper.follower.findPrimary(then: completion)
@@ -232,12 +234,14 @@ extension NodeClient: NodeLinkOwner {
         guard let session = connection.reader as? VotingSession, let server = connection.server else { return linkIsDown() }
         self.session = session
         shortestRoundTrip = nil
+        let formerEvictions = quarantine.evictionHistory(at: environment.now())
         quarantine.recordHandshake(with: server)
+        if let reading = connection.keyLossReading { record(reading, in: session, isHandshake: true) }
         lastLockError = nil
         rights.roleDenial = nil
         if termKeeper == nil { pollAdmissionMark(of: server) }
         repeatHandshakeWhileRefused()
-        termKeeper?.adoptTerm(of: session)
+        termKeeper?.adoptTerm(of: session, formerEvictions: formerEvictions)
         delegate?.nodeChanged(id, isUp: true)
         // The first reading is the baseline against which later clock steps show.
         readClock(at: environment.now())

@@ -14,6 +14,8 @@ package protocol NodeClientDelegate: AnyObject {
     func nodeChanged(_ id: NodeID, isUp: Bool)
     /// Reports that the node's wall clock was stepped: forward if `step` is positive, back if it is negative.
     func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds)
+    /// Reports that the node has begun to pause because of an eviction or a flush. Further losses during the pause aren't reported.
+    func node(_ id: NodeID, hasLostKeys pause: KeyLossPause)
     /// Reports that a failover node's primary has changed or restarted since this client last saw it.
     func nodeDidFailOver(_ id: NodeID)
     /// Reports whether the node pauses after that, as soon as this is known.
@@ -28,6 +30,7 @@ extension NodeClientDelegate {
     package func node(_ id: NodeID, isLockedWith value: [UInt8], _ ticket: NodeTicket) {}
     package func node(_ id: NodeID, hasForeignKey ticket: NodeTicket) {}
     package func node(_ id: NodeID, clockWasSteppedBy step: Nanoseconds) {}
+    package func node(_ id: NodeID, hasLostKeys pause: KeyLossPause) {}
     package func nodeDidFailOver(_ id: NodeID) {}
     package func node(_ id: NodeID, failoverEndedIn outcome: FailoverOutcome) {}
     package func node(_ id: NodeID, isMisconfigured warning: String) {}

@@ -9,8 +9,8 @@ import RedlockCore
 final class VotingSession: ConnectionReader {
     /// How long a node gets no enqueue requests after it answered one with an error.
     private static let enqueueBackoff = Nanoseconds.seconds(1)
-    private static let clockCheck = ByteBuffer(bytes: CommandBatch.clock)
-    private static let clockAndRoleChecks = ByteBuffer(bytes: CommandBatch.clock + CommandBatch.mastership)
+    private static let clockCheck = ByteBuffer(string: "*1\r\n$4\r\nTIME\r\n")
+    private static let roleCheck = ByteBuffer(string: "*2\r\n$4\r\nINFO\r\n$11\r\nreplication\r\n")
 
     let connection: NodeConnection
     private let client: NodeClient
@@ -26,6 +26,15 @@ final class VotingSession: ConnectionReader {
     @exclusivity(unchecked)
     #endif
     private var waiters = VerificationWaiters()
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var keyChecks: KeyLossChecks
+    /// The requests and checks that `flush()` writes next. One write makes one TLS record, which the server reads at once.
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var outgoing = ByteBuffer()
     /// False while the latest reply to a lock request was an error. Replies to releases are disregarded, and an error from
     /// joining the wait queue counts as a vote here.
     #if !DEBUG
@@ -50,6 +59,7 @@ final class VotingSession: ConnectionReader {
         self.connection = connection
         spelling = client.endpoint.spelling
         verifier = VoteVerifier(verifiesExtensions: client.termKeeper != nil)
+        keyChecks = KeyLossChecks(prefix: client.options.keyPrefix, voter: client.endpoint.voter)
         verifier.handshakeBegan(at: client.environment.now())
     }
 
@@ -80,29 +90,22 @@ final class VotingSession: ConnectionReader {
         for run in batch.runs where run.nodes.contains(client.id) {
             connection.expectReplies(to: batch.tickets[run.tickets], at: now)
             guard connection.isOpen else { continue }
-            let start = run.bytes.lowerBound
+            batch.buffer.withUnsafeReadableBytes { _ = outgoing.writeBytes(UnsafeRawBufferPointer(rebasing: $0[run.bytes])) }
+            guard run.hasAcquisitions else { continue }
             // No check may release an extension's vote before the pause is confirmed.
-            let end = addChecks(behind: run, isAllowed: !mustConfirmPause, at: now)
-            guard let bytes = batch.buffer.getSlice(at: start, length: end - start) else { continue }
-            connection.write(bytes)
+            if !mustConfirmPause, verifier.wantsChecksBehindRequests {
+                addVerification(checkingKeys: true, at: now)
+            } else {
+                verifier.checksWereSkipped()
+                // A handover to one of these requests relies on this check.
+                addMarkerCheck(at: now)
+            }
         }
         verifier.batchWasWritten(
             at: now, unanswered: connection.pipeline.count, restartQuarantineEnd: client.quarantine.restartQuarantineEnd,
             extensionsFrom: client.quarantine.extensionsFrom)
+        flush()
         if mustConfirmPause { client.termKeeper?.confirmPause(in: self) }
-        connection.flush()
-    }
-
-    /// Chooses which of the checks that follow `run` in its batch are sent to this node, and registers them.
-    ///
-    /// - Returns: the offset in the batch's buffer at which the bytes for this node end.
-    private func addChecks(behind run: CommandBatch.Run, isAllowed: Bool, at now: Instant) -> Int {
-        let hasEncodedChecks = run.timeCommandEnd > 0
-        guard hasEncodedChecks, isAllowed, verifier.wantsChecksBehindRequests else {
-            if run.hasAcquisitions { verifier.checksWereSkipped() }
-            return run.bytes.upperBound
-        }
-        return beginVerification(at: now) == .clockAndRole ? run.roleCommandEnd : run.timeCommandEnd
     }
 
     /// See `NodeClient.verify(then:)`.
@@ -110,32 +113,60 @@ final class VotingSession: ConnectionReader {
         client.eventLoop.assertInEventLoop()
         let now = client.environment.now()
         if let body { waiters.append(body, at: now) }
-        writeVerification(at: now)
-    }
-
-    /// Writes the checks that verify all votes requested so far.
-    private func writeVerification(at now: Instant) {
-        guard connection.isOpen else { return }
-        let checks = beginVerification(at: now)
-        connection.write(checks == .clockAndRole ? Self.clockAndRoleChecks : Self.clockCheck)
-        connection.flush()
-    }
-
-    /// Registers the checks of a new verification, and returns which ones the caller must write.
-    private func beginVerification(at now: Instant) -> VoteVerifier.Checks {
-        let checks = verifier.beginVerification(at: now)
-        connection.expectReply(to: .clockCheck(sentAt: now, endsVerification: checks == .clock), at: now)
-        if checks == .clockAndRole { connection.expectReply(to: .roleCheck(sentAt: now), at: now) }
-        return checks
+        writeVerification(checkingKeys: true, at: now)
     }
 
     /// Writes `TIME` only to monitor the server's clock. Its reply does not verify any grant.
     func writeClockCheck(at now: Instant) {
         client.eventLoop.assertInEventLoop()
         guard connection.isOpen else { return }
-        connection.expectReply(to: .clockCheck(sentAt: now, endsVerification: false), at: now)
-        connection.write(Self.clockCheck)
+        add(.clockCheck(sentAt: now, endsVerification: false), Self.clockCheck, at: now)
+        flush()
+    }
+
+    private func writeVerification(checkingKeys: Bool, at now: Instant) {
+        guard connection.isOpen else { return }
+        addVerification(checkingKeys: checkingKeys, at: now)
+        flush()
+    }
+
+    /// Adds the checks that verify all votes requested so far.
+    ///
+    /// - Parameter checkingKeys: false if the checks for lost keys are needed only for requests that were sent without checks.
+    ///   Extensions need none, because the server says whether it has kept the key.
+    private func addVerification(checkingKeys: Bool, at now: Instant) {
+        if checkingKeys || verifier.hasUncheckedRequests {
+            addMarkerCheck(at: now)
+            let mayEvict = client.quarantine.keyLoss.evictions?.mayEvict == true
+            if client.quarantine.keyLoss.checksCount, keyChecks.isCountDue(mayEvict: mayEvict, at: now) {
+                add(.countCheck, KeyLossChecks.countCheck, at: now)
+            }
+        }
+        addClockAndRoleChecks(verifier.beginVerification(at: now), at: now)
+    }
+
+    private func addMarkerCheck(at now: Instant) {
+        guard client.quarantine.keyLoss.checksMarker else { return }
+        keyChecks.awaitedMarkerCount += 1
+        add(.markerCheck, keyChecks.markerCheck, at: now)
+    }
+
+    private func addClockAndRoleChecks(_ checks: VoteVerifier.Checks, at now: Instant) {
+        add(.clockCheck(sentAt: now, endsVerification: checks == .clock), Self.clockCheck, at: now)
+        if checks == .clockAndRole { add(.roleCheck(sentAt: now), Self.roleCheck, at: now) }
+    }
+
+    private func add(_ check: RequestPipeline.Request, _ command: ByteBuffer, at now: Instant) {
+        connection.expectReply(to: check, at: now)
+        outgoing.writeImmutableBuffer(command)
+    }
+
+    private func flush() {
+        guard outgoing.readableBytes > 0 else { return }
+        connection.write(outgoing)
         connection.flush()
+        // After the flush, the socket has usually given the storage back, so this allocates nothing.
+        outgoing.clear()
     }
 
     // MARK: Reading
@@ -151,6 +182,11 @@ final class VotingSession: ConnectionReader {
             receiveClock(reply, sentAt: sentAt, endsVerification: endsVerification, at: now)
         case .roleCheck(let sentAt):
             try receiveRole(reply, sentAt: sentAt, at: now)
+        case .markerCheck:
+            keyChecks.awaitedMarkerCount -= 1
+            client.quarantine.keyLoss.checkMarker(reply)
+        case .countCheck:
+            receiveCount(reply, at: now)
         case .plain, .query, .handshake:
             break
         }
@@ -158,8 +194,9 @@ final class VotingSession: ConnectionReader {
 
     func didFinishReading(hadReplies: Bool, at now: Instant) {
         client.eventLoop.assertInEventLoop()
+        if client.quarantine.keyLoss.needsExamination { examineServerIfDue(at: now) }
         // A grant whose request had no checks behind it needs a verification of its own.
-        if verifier.isHoldingGrants, connection.pipeline.checkCount == 0 { writeVerification(at: now) }
+        if verifier.isHoldingGrants, connection.pipeline.checkCount == 0 { writeVerification(checkingKeys: false, at: now) }
         while let body = waiters.popVerified() { body() }
         // Any reply frees capacity that an attempt may be waiting for, so the delegate is called even without a vote.
         deliver(evenIfEmpty: hadReplies && connection.isReady)
@@ -240,27 +277,93 @@ final class VotingSession: ConnectionReader {
         // The reading comes first, because a clock step may start the quarantine that the held grants are judged by.
         client.recordClock(reply.time, askedAt: sentAt, answeredAt: now)
         guard endsVerification else { return }
+        verifier.keyEvidence = keyEvidence
         let isVerified = verifier.finishClockCheck(
             sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, countsUntil: client.quarantine.countsUntil)
         if isVerified {
-            waiters.verifiedUntil = sentAt
+            if verifier.keyEvidence == .complete { waiters.verifiedUntil = sentAt }
         } else {
-            writeVerification(at: now)
+            writeVerification(checkingKeys: false, at: now)
         }
     }
 
     private func receiveRole(_ reply: ReplyTape, sentAt: Instant, at now: Instant) throws(NodeFault) {
+        verifier.keyEvidence = keyEvidence
+        keyChecks.hasFailed = false
         let isVerified = try verifier.finishRoleCheck(
             reply, sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, countsUntil: client.quarantine.countsUntil,
             replicationID: client.identity?.replicationID)
         if isVerified {
-            waiters.verifiedUntil = sentAt
+            if verifier.keyEvidence == .complete { waiters.verifiedUntil = sentAt }
             client.rights.roleDenial = nil
         } else {
             let fault = reply.head.map { NodeFault(errorReply: reply.text($0), of: spelling) }
             client.recordLockError(fault)
             client.rights.roleDenial = fault?.kind == .denied ? fault : nil
         }
+    }
+
+    // MARK: Evictions and flushes
+
+    /// Whether a handover counts without a verification, as far as evictions and flushes are concerned.
+    ///
+    /// A flush deletes the wait queue too, so a waiter can get a flushed lock only if it joined the queue after the flush. The
+    /// marker behind its request shows that. An eviction leaves the queue in place.
+    var rulesOutKeyLoss: Bool {
+        let keyLoss = client.quarantine.keyLoss
+        let mayEvict = keyLoss.checksCount && keyLoss.evictions?.mayEvict == true
+        return !mayEvict && !keyLoss.needsExamination && !keyChecks.isExamining && keyChecks.awaitedMarkerCount == 0
+    }
+
+    private var keyEvidence: VoteVerifier.KeyEvidence {
+        guard client.quarantine.keyLoss.needsExamination else { return .complete }
+        return keyChecks.hasFailed ? .missing : .pending
+    }
+
+    /// Writes `INFO stats` in front of the next batch.
+    func writeCountCheck() {
+        guard connection.isOpen else { return }
+        add(.countCheck, KeyLossChecks.countCheck, at: client.environment.now())
+        flush()
+    }
+
+    private func receiveCount(_ reply: ReplyTape, at now: Instant) {
+        let evictedKeys = reply.count(after: "\nevicted_keys:")
+        let commands = reply.count(after: "\ntotal_commands_processed:")
+        client.reportingKeyLoss { client.quarantine.keyLoss.checkCount(evictedKeys: evictedKeys, commands: commands, at: now) }
+    }
+
+    private func examineServerIfDue(at now: Instant) {
+        guard !keyChecks.isExamining, connection.isReady, client.session === self else { return }
+        let isAwaited = verifier.isHoldingGrants || !waiters.isEmpty
+        if keyChecks.idleExaminations.admit(at: now) || isAwaited { examineServer() }
+    }
+
+    /// Examines the server for lost keys, and then verifies all votes requested so far.
+    func examineServer(mayCreateMarker: Bool = true) {
+        guard connection.isOpen else { return }
+        keyChecks.isExamining = true
+        send(client.examination) { replies in
+            let reading = self.client.reading(from: replies)
+            self.keyChecks.isExamining = false
+            self.keyChecks.hasFailed = reading == nil
+            if reading == nil { self.waiters.removeAll() }
+            guard let reading, self.client.session === self else { return }
+            self.client.record(reading, in: self, isHandshake: false, mayCreateMarker: mayCreateMarker)
+        }
+        let now = client.environment.now()
+        addClockAndRoleChecks(verifier.beginVerification(at: now, isRepeated: true), at: now)
+        flush()
+    }
+
+    /// Writes commands, and passes all their replies to `completion`, unless the connection ends first.
+    func send(_ commands: [[[UInt8]]], then completion: @escaping ([RESPValue]) -> Void) {
+        var replies: [RESPValue] = []
+        let collect = { (reply: RESPValue) in
+            replies.append(reply)
+            if replies.count == commands.count { completion(replies) }
+        }
+        connection.writeCommands(commands, as: .query(collect))
     }
 }
 
@@ -270,9 +373,14 @@ private struct VerificationWaiters {
     var verifiedUntil = Instant.distantPast
     private var waiters: [(since: Instant, body: () -> Void)] = []
 
+    var isEmpty: Bool { waiters.isEmpty }
+
     mutating func append(_ body: @escaping () -> Void, at now: Instant) {
         waiters.append((since: now, body: body))
     }
+
+    /// Forgets all closures, because their votes can't be verified.
+    mutating func removeAll() { waiters = [] }
 
     /// Removes and returns the oldest closure, if a verification that began no earlier than its wait is complete.
     mutating func popVerified() -> (() -> Void)? {

@@ -86,6 +86,21 @@ final class ReplyTape {
         }
     }
 
+    /// The value of a field that counts something, if the reply is that of `INFO`. Unlike `ServerInfo`, this allocates nothing.
+    ///
+    /// - Parameter field: a line feed, the field's name and a colon.
+    func count(after field: StaticString) -> Int64? {
+        guard head?.kind == .bulk else { return nil }
+        return bytes.withUnsafeBufferPointer { text in
+            field.withUTF8Buffer { field in
+                var start = 0
+                while start + field.count < text.count, !(text[start] == field[0] && text[start...].starts(with: field)) { start += 1 }
+                let digits = text.dropFirst(start + field.count).prefix(while: \.isASCIIDigit)
+                return Self.number(in: digits)
+            }
+        }
+    }
+
     /// The reply read as that of TIME: the server's wall clock since 1970. It is nil for a reply of another form.
     var time: Nanoseconds? {
         guard tokens.count == 3, tokens[0].kind == .array else { return nil }
@@ -93,12 +108,15 @@ final class ReplyTape {
         return .serverTime(seconds: seconds, microseconds: microseconds)
     }
 
-    /// Parses a bulk string of decimal digits without allocating. At most 18 digits are accepted, which cannot
-    /// overflow.
     private func number(_ token: Token) -> Int64? {
-        guard token.kind == .bulk, (1...18).contains(token.value) else { return nil }
+        token.kind == .bulk ? Self.number(in: bytes[token.offset..<token.offset + Int(token.value)]) : nil
+    }
+
+    /// Parses decimal digits without allocating. At most 18 digits are accepted, which cannot overflow.
+    private static func number(in digits: some Collection<UInt8>) -> Int64? {
+        guard (1...18).contains(digits.count) else { return nil }
         var number: Int64 = 0
-        for digit in bytes[token.offset..<token.offset + Int(token.value)] {
+        for digit in digits {
             guard digit.isASCIIDigit else { return nil }
             number = number * 10 + Int64(digit - UInt8(ascii: "0"))
         }

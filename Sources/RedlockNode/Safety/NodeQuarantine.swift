@@ -17,9 +17,9 @@ import RedlockCore
 
 /// Tracks from when the votes of the server at one address count, across connections and restarts (Protocol.md#votes).
 ///
-/// A server is quarantined after a restart, after it was a replica, and after a large forward step of its clock. On a
-/// node that fails over, a term's pause takes the place of the restart quarantine. A pure value. `VoteVerifier` applies
-/// the result to single votes.
+/// A server is quarantined after a restart, after it was a replica, after a large forward step of its clock, and
+/// after it has lost keys. On a node that fails over, a term's pause takes the place of the restart quarantine. A pure value.
+/// `VoteVerifier` applies the result to single votes.
 struct NodeQuarantine {
     /// By how many seconds a restarted server's uptime may exceed the time since the previous process last answered,
     /// and still be believed.
@@ -69,7 +69,14 @@ struct NodeQuarantine {
     /// another machine.
     private var isClockOfFormerProcess = false
 
-    init(quarantine: Nanoseconds?, longestLock: Nanoseconds, drift: DriftBound, isOnlyNode: Bool = false) {
+    /// Detects evictions and flushes.
+    var keyLoss: KeyLossDetector
+
+    init(
+        quarantine: Nanoseconds?, longestLock: Nanoseconds, drift: DriftBound, isOnlyNode: Bool = false,
+        keyLoss: KeyLossDetector = KeyLossDetector(scope: .nothing)
+    ) {
+        self.keyLoss = keyLoss
         duration = quarantine
         self.isOnlyNode = isOnlyNode
         self.longestLock = longestLock
@@ -98,6 +105,8 @@ struct NodeQuarantine {
             // Persistence does not save a replica's keys, so this holds even if the restart quarantine is off.
             possiblePromotionQuarantineEnd = server.readAt + longestLock + drift.drift(over: longestLock * 2)
         }
+        // A server gets a new replication id with its first replica too, and keeps its keys then.
+        keyLoss.recordHandshake(with: server, isSameData: isSameData || (isSameProcess && !server.wasReplica))
         needsSighting = Self.lacksSighting(server)
         self.server = server
         handshakeAt = server.readAt
@@ -145,6 +154,14 @@ struct NodeQuarantine {
         return step
     }
 
+    /// Applies an examination for lost keys. See `KeyLossDetector.examine`.
+    mutating func examine(_ reading: KeyLossReading, isHandshake: Bool) -> KeyLossDetector.Write? {
+        server?.maxmemoryPolicy = reading.server.maxmemoryPolicy
+        server?.maxmemory = reading.server.maxmemory
+        server?.evictedKeys = reading.server.evictedKeys
+        return keyLoss.examine(reading, isHandshake: isHandshake, drift: drift)
+    }
+
     /// Adopts a term's `VotingWindow`. The node is paused until the window begins.
     ///
     /// - Parameter isFirstTerm: whether the server had no record of an earlier primary, as at first use.
@@ -189,8 +206,19 @@ struct NodeQuarantine {
 
     // MARK: Conclusions
 
-    /// When the server's votes begin to count, after both the restart quarantine and any quarantine for clock steps.
-    var votesFrom: Instant { max(restartQuarantineEnd, forwardSteps.quarantineEnd) }
+    /// When the server's votes begin to count, after the restart quarantine and any pause for clock steps or lost keys.
+    var votesFrom: Instant { max(restartQuarantineEnd, forwardSteps.quarantineEnd, keyLossPauseEnd) }
+
+    /// When every lock that the server may have evicted or flushed has expired (C23, C24); `distantPast` if it has lost none.
+    var keyLossPauseEnd: Instant { pauseEnd(after: keyLoss.latest) }
+
+    private func pauseEnd(after loss: KeyLoss?) -> Instant { loss.map { endOfQuarantine(startingAt: $0.latestAt) } ?? .distantPast }
+
+    /// What the proof of an heir must know about the evictions of the server, when that has just been replaced (F6).
+    func evictionHistory(at now: Instant) -> EvictionHistory {
+        guard keyLoss.checksCount, let count = keyLoss.evictions else { return .ignored }
+        return now < keyLossPauseEnd ? .recent : .unchanged(count: count.keys)
+    }
 
     /// The instant from which extensions count although the restart quarantine or pause goes on (F5); `distantFuture`
     /// if they do not.
@@ -217,7 +245,17 @@ struct NodeQuarantine {
         let timing = FailoverTiming(delay: .zero, longestLock: longestLock, drift: drift)
         let boundPerSecond = timing.clientTime(forServerTime: .seconds(1_000)) / 1_000
         let pauseLeft = (restartQuarantineEnd - now) / boundPerSecond.wholeMilliseconds * 1_000
-        return max(pauseLeft, forwardSteps.quarantineEnd - now)
+        return max(pauseLeft, max(forwardSteps.quarantineEnd, keyLossPauseEnd) - now)
+    }
+
+    /// The part of `expectedTimeLeft` that is expected to run its course; nil if there is none.
+    ///
+    /// - Parameter isTermSettled: false while an heir may yet end the failover pause.
+    func settledTimeLeft(at now: Instant, isTermSettled: Bool) -> Nanoseconds? {
+        let certainEnd = pauseEnd(after: keyLoss.certain)
+        let hasOtherPause = now < max(restartQuarantineEnd, forwardSteps.quarantineEnd)
+        if isTermSettled, hasOtherPause { return expectedTimeLeft(at: now) }
+        return now < certainEnd ? certainEnd - now : nil
     }
 
     /// Whether the server has been in quarantine at any time since the latest handshake. If not, its votes count, and
@@ -285,6 +323,7 @@ struct NodeQuarantine {
 
     /// Why a server does not vote at `now`, given that it will by itself.
     private func cause(at now: Instant) -> PauseCause {
+        if let loss = keyLoss.latest, keyLossPauseEnd == votesFrom { return loss.cause.pauseCause }
         guard now < restartQuarantineEnd else { return .clockStep }
         if termWindow != nil { return isFirstTerm ? .firstTerm : .laterTerm }
         if now < possiblePromotionQuarantineEnd { return .newReplicationID }

@@ -40,5 +40,11 @@ package struct NodeWarning: Hashable, Sendable, CustomStringConvertible {
 
 extension NodeEndpoint {
     /// Whether this node's URL accepts `warning`, so that only `redlock doctor` mentions it.
-    package func accepts(_ warning: NodeWarning) -> Bool { warning.acceptance.map(acceptedWarnings.contains) ?? false }
+    package func accepts(_ warning: NodeWarning) -> Bool {
+        // No warning suggests `accept=eviction`, because that gives up safety and not only a line in the log.
+        (warning.topic == .eviction && acceptsEviction) || warning.acceptance.map(acceptedWarnings.contains) ?? false
+    }
+
+    /// Whether the server's votes count although it has evicted keys.
+    package var acceptsEviction: Bool { acceptedWarnings.contains(.eviction) }
 }

@@ -11,10 +11,16 @@ enum PauseCause {
     /// Nothing shows that a node that fails over was used before.
     case firstTerm
     case laterTerm
+    case eviction
+    case flush
+    case statisticsReset
 
     var symptom: Symptom {
         let state = "paused until earlier locks have expired"
-        return Symptom("\(event.one) and is \(state)", plural: "\(event.several) and are \(state)", remedy: .wait, setupAdvice: shortcut)
+        var symptom = Symptom(
+            "\(event.one) and is \(state)", plural: "\(event.several) and are \(state)", remedy: .wait, setupAdvice: shortcut)
+        symptom.prevention = prevention
+        return symptom
     }
 
     private var event: (one: String, several: String) {
@@ -26,6 +32,9 @@ enum PauseCause {
         case .clockStep: ("had its clock set forward", "had their clocks set forward")
         case .firstTerm: ("is new or has lost its data,", "are new or have lost their data,")
         case .laterTerm: ("has failed over or restarted,", "have failed over or restarted,")
+        case .eviction: ("has evicted keys", "have evicted keys")
+        case .flush: ("may have been flushed", "may have been flushed")
+        case .statisticsReset: ("may have lost keys (its statistics were reset)", "may have lost keys (their statistics were reset)")
         }
     }
 
@@ -34,7 +43,17 @@ enum PauseCause {
         switch self {
         case .start: "for a development server (never in production), add ?throwaway=true to its URL"
         case .firstTerm: "if the node is new, `redlock doctor` says how to skip the wait"
-        case .restart, .unknownUptime, .newReplicationID, .clockStep, .laterTerm: nil
+        case .restart, .unknownUptime, .newReplicationID, .clockStep, .laterTerm, .eviction, .flush, .statisticsReset: nil
+        }
+    }
+
+    /// How to keep the pause from starting again, for the causes that may recur during the pause.
+    private var prevention: String? {
+        switch self {
+        case .eviction: "stop the evictions, or move the locks to a server with maxmemory-policy noeviction"
+        case .flush: "don't run FLUSHALL, FLUSHDB or SWAPDB on the locks' database"
+        case .statisticsReset: "don't run CONFIG RESETSTAT on a server that may evict keys"
+        case .start, .restart, .unknownUptime, .newReplicationID, .clockStep, .firstTerm, .laterTerm: nil
         }
     }
 
@@ -47,6 +66,12 @@ enum PauseCause {
         case .clockStep: "its clock was set forward, so it may have ended locks that are still held"
         case .firstTerm: "no client has used it before, or it has lost its data; if it is new, `redlock doctor` says how to skip the wait"
         case .laterTerm: "it has failed over or restarted, and may lack locks that are still held"
+        case .eviction:
+            "it has evicted keys, and may have lost locks that are still held; each eviction starts the pause again, so "
+                + "\(NodeFault.cacheAdvice); otherwise set maxmemory-policy to noeviction"
+        case .flush:
+            "it may have been flushed, and may have lost locks that are still held; keep the locks in a database that is never flushed"
+        case .statisticsReset: "its statistics were reset, which may hide an eviction or a flush of locks that are still held"
         }
     }
 }

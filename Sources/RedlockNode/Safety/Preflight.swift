@@ -67,7 +67,7 @@ package enum Preflight {
         guard server.mode != "sentinel" else { return [] }
         let restartWarning = isQuarantined ? uptimeWarning(about: server) : NodeWarning.quarantineOff
         let warnings = [
-            evictionWarning(about: server),
+            evictionWarning(about: server, isQuarantined: isQuarantined && !server.isThrowaway),
             server.failsOver ? failbackWarning(about: server) : replicationWarning(about: server),
             server.isThrowaway ? NodeWarning.throwaway : restartWarning,
             modeWarning(about: server),
@@ -76,17 +76,19 @@ package enum Preflight {
     }
 
     /// The warning about a server that may evict locks; nil if it never does.
-    private static func evictionWarning(about server: ServerIdentity) -> NodeWarning? {
+    private static func evictionWarning(about server: ServerIdentity, isQuarantined: Bool) -> NodeWarning? {
         guard let risk = EvictionRisk(of: server) else { return nil }
+        let pauses = isQuarantined && server.evictedKeys != nil
+        let consequence = pauses ? "each eviction then pauses the node" : "two clients can then hold one lock"
         guard server.maxmemoryPolicy != nil else {
             return NodeWarning(
                 .eviction,
-                risk: "hides its maxmemory-policy, so it may evict locks when its memory is full, and two clients can then hold one lock",
+                risk: "hides its maxmemory-policy, so it may evict locks when its memory is full, and \(consequence)",
                 remedy: "\(NodeFault.cacheAdvice); otherwise choose noeviction in your provider's settings", acceptance: .hiddenEviction)
         }
         return NodeWarning(
             .eviction,
-            risk: "may evict locks when its memory is full (maxmemory-policy \(risk.policy)), and two clients can then hold one lock",
+            risk: "may evict locks when its memory is full (maxmemory-policy \(risk.policy)), and \(consequence)",
             remedy: "\(NodeFault.cacheAdvice); otherwise choose noeviction in your provider's settings, "
                 + "or CONFIG SET maxmemory-policy noeviction and write the same to redis.conf")
     }

@@ -1,11 +1,12 @@
 import RedlockCore
 
 // The problem: a server grants a lock whenever it has no key for it. The key may be missing only because the server
-// lost it, while its holder still relies on the lock. That happens in three ways (Protocol.md#votes):
+// lost it, while its holder still relies on the lock. That happens in four ways (Protocol.md#votes):
 //
 //   * The server restarted. `NodeQuarantine` knows until when that matters.
 //   * Its wall clock was stepped forward, so the key expired early.
 //   * It was a replica for a moment, and dropped its keys.
+//   * It evicted the key, or was flushed. `KeyLossDetector` judges the checks that show this.
 //
 // The idea: a connection answers in order, so a check that is written behind a request describes the server after it
 // voted. A grant of a new lock is therefore held back until `TIME` has shown the clock, and until there is a recent
@@ -44,6 +45,16 @@ struct VoteVerifier {
         case noQuarantine
     }
 
+    /// What is known about evictions and flushes when a verification ends.
+    enum KeyEvidence {
+        /// The server has lost no keys, or the loss has started a pause.
+        case complete
+        /// A check has found a change, so grants of new locks must wait for the verification behind an examination.
+        case pending
+        /// The examination has failed, so no grant of a new lock counts.
+        case missing
+    }
+
     /// How long a proof that the server is a primary stays valid.
     ///
     /// A server takes 20 ms or more to become a replica, drop its keys and be a primary again. It was faster, 3 ms,
@@ -73,7 +84,7 @@ struct VoteVerifier {
     /// How many requests for new locks the server has refused since its last grant.
     private var consecutiveRefusals = 0
     /// Whether a lock request was sent without `Checks` since the last verification began.
-    private var hasUncheckedRequests = false
+    private(set) var hasUncheckedRequests = false
     /// The server is proved to have been a primary without interruption from the handshake until this instant.
     private var primaryUntil = Instant.distantPast
     /// The last reply to `INFO replication` that proved the role. The next one is almost always equal, and needs no
@@ -82,6 +93,8 @@ struct VoteVerifier {
 
     /// `TermTracker.isPauseDoubtful(at:)` of a node that fails over.
     var isPauseDoubtful = false
+    /// Set before each verification is finished.
+    var keyEvidence = KeyEvidence.complete
 
     init(verifiesExtensions: Bool = false) {
         self.verifiesExtensions = verifiesExtensions
@@ -106,10 +119,12 @@ struct VoteVerifier {
     }
 
     /// Begins to verify all votes requested so far, and returns the commands that the connection must write for that.
-    mutating func beginVerification(at now: Instant) -> Checks {
+    ///
+    /// - Parameter isRepeated: whether grants may have been held through an earlier verification.
+    mutating func beginVerification(at now: Instant, isRepeated: Bool = false) -> Checks {
         // Half of the proof's lifetime is left for the reply. After unchecked requests the role is always requested,
         // because a grant from before the verification does not show that the server is still a primary.
-        let needsRole = hasUncheckedRequests || now - primaryUntil > Self.roleProofLifetime / 2
+        let needsRole = isRepeated || hasUncheckedRequests || now - primaryUntil > Self.roleProofLifetime / 2
         hasUncheckedRequests = false
         return needsRole ? .clockAndRole : .clock
     }
@@ -194,7 +209,7 @@ struct VoteVerifier {
     mutating func finishClockCheck(sentAt: Instant, at now: Instant, votesFrom: Instant, countsUntil: Instant = .distantFuture) -> Bool {
         guard now - primaryUntil <= Self.roleProofLifetime else { return false }
         // A grant renews the proof, because only a primary grants locks. A replica, too, says that a lock is taken.
-        if isHoldingNewLock { primaryUntil = sentAt }
+        if isHoldingNewLock, keyEvidence == .complete { primaryUntil = sentAt }
         releaseVerifiedGrants(at: now, votesFrom: votesFrom, countsUntil: countsUntil)
         return true
     }
@@ -314,15 +329,17 @@ struct VoteVerifier {
         }
     }
 
-    /// Releases the held grants after their verification. They count unless the server is in quarantine, or the latest
-    /// lookup has expired.
+    /// Releases the held grants after their verification. They count unless the server is in quarantine, may have lost
+    /// keys, or the latest lookup has expired.
     private mutating func releaseVerifiedGrants(at now: Instant, votesFrom: Instant, countsUntil: Instant) {
         if now >= countsUntil {
             // Not `ignored`, because a client with a newer lookup may count this server's votes.
             releaseHeldGrants(as: .unknown, extensionsAs: .unknown)
-        } else if now < votesFrom {
+        } else if now < votesFrom || keyEvidence == .missing {
             // Whether an extension counts in a quarantine was decided by the time of its request.
             releaseHeldGrants(as: .ignored, extensionsAs: nil)
+        } else if keyEvidence == .pending, isHoldingNewLock {
+            return
         } else {
             firstHeld = nil
         }

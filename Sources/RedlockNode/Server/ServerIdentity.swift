@@ -39,7 +39,7 @@ package struct ServerIdentity: Hashable, Sendable {
     package var maxmemoryPolicy: String?
     /// The server's memory limit in bytes, 0 if it has none, or nil if it does not say.
     package var maxmemory: Int64?
-    /// How many keys the server had evicted at the handshake; nil if it does not say.
+    /// How many keys the server had evicted when it was last examined; nil if it does not say.
     package var evictedKeys: Int64?
     /// How many replicas are connected to the server; nil if it does not say.
     package var replicas: Int?
@@ -137,7 +137,7 @@ extension ServerIdentity {
         // A primary that loaded an RDB file has read no replication bytes. Nor has a replica that had nothing new to
         // copy, and so kept its keys.
         wasReplica = info.continuesReplicationHistory == true && info["total_net_repl_input_bytes"] != "0"
-        maxmemoryPolicy = info["maxmemory_policy"].flatMap { $0.isEmpty ? nil : $0 }
+        maxmemoryPolicy = info.maxmemoryPolicy
         maxmemory = info.count("maxmemory")
         evictedKeys = info.evictedKeys
         replicas = info.count("connected_slaves").map { Int(clamping: $0) }

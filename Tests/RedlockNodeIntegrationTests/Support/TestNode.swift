@@ -92,7 +92,6 @@ final class TestNode: NodeClientDelegate, Sendable {
                 self.append(request, to: NodeSet([client.id]), ticket, &batch)
                 return ticket
             }
-            batch.end()
             client.write(batch)
             return tickets
         }

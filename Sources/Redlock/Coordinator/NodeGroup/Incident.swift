@@ -13,6 +13,9 @@ package struct Incident: Sendable, CustomStringConvertible {
     /// Whether some node votes, which shows that the deployment is not new.
     let hasVotingNode: Bool
 
+    /// Whether a server is paused because it has lost keys. That pause starts again with each loss, so it may never end.
+    package var mayRecur: Bool { symptoms.contains { $0.prevention != nil } }
+
     /// What has happened to which servers.
     package var cause: String { symptoms.isEmpty ? "too few nodes have answered in time" : symptoms.sentence }
 
@@ -29,6 +32,7 @@ package struct Incident: Sendable, CustomStringConvertible {
     private var nextStep: String? {
         if let pauseLeft {
             let wait = "wait \(pauseLeft.count / 1_000_000_000 + 1) s"
+            if let prevention = symptoms.compactMap(\.prevention).first { return "\(wait), and \(prevention)" }
             return shortcut.map { "\(wait), or \($0)" } ?? wait
         }
         let failures = symptoms.filter { $0.remedy != .wait }

@@ -20,7 +20,7 @@ extension NodeErrors {
     /// others are no quorum; nil otherwise.
     func likelyEviction(of record: LeaseRecord, at now: Instant) -> String? {
         let since = max(record.loopState.heldSince ?? now, now - record.ttl)
-        let evicting = nodes.filter { ($0.evictions.lastRiseAt ?? .distantPast) >= since }
+        let evicting = nodes.filter { ($0.lastEvictionAt ?? .distantPast) >= since }
         guard evicting.count > configuration.quorum.spare, let node = evicting.first, let risk = node.evictionRisk else { return nil }
         return "the lock's key was probably evicted, because \(node.endpoint) ran out of memory and evicted keys "
             + "(maxmemory-policy \(risk.policy); run `redlock doctor`)"

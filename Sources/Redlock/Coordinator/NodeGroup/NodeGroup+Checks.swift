@@ -21,10 +21,11 @@ extension NodeGroup {
         log.planReport(afterChangeAt: now)
     }
 
-    /// Checks that the nodes answer and would grant a lock, and reads their clocks, also while there are no leases.
+    /// Checks that the nodes answer and would grant a lock, and watches their clocks and keys, also while there are no leases.
     func sendHeartbeats() {
         for monitor in witnessMonitors { monitor.check(at: coordinator.environment.now()) }
         for node in nodes {
+            node.checkEvictionPolicy()
             node.verify()
             node.probe(knownLocks)
             node.publishAdmissionMark()

@@ -115,7 +115,6 @@ struct NodeGroup {
     /// Sends the collected commands to the nodes, with one write to each node.
     mutating func write() {
         guard !batch.isEmpty else { return }
-        batch.end()
         for node in nodes {
             if !voters.isEmpty { batch.address(to: voters[node.id.index]) }
             node.write(batch)

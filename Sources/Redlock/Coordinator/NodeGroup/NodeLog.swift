@@ -106,6 +106,7 @@ struct NodeLog {
                 switch warning.topic {
                 // An impossible uptime costs time after a restart, but no safety.
                 case .uptime: "a node's uptime is unknown"
+                case .eviction: "a node may evict keys"
                 case .throwaway: "a node is for development only"
                 default: "a node is not safe to lock on"
                 }
@@ -142,6 +143,12 @@ struct NodeLog {
         }
         logger.log(
             mismatch.kind == .hosts ? .notice : .warning, "\(mismatch.summary)", node: nodes[id.index].endpoint, reason: mismatch.reason)
+    }
+
+    /// Logs that a node has begun to pause because of an eviction or a flush.
+    func warnOfKeyLoss(on id: NodeID, _ pause: KeyLossPause) {
+        let time = pause.timeLeft.map { "paused for \($0.rounded)" } ?? "paused"
+        logger.log(.warning, "a node may have lost locks", node: nodes[id.index].endpoint, reason: "\(time): \(pause.cause.detail)")
     }
 
     // MARK: Clocks

@@ -50,7 +50,7 @@ final class FormerPrimary {
             do throws(HeirObstacle) {
                 guard let replies, let info = replies[0].text else { throw .formerSilent }
                 if case .error = replies[0] { throw .formerSilent }
-                try self.rule.inheritance.checkFormerPrimary(ServerInfo(info))
+                try self.rule.checkFormerPrimary(ServerInfo(info))
                 guard !self.mustAskOtherPrimaries else {
                     return self.askOtherPrimaries(in: ClusterView(replies[1].text ?? ""), then: completion)
                 }

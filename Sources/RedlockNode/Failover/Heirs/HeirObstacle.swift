@@ -5,6 +5,7 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
     /// Never stored: an observer sees this while it leaves the new term to the clients (F7).
     case unrecorded = "Unrecorded"
     case formerPaused = "FormerPaused"
+    case formerLostKeys = "FormerLostKeys"
     case tooLate = "TooLate"
     case skippedEpoch = "SkippedEpoch"
     case hiddenReplication = "HiddenReplication"
@@ -29,7 +30,8 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
     var mayBeOwnLimit: Bool { [.tooLate, .skippedEpoch, .formerSilent].contains(self) }
 
     /// Whether no client may try again. A clock that was ahead has expired keys, also if it is corrected before the next try.
-    var rulesOutHeir: Bool { self == .clockAhead }
+    /// Clients that don't watch for evictions would miss the lost keys.
+    var rulesOutHeir: Bool { self == .clockAhead || self == .formerLostKeys }
 
     /// The name in JSON and in metrics, such as `lost_writes`.
     package var name: String { String(rawValue.flatMap { $0.isUppercase ? "_" + $0.lowercased() : String($0) }.dropFirst()) }
@@ -39,6 +41,7 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
         switch self {
         case .unrecorded: "no client has found the new primary yet, so its pause has not begun to run out; start a client"
         case .formerPaused: "the former primary was still paused itself; let a pause end before the next failover"
+        case .formerLostKeys: "the former primary had recently evicted keys or been flushed; let that pause end before the next failover"
         case .tooLate:
             "no client had confirmed the former primary recently enough; keep a client connected, "
                 + "and if maxTTL is not well above failover, raise it, \(SharedSettings.inAllClients)"

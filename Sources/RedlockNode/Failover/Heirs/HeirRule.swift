@@ -9,9 +9,20 @@ package import RedlockCore
 // An example with Sentinel: A is cut off together with its replica B. C is promoted in epoch 1, and a holder extends its lease
 // there. The partition moves, B is promoted in epoch 2, and A follows it. B has all of A's data, but lacks that extension.
 
+/// What a client knows about a primary's evictions. A replica deletes the keys that its primary evicts, but doesn't count them.
+enum EvictionHistory {
+    /// The server hides its count, or the client doesn't pause for evictions.
+    case ignored
+    /// The server has lost keys within the last quarantine.
+    case recent
+    /// The server's `evicted_keys`, which has been the same for a whole quarantine.
+    case unchanged(count: Int64)
+}
+
 /// The conditions of rule F6 for one failover. A pure value.
 package struct HeirRule {
-    let inheritance: Inheritance
+    private let inheritance: Inheritance
+    private let evictions: EvictionHistory
     /// See `TermTracker.hasOutlastedPause`.
     private let hasFormerOutlastedPause: Bool
     /// The time from the start of the former term's last lookup until the new term was in its marker.
@@ -23,7 +34,11 @@ package struct HeirRule {
     /// - Parameters:
     ///   - former: what this client last knew of the former term.
     ///   - now: a time at which `heir` is in its marker.
-    init(former: TermTracker, heir: Term, inheritance: Inheritance, of node: NodeEndpoint, at now: Instant, timing: FailoverTiming) {
+    init(
+        former: TermTracker, heir: Term, inheritance: Inheritance, of node: NodeEndpoint, at now: Instant, timing: FailoverTiming,
+        evictions: EvictionHistory = .ignored
+    ) {
+        self.evictions = evictions
         self.inheritance = inheritance
         self.timing = timing
         hasFormerOutlastedPause = former.hasOutlastedPause
@@ -37,10 +52,18 @@ package struct HeirRule {
     package func checkTerms() throws(HeirObstacle) {
         // A paused server may lack locks of its own predecessor.
         guard hasFormerOutlastedPause else { throw .formerPaused }
+        if case .recent = evictions { throw .formerLostKeys }
         // In a longer gap, the name may have led to a third server for the whole of its pause.
         guard gap < timing.longestGapBeforeHeir else { throw .tooLate }
         try inheritance.checkHeir()
         guard !needsShortGap || gap < timing.longestGapWithoutExtension else { throw .skippedEpoch }
+    }
+
+    /// Checks the former primary's `INFO`.
+    func checkFormerPrimary(_ info: ServerInfo) throws(HeirObstacle) {
+        // The count is compared only once the server is a replica, and so has stopped evicting.
+        try inheritance.checkFormerPrimary(info)
+        if case .unchanged(let count) = evictions, info.evictedKeys != count { throw .formerLostKeys }
     }
 
     /// Checks a lower bound of the heir's lead. `TermMarker.successionSource` checks the upper bound.

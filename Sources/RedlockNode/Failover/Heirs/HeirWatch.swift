@@ -26,12 +26,14 @@ final class HeirWatch {
     /// Begins to prove that the server of a new connection is the heir of the recorded primary.
     ///
     /// - Parameter former: the tracker of the recorded primary's term.
-    func beginSuccession(from former: TermTracker, to term: Term, over connection: NodeConnection, keeper: TermKeeper) {
+    func beginSuccession(
+        from former: TermTracker, _ evictions: EvictionHistory, to term: Term, over connection: NodeConnection, keeper: TermKeeper
+    ) {
         succession.take()?.cancel()
         guard let primary, let server = connection.server, let location = connection.location else { return }
         let rule = HeirRule(
             former: former, heir: term, inheritance: Inheritance(from: primary.server, to: server), of: access.endpoint,
-            at: access.environment.now(), timing: follower.timing)
+            at: access.environment.now(), timing: follower.timing, evictions: evictions)
         let formerPrimary = FormerPrimary(
             at: primary.location, over: standingConnection.take(), succeededBy: location, rule: rule, follower: follower)
         succession = Succession(to: term, from: formerPrimary, rule: rule, keeper: keeper)

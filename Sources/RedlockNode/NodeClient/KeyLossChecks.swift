@@ -1,0 +1,34 @@
+import NIOCore
+import RedlockCore
+
+/// Which commands one connection writes for the `KeyLossDetector`, and which of their replies it still awaits. A pure value.
+///
+/// Two cheap *checks* follow the requests for new locks: a `GET` of the marker, and `INFO stats`. Only if one of them finds a
+/// change does the connection pay for an examination.
+struct KeyLossChecks {
+    /// How often the count is read from a server that isn't known to evict, in case its policy has just changed.
+    private static let countInterval = Nanoseconds.milliseconds(10)
+    static let countCheck = ByteBuffer(string: "*2\r\n$4\r\nINFO\r\n$5\r\nstats\r\n")
+
+    /// The encoded `GET` of the marker.
+    let markerCheck: ByteBuffer
+    /// How many replies to `markerCheck` the server owes.
+    var awaitedMarkerCount = 0
+    /// Whether the server owes the replies to an examination.
+    var isExamining = false
+    /// Whether the examination in front of the next verification has failed.
+    var hasFailed = false
+    /// How often the server is examined while no vote waits for that. A cache may evict keys between any two checks.
+    var idleExaminations = Throttle(interval: .milliseconds(250))
+    private var counts = Throttle(interval: countInterval)
+
+    init(prefix: String, voter: ClusterVoter?) {
+        let key = Array(IntactMarker.key(prefix: prefix).utf8)
+        var command = ByteBuffer()
+        command.writeCommand([Array("GET".utf8), voter?.translating(key) ?? key])
+        markerCheck = command
+    }
+
+    /// Returns whether the count must be read as part of a verification that begins at `now`.
+    mutating func isCountDue(mayEvict: Bool, at now: Instant) -> Bool { mayEvict || counts.admit(at: now) }
+}

@@ -1,0 +1,270 @@
+import RedlockCore
+
+// The problem: a server that evicts keys or is flushed loses locks while it keeps running, and would grant them again.
+// Refusing every server that could do so would rule out most managed services, although few of them ever do.
+//
+// The idea: watch for the loss itself, and then ignore the server's grants until every lost lock must have expired. An
+// eviction changes the server's `evicted_keys` (C23), and a flush deletes the `IntactMarker` (C24). A connected client reads
+// both behind its requests for new locks. A client that has just connected can't tell how long ago the keys were lost, so
+// clients record in the marker when they first saw the loss.
+//
+// An example with Q = 60 s: A holds a lock, and the server evicts it at second 0. Cron starts B at second 10. B finds a count
+// of 500, whereas the marker says 0, so B records the new count with the time, and gets no lock. Cron starts C at second 80. C
+// finds the same count as the marker, which has been recorded for more than Q, and acquires the lock. A's lease is over by then.
+
+/// Tracks when the server at one address last lost keys without a restart (Protocol.md#evictions-and-flushes).
+///
+/// A pure value. `VotingSession` passes it the replies to its checks, and performs the examinations and writes that it asks for.
+struct KeyLossDetector {
+    /// Which losses make the server pause.
+    enum Scope {
+        /// The client has no quarantine, so the count of evictions only explains lost leases.
+        case nothing
+        /// The user has accepted the risk of evictions.
+        case flushes
+        case flushesAndEvictions
+    }
+
+    /// A compare-and-set of the marker.
+    struct Write {
+        /// The stored text; nil for a missing key.
+        let old: [UInt8]?
+        /// Nil if the marker is missing, and must be created with a random ID.
+        let new: IntactMarker?
+    }
+
+    let scope: Scope
+    private let database: Int
+    /// Whether this client leaves the marker to others, and so can't start the pause for an unrecorded loss.
+    private let isObserver: Bool
+
+    /// The latest count of the connected server process; nil if it hides the count.
+    private(set) var evictions: EvictionCount?
+    /// The latest `total_commands_processed`, which decreases when the statistics are reset.
+    private var commandCount: Int64 = 0
+    /// When a count was last read that was larger than the one before it.
+    private(set) var lastEvictionAt: Instant?
+    /// The ID of the marker, and the server's time when an examination last found it.
+    private var knownMarker: (id: String, foundAt: Nanoseconds)?
+    /// A server time before a flush that this client has seen, until the marker records a flush or an admission after that time.
+    private var flushToRecordAfter: Nanoseconds?
+    /// The reply to a `GET` of the marker that shows that nothing has changed; nil if every reply needs an examination.
+    private var expectedMarkerReply: RESPValue?
+    private var isWriteDenied = false
+    /// Whether the marker must be read behind requests for new locks.
+    private(set) var checksMarker = false
+    /// Whether a check has found a change. No grant of a new lock may count until an examination has explained it.
+    private(set) var needsExamination = false
+
+    /// The latest loss that this client has seen happen.
+    private var observed: KeyLoss?
+    /// The latest loss in the marker, with its time by the server's clock.
+    private var recorded: (loss: KeyLoss, serverTime: Nanoseconds)?
+    /// A loss that the latest examination has found, and that the marker doesn't record yet.
+    private(set) var unrecorded: KeyLoss?
+    /// The latest loss that makes this client ignore the server's grants.
+    private(set) var latest: KeyLoss?
+
+    init(scope: Scope, database: Int = 0, isObserver: Bool = false) {
+        self.scope = scope
+        self.database = database
+        self.isObserver = isObserver
+    }
+
+    /// The latest loss whose pause only an operator can shorten. The marker's ACL may yet rule out a pause for an unrecorded loss.
+    var certain: KeyLoss? { [recorded?.loss, observed].compactMap(\.self).max { $0.latestAt < $1.latestAt } }
+
+    /// Whether the count must be read behind requests for new locks.
+    var checksCount: Bool { scope == .flushesAndEvictions && evictions != nil }
+
+    // MARK: Connections
+
+    /// Begins a connection. `examine` must follow, unless the scope is `nothing`.
+    ///
+    /// - Parameter isSameData: false after a restart, a failover or a promotion, which all have pauses of their own.
+    mutating func recordHandshake(with server: ServerIdentity, isSameData: Bool) {
+        if !isSameData {
+            let lastEvictionAt = lastEvictionAt
+            self = KeyLossDetector(scope: scope, database: database, isObserver: isObserver)
+            self.lastEvictionAt = lastEvictionAt
+        }
+        isWriteDenied = false
+        needsExamination = scope != .nothing
+        if scope == .nothing { evictions = server.evictedKeys.map { EvictionCount(keys: $0, reset: 0, mayEvict: false) } }
+    }
+
+    // MARK: Checks
+
+    /// Compares the reply to a `GET` of the marker with that of the latest examination.
+    mutating func checkMarker(_ reply: ReplyTape) {
+        if case .bulk(let text)? = expectedMarkerReply, let head = reply.head, head.kind == .bulk, reply.isText(head, text) { return }
+        if reply.value() != expectedMarkerReply { needsExamination = true }
+    }
+
+    /// Records the two numbers in a reply to `INFO stats`. They are nil if the reply is an error.
+    mutating func checkCount(evictedKeys: Int64?, commands: Int64?, at now: Instant) {
+        guard var count = evictions else { return }
+        let isUnchanged = evictedKeys == count.keys && commands ?? 0 >= commandCount
+        commandCount = commands ?? 0
+        guard !isUnchanged else { return }
+        count.keys = evictedKeys ?? count.keys
+        if record(count, at: now) { observe(.eviction, at: now) }
+        if scope == .flushesAndEvictions { needsExamination = true }
+    }
+
+    /// Records whether the server's settings let it evict keys, according to the periodic check.
+    mutating func checkPolicy(mayEvict: Bool) {
+        if let evictions, evictions.mayEvict != mayEvict { needsExamination = true }
+    }
+
+    /// Records a count, and returns whether it shows a loss for which the server must pause.
+    private mutating func record(_ count: EvictionCount?, at now: Instant) -> Bool {
+        defer { evictions = count }
+        guard let count, let evictions else { return false }
+        if count.keys > evictions.keys { lastEvictionAt = now }
+        return scope == .flushesAndEvictions && count.mayHaveEvicted(since: evictions)
+    }
+
+    private mutating func observe(_ cause: KeyLoss.Cause, at now: Instant) {
+        observed = KeyLoss(cause: cause, latestAt: now)
+        updateLatest()
+    }
+
+    private mutating func updateLatest() {
+        let ownToRecord = isObserver || isWriteDenied ? nil : unrecorded
+        latest = [certain, ownToRecord].compactMap(\.self).max { $0.latestAt < $1.latestAt }
+    }
+
+    // MARK: Examinations
+
+    /// Concludes from an examination when the server last lost keys.
+    ///
+    /// - Parameter isHandshake: whether no vote awaits the result. A loss that happened while this client was disconnected then
+    ///   counts from the time in the marker. Otherwise it counts from now, because a grant may be older than the examination.
+    /// - Returns: the write that makes the marker record the conclusion; nil if none is needed.
+    mutating func examine(_ reading: KeyLossReading, isHandshake: Bool, drift: DriftBound) -> Write? {
+        needsExamination = false
+        let hasEvicted = record(reading.evictions, at: reading.readAt)
+        let evictionCause: KeyLoss.Cause = reading.evictions?.keys == 0 ? .statisticsReset : .eviction
+        defer { updateLatest() }
+        guard let time = reading.time, isMarkerUsable(in: reading) else {
+            // A user that has never had access would only fill the server's ACL log.
+            checksMarker = knownMarker != nil && reading.markerReply.denial != nil
+            expectedMarkerReply = reading.markerReply
+            unrecorded = nil
+            if hasEvicted { observe(evictionCause, at: reading.readAt) }
+            return nil
+        }
+
+        var marker: IntactMarker?
+        if case .stored(let stored) = reading.marker { marker = stored }
+        // A missing marker can't go missing again, so it would hide the next flush.
+        expectedMarkerReply = marker == nil && !isWriteDenied ? nil : reading.markerReply
+        checksMarker = true
+        let hasLostMarker = knownMarker != nil && knownMarker?.id != marker?.id
+        // The `allkeys` policies may evict the marker.
+        let wasFlushed = hasLostMarker && !(reading.server.mayHaveEvictedAnyKey && scope == .flushesAndEvictions)
+        if wasFlushed { flushToRecordAfter = knownMarker?.foundAt }
+        knownMarker = marker.map { (id: $0.id, foundAt: time) }
+
+        let stored = marker?.record.flatMap { $0.database == database ? $0 : nil }
+        if let after = flushToRecordAfter, let stored, max(stored.flushedAt, stored.admittedAt) >= after { flushToRecordAfter = nil }
+        let next = conclusion(from: reading, at: time, after: stored, wasSwapped: marker?.record != nil && stored == nil)
+        recorded = stored.flatMap { loss(in: $0, reading, at: time, drift: drift) }
+        let isNewLoss = latestLossTime(in: next) == time && recorded?.serverTime != time
+        unrecorded = isNewLoss ? KeyLoss(cause: cause(in: next, reading), latestAt: reading.readAt) : nil
+
+        if unrecorded == nil, stored?.isAdmitted == true {
+            observed = nil
+        } else if hasLostMarker || hasEvicted, !isHandshake || unrecorded != nil {
+            observe(wasFlushed ? .flush : evictionCause, at: reading.readAt)
+        }
+        guard next != stored, !isObserver, !isWriteDenied else { return nil }
+        marker?.record = next
+        guard case .bulk(let old) = reading.markerReply else { return Write(old: nil, new: nil) }
+        return Write(old: old, new: marker)
+    }
+
+    private func isMarkerUsable(in reading: KeyLossReading) -> Bool {
+        if case .unavailable = reading.marker { return false }
+        // An evicted marker looks like a flush, which would pause the server although the user has accepted evictions.
+        return scope == .flushesAndEvictions || !reading.server.mayHaveEvictedAnyKey
+    }
+
+    /// What the marker should record, given that it records `stored`.
+    private func conclusion(from reading: KeyLossReading, at time: Nanoseconds, after stored: IntactMarker.Record?, wasSwapped: Bool)
+        -> IntactMarker.Record
+    {
+        let runID = reading.server.runID
+        var next = stored ?? IntactMarker.Record(database: database, runID: runID, evictions: .initial)
+        if flushToRecordAfter != nil || wasSwapped || (stored == nil && reading.mayHaveBeenFlushed) { next.flushedAt = time }
+        // A client that accepts evictions leaves the count to the others, who can then still see that it has changed.
+        if scope == .flushesAndEvictions, let count = reading.evictions {
+            if count.mayHaveEvicted(since: next.runID == runID ? next.evictions : .initial) { next.evictedAt = time }
+            next.runID = runID
+            next.evictions = count
+        }
+        // A time in the future shows that the clock was set back. Waiting for it could take any time.
+        next.flushedAt = min(next.flushedAt, time)
+        next.evictedAt = min(next.evictedAt, time)
+        return next
+    }
+
+    /// The server's time of the latest loss within `scope`; zero if there was none.
+    private func latestLossTime(in record: IntactMarker.Record) -> Nanoseconds {
+        scope == .flushesAndEvictions ? max(record.flushedAt, record.evictedAt) : record.flushedAt
+    }
+
+    private func cause(in record: IntactMarker.Record, _ reading: KeyLossReading) -> KeyLoss.Cause {
+        // The two times are equal if the marker was missing. Unless the server can have evicted the marker, a flush has deleted it.
+        let isEviction = record.evictedAt == record.flushedAt ? reading.server.mayHaveEvictedAnyKey : record.evictedAt > record.flushedAt
+        guard scope == .flushesAndEvictions, isEviction else { return reading.isFlushUnproved ? .statisticsReset : .flush }
+        return record.evictions.keys == 0 ? .statisticsReset : .eviction
+    }
+
+    /// Translates the latest loss in a marker to this client's clock.
+    private func loss(in record: IntactMarker.Record, _ reading: KeyLossReading, at time: Nanoseconds, drift: DriftBound)
+        -> (loss: KeyLoss, serverTime: Nanoseconds)?
+    {
+        let serverTime = latestLossTime(in: record)
+        guard serverTime > .zero else { return nil }
+        // The first reading gives the best bound, because the allowance for a fast clock grows with the age.
+        if let recorded, recorded.serverTime == serverTime { return recorded }
+        let age = max(time - serverTime, .zero)
+        let certainAge = max(age / 13 * 12 - drift.drift(over: age), .zero)
+        return (KeyLoss(cause: cause(in: record, reading), latestAt: reading.readAt - certainAge), serverTime)
+    }
+
+    // MARK: Writes
+
+    /// Records the reply to the last command of a `Write`.
+    mutating func finish(_ write: Write, with reply: RESPValue) {
+        defer { updateLatest() }
+        if reply.denial != nil { isWriteDenied = true }
+        // The examination behind the creation of a marker finds out what has happened.
+        guard let new = write.new, let record = new.record else { return }
+        guard reply == .integer(1) || reply == .status("OK") else {
+            needsExamination = true
+            return
+        }
+        // Another examination may have come between.
+        guard expectedMarkerReply == write.old.map(RESPValue.bulk) else { return }
+        expectedMarkerReply = .bulk(Array(new.text.utf8))
+        flushToRecordAfter = nil
+        if let loss = unrecorded.take() { recorded = (loss, latestLossTime(in: record)) }
+    }
+
+    /// The marker that ends the pause for all clients; nil if the server can't have one.
+    func admission(after reading: KeyLossReading, randomID: UInt64) -> IntactMarker? {
+        guard let time = reading.time else { return nil }
+        var marker: IntactMarker
+        switch reading.marker {
+        case .stored(let stored): marker = stored
+        case .missing: marker = IntactMarker(randomID: randomID)
+        case .unavailable: return nil
+        }
+        marker.record = IntactMarker.Record(
+            database: database, runID: reading.server.runID, evictions: reading.evictions ?? .initial, admittedAt: time)
+        return marker
+    }
+}
